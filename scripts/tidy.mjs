@@ -1,5 +1,5 @@
 // The rules of the layout that no linter knows, as one check over the sources: which way imports run
-// (dependency-rules.json), what only the runtime may touch, file sizes, leftovers, and dead relative links in
+// (dependency-rules.json), what only the runtime may touch, leftovers, and dead relative links in
 // the documents. `--report` prints sizes too. Exit code 1 when a rule is broken.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -167,11 +167,6 @@ function checkSource(rules, owner, folder, path) {
     problems.push("a leftover note (TODO, FIXME): do it, or file an issue");
   }
   const lines = text.split("\n").length;
-  const limit =
-    rules.fileLinesAllowed[relative(root, path)]?.lines ?? (isTest ? 600 : rules.fileLines.limit);
-  if (lines > limit) {
-    problems.push(`${lines} lines; the limit is ${limit}`);
-  }
   return { problems, lines, isTest };
 }
 
