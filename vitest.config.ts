@@ -31,7 +31,7 @@ export default defineConfig({
   resolve: {
     alias: [
       {
-        find: /^@millrace\/(runtime|coordinator|raft|transactions|client-producer)\/(\w+)$/,
+        find: new RegExp(`^@millrace/(${packages.join("|")})/(\\w+)$`),
         replacement: source("./packages/$1/src/$2/index.ts"),
       },
       ...packages.map((name) => ({
@@ -39,6 +39,11 @@ export default defineConfig({
         replacement: source(`./packages/${name}/src/index.ts`),
       })),
       { find: /^@millrace\/server$/, replacement: source("./apps/broker/src/index.ts") },
+      {
+        find: /^@millrace\/server\/internal$/,
+        replacement: source("./apps/broker/src/internal/index.ts"),
+      },
+      { find: /^millrace\/internal$/, replacement: source("./apps/sdk/src/internal/index.ts") },
       { find: /^millrace$/, replacement: source("./apps/sdk/src/index.ts") },
     ],
   },
