@@ -7,6 +7,7 @@ import type { FileSystem } from "./file-system.js";
 import type { Logger } from "./logger.js";
 import type { ListeningNetwork, Network } from "./network.js";
 import type { Random } from "./random.js";
+import type { StallMonitor } from "./stall-monitor.js";
 
 /** What a client needs. Node, browsers and the simulation all provide it. */
 export interface ClientRuntime {
@@ -23,4 +24,6 @@ export interface ServerRuntime extends ClientRuntime {
   readonly network: ListeningNetwork;
   readonly compute: ServerCompute;
   readonly fileSystem: FileSystem;
+  /** @internal Collects background work that keeps failing. A node adds it when it starts. */
+  readonly stalls?: StallMonitor | undefined;
 }
