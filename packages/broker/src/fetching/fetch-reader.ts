@@ -63,10 +63,19 @@ function damageAt(partition: Partition, offset: number): string | undefined {
     : undefined;
 }
 
-export interface ReadPass {
+/** The part of one partition that a pass reads. */
+export type ReadRange = Parameters<Partition["read"]>[0];
+
+/** Reads one partition in the way that the client's protocol needs. */
+export type ReadPartition<Slice> = (
+  partition: Partition,
+  range: ReadRange,
+) => Slice | Promise<Slice>;
+
+export interface ReadPass<Slice extends LogSlice = LogSlice> {
   readonly answers: readonly FetchedPartition[];
   /** By answer; only those with records. */
-  readonly slices: ReadonlyMap<FetchedPartition, LogSlice>;
+  readonly slices: ReadonlyMap<FetchedPartition, Slice>;
 }
 
 /** As `maxBytes`: not even the first batch. */
@@ -80,14 +89,15 @@ const STEP_PARTITIONS = 256;
  * long as all is in memory and the partitions are few. What it reads counts as waiting answers until it ends; from then on its connection counts
  * what it sends.
  */
-export class FetchReader {
+export class FetchReader<Slice extends LogSlice> {
   readonly #broker: BrokerServices;
   readonly #wanted: readonly FetchPartition[];
   readonly #access: Access;
   readonly #isolation: Isolation;
   readonly #responses: BrokerServices["responses"];
   readonly #answers: FetchedPartition[] = [];
-  readonly #slices = new Map<FetchedPartition, LogSlice>();
+  readonly #slices = new Map<FetchedPartition, Slice>();
+  readonly #read: ReadPartition<Slice>;
   readonly #nextStep: () => Promise<void> | undefined;
   #bytesLeft: number;
   #countedBytes = 0;
@@ -100,6 +110,7 @@ export class FetchReader {
       readonly maxBytes: number;
       readonly access: Access;
       readonly isolation: Isolation;
+      readonly read: ReadPartition<Slice>;
       /** What the reader's kind of connections may hold of answers. */
       readonly responses: BrokerServices["responses"];
     },
@@ -109,12 +120,13 @@ export class FetchReader {
     this.#wanted = request.wanted;
     this.#access = request.access;
     this.#isolation = request.isolation;
+    this.#read = request.read;
     this.#responses = request.responses;
     this.#nextStep = nextStep;
     this.#bytesLeft = Math.min(request.maxBytes, broker.config["fetch.max.bytes"]);
   }
 
-  run(): ReadPass | Promise<ReadPass> {
+  run(): ReadPass<Slice> | Promise<ReadPass<Slice>> {
     for (const [index, entry] of this.#wanted.entries()) {
       const read = this.#one(entry) ?? this.#afterStep(index);
       if (read !== undefined) {
@@ -125,7 +137,7 @@ export class FetchReader {
   }
 
   /** The rest, from the first partition on whose bytes had to be waited for. */
-  async #goOn(from: number, first: Promise<void>): Promise<ReadPass> {
+  async #goOn(from: number, first: Promise<void>): Promise<ReadPass<Slice>> {
     await first;
     for (let index = from; index < this.#wanted.length; index++) {
       await (this.#one(this.#wanted[index] as FetchPartition) ?? this.#afterStep(index));
@@ -137,7 +149,7 @@ export class FetchReader {
     return (index + 1) % STEP_PARTITIONS === 0 ? this.#nextStep() : undefined;
   }
 
-  #end(): ReadPass {
+  #end(): ReadPass<Slice> {
     this.#count(-this.#countedBytes);
     return { answers: this.#answers, slices: this.#slices };
   }
@@ -176,9 +188,9 @@ export class FetchReader {
     const fail = (error: unknown): void => this.#failed(entry, error, maxBytes);
     try {
       const range = { offset: entry.fetchOffset, maxBytes, minOneBatch: isFirst };
-      const slice = partition.read({ ...range, isolation });
+      const slice = this.#read(partition, { ...range, isolation });
       if (slice instanceof Promise) {
-        const took = (later: LogSlice): void => {
+        const took = (later: Slice): void => {
           this.#broker.figures.readBytes.disk += later.sizeBytes;
           this.#took(target, entry, { slice: later, maxBytes });
         };
@@ -195,7 +207,7 @@ export class FetchReader {
   #took(
     { partition }: { readonly partition: Partition },
     entry: FetchPartition,
-    { slice, maxBytes }: { readonly slice: LogSlice; readonly maxBytes: number },
+    { slice, maxBytes }: { readonly slice: Slice; readonly maxBytes: number },
   ): void {
     this.#count(slice.sizeBytes - maxBytes);
     partition.traffic.fetched(slice.sizeBytes);

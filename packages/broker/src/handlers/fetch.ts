@@ -2,8 +2,15 @@
 // until enough is there, then one reading pass within the byte bounds. Records go out as the log's own chunks.
 
 import { MillraceError } from "@millrace/protocol";
+import type { LogSlice } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
-import { FetchReader, NO_RECORDS, type ReadPass, resolveTarget } from "../fetching/fetch-reader.js";
+import {
+  FetchReader,
+  NO_RECORDS,
+  type ReadPartition,
+  type ReadPass,
+  resolveTarget,
+} from "../fetching/fetch-reader.js";
 import type { FetchedPartition, FetchPartition, FetchSession } from "../fetching/fetch-session.js";
 import type { WatchedPartition } from "../fetching/parked-fetches.js";
 import type { Isolation } from "../partitions/partition.js";
@@ -37,26 +44,9 @@ export const fetch: Handler<"fetch"> = (broker, request, call) => {
   }
   const { session, isNew } = outcome;
   // While it waits, nothing may keep the whole request in memory.
-  const { isolationLevel: isolation, minBytes } = request;
-  const { mayRead = true } = call;
-  const maxWaitMs = mayRead ? request.maxWaitMs : 0;
-  const maxBytes = mayRead
-    ? Math.min(request.maxBytes, broker.quotas.maxAnswerBytes(call.connection))
-    : NO_RECORDS;
+  const { isolationLevel: isolation, maxBytes, maxWaitMs, minBytes } = request;
   const wanted = session?.wanted() ?? request.partitions;
   session?.supersede?.();
-  const read = (): ReadPass | Promise<ReadPass> =>
-    call.connection.inTurn(() => {
-      let steps: Steps | undefined;
-      const nextStep = (): Promise<void> | undefined => {
-        steps ??= call.connection.steps();
-        return steps.next();
-      };
-      const { access } = call;
-      const { responses } = call.connection;
-      const options = { wanted, maxBytes, access, isolation, responses };
-      return new FetchReader(broker, options, nextStep).run();
-    });
   const answer = ({ answers, slices }: ReadPass): Answer<"fetch"> => {
     const changed = session?.changed(answers) ?? answers;
     const told = isNew ? answers : changed;
@@ -66,17 +56,51 @@ export const fetch: Handler<"fetch"> = (broker, request, call) => {
       release: slices.size === 0 ? undefined : () => releaseAll(slices),
     };
   };
-  const wait = waitForData(broker, call, { isolation, minBytes, maxWaitMs, wanted, session });
-  const readAfterWait = (): ReturnType<typeof read> => {
-    call.access.refresh();
-    call.startedAtMs = broker.runtime.clock.monotonicMs();
-    return read();
-  };
-  const pass = wait === undefined ? read() : wait.then(readAfterWait);
+  const poll = { isolation, minBytes, maxBytes, maxWaitMs, wanted, session, read: readVisible };
+  const pass = longPoll(broker, poll, call);
   return pass instanceof Promise ? pass.then(answer) : answer(pass);
 };
 
-function releaseAll(slices: ReadPass["slices"]): void {
+const readVisible: ReadPartition<LogSlice> = (partition, range) => partition.read(range);
+
+interface Poll<Slice> extends Wait {
+  readonly maxBytes: number;
+  readonly read: ReadPartition<Slice>;
+}
+
+/** Waits for enough data and reads it, within the client's quota. Both protocols fetch with it. */
+export function longPoll<Slice extends LogSlice>(
+  broker: BrokerServices,
+  poll: Poll<Slice>,
+  call: Call,
+): ReadPass<Slice> | Promise<ReadPass<Slice>> {
+  const { mayRead = true } = call;
+  const maxBytes = mayRead
+    ? Math.min(poll.maxBytes, broker.quotas.maxAnswerBytes(call.connection))
+    : NO_RECORDS;
+  const readAll = (): ReadPass<Slice> | Promise<ReadPass<Slice>> =>
+    call.connection.inTurn(() => {
+      let steps: Steps | undefined;
+      const nextStep = (): Promise<void> | undefined => {
+        steps ??= call.connection.steps();
+        return steps.next();
+      };
+      const { isolation, read, wanted } = poll;
+      const { access } = call;
+      const { responses } = call.connection;
+      const options = { wanted, maxBytes, access, isolation, read, responses };
+      return new FetchReader(broker, options, nextStep).run();
+    });
+  const wait = waitForData(broker, call, mayRead ? poll : { ...poll, maxWaitMs: 0 });
+  const readAfterWait = (): ReturnType<typeof readAll> => {
+    call.access.refresh();
+    call.startedAtMs = broker.runtime.clock.monotonicMs();
+    return readAll();
+  };
+  return wait === undefined ? readAll() : wait.then(readAfterWait);
+}
+
+export function releaseAll(slices: ReadPass["slices"]): void {
   for (const slice of slices.values()) {
     slice.release?.();
   }

@@ -30,33 +30,46 @@ export const listOffsets: Handler<"listOffsets"> = async (broker, request, call)
     );
   }
   // One request at a time of each connection: more of them would only take the disk from others.
-  const work = (): Promise<Listed[]> => listAll(broker, request, call);
+  const work = (): Promise<Listed[]> => listAll(broker, { ...request, latest: visibleEnd }, call);
   return { body: { partitions: await (lookups > 0 ? call.connection.inTurn(work) : work()) } };
 };
 
 const isLookup = ({ timestamp }: Wanted): boolean =>
   timestamp !== LATEST_TIMESTAMP && timestamp !== EARLIEST_TIMESTAMP;
 
-async function listAll(
+/** Returns the offset that "latest" stands for. */
+type Latest = (partition: Partition, isolation: Isolation) => number;
+
+/** Native readers get no markers, so their end lies behind the last record that they can see. */
+const visibleEnd: Latest = (partition, isolation) => {
+  const end = partition.readableEnd(isolation);
+  const visible = Math.min(end, partition.log.producers.transactions.visibleEnd);
+  return isolation === COMMITTED ? Math.max(visible, partition.logStartOffset) : end;
+};
+
+interface Question extends RequestOf<"listOffsets"> {
+  readonly latest: Latest;
+}
+
+/** Looks up one partition after the other; other connections get their turns in between. */
+export async function listAll(
   broker: BrokerServices,
-  { isolationLevel, partitions: all }: RequestOf<"listOffsets">,
+  question: Question,
   { access, connection }: Call,
 ): Promise<Listed[]> {
   const partitions: Listed[] = [];
   const steps = connection.steps();
-  for (const wanted of all) {
+  for (const wanted of question.partitions) {
     const forbidden = access.topicProblem(wanted.topicId);
     partitions.push(
-      forbidden === undefined
-        ? await list(broker, wanted, isolationLevel)
-        : failed(wanted, forbidden),
+      forbidden === undefined ? await list(broker, wanted, question) : failed(wanted, forbidden),
     );
     await steps.next();
   }
   return partitions;
 }
 
-async function list(broker: BrokerServices, wanted: Wanted, isolation: Isolation): Promise<Listed> {
+async function list(broker: BrokerServices, wanted: Wanted, question: Question): Promise<Listed> {
   const lookup = broker.partitions.find(wanted.topicId, wanted.partition);
   if (!lookup.ok) {
     return refuse(wanted, lookup.error, null);
@@ -67,7 +80,7 @@ async function list(broker: BrokerServices, wanted: Wanted, isolation: Isolation
     return refuse(wanted, epochProblem, null);
   }
   try {
-    const found = await find(partition, wanted.timestamp, isolation);
+    const found = await find(partition, wanted.timestamp, question);
     return found === "unknown"
       ? refuse(wanted, "INVALID_REQUEST", `timestamp ${wanted.timestamp} has no meaning`)
       : {
@@ -76,11 +89,22 @@ async function list(broker: BrokerServices, wanted: Wanted, isolation: Isolation
           errorCode: 0,
           errorMessage: null,
           ...found,
-          leaderEpoch: partition.leaderEpoch,
+          leaderEpoch:
+            wanted.timestamp === LATEST_TIMESTAMP
+              ? partition.leaderEpoch
+              : epochAt(partition, found.offset),
         };
   } catch (error) {
     return failed(wanted, error);
   }
+}
+
+/** Returns the leader epoch of the record at `offset`; at the log's end, that of the next record. */
+function epochAt({ leaderEpoch, log }: Partition, offset: number): number {
+  if (offset >= log.logEndOffset) {
+    return leaderEpoch;
+  }
+  return log.leaderEpochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
 }
 
 function failed(wanted: Wanted, error: unknown): Listed {
@@ -98,7 +122,7 @@ const none: Found = { offset: -1, timestamp: -1 };
 async function find(
   partition: Partition,
   timestamp: number,
-  isolation: Isolation,
+  { isolationLevel: isolation, latest }: Question,
 ): Promise<Found | "unknown"> {
   if (timestamp === LATEST_TIMESTAMP) {
     if (partition.leader?.isCaughtUp === false) {
@@ -107,11 +131,7 @@ async function find(
         "the new leader does not know yet how far the earlier one was",
       );
     }
-    const end = partition.readableEnd(isolation);
-    // Who has read the last record has no lag, whatever markers follow it.
-    const visibleEnd = Math.min(end, partition.log.producers.transactions.visibleEnd);
-    const offset = isolation === COMMITTED ? Math.max(visibleEnd, partition.logStartOffset) : end;
-    return { offset, timestamp: -1 };
+    return { offset: latest(partition, isolation), timestamp: -1 };
   }
   if (timestamp === EARLIEST_TIMESTAMP) {
     return { offset: partition.logStartOffset, timestamp: -1 };

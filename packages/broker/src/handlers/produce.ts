@@ -1,5 +1,5 @@
-// Producing. All partitions are checked and appended before the handler first waits, so requests of one
-// connection take effect in the order they came; then it waits until every batch is as durable as `acks` asks.
+// Producing. The batches of one connection and partition are appended in the order in which they
+// came. The handler then waits until every batch is as durable as `acks` asks.
 
 import {
   errorCode,
@@ -12,7 +12,8 @@ import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Acks, AppendRequest, Durability, Partition } from "../partitions/partition.js";
 import { wireErrorOf } from "../wire-error.js";
-import type { Answer, Call, Handler } from "./handler.js";
+import { inAppendOrder } from "./append-order.js";
+import type { Answer, Call } from "./handler.js";
 import { refuseRepeats } from "./repeats.js";
 import { joinTransaction } from "./transactions.js";
 
@@ -75,7 +76,16 @@ class Pending implements FlushWaiter {
   }
 }
 
-export const produce: Handler<"produce"> = (broker, request, call) => {
+export interface ProduceCall extends Call {
+  /** Returns a promise when a batch shall wait for its partition's log instead of being refused. */
+  readonly logReady?: (target: Target) => Promise<unknown> | undefined;
+}
+
+export function produce(
+  broker: BrokerServices,
+  request: RequestOf<"produce">,
+  call: ProduceCall,
+): MaybeAnswer {
   checkLengths(request, call.records);
   const started = appendAll(broker, request, call);
   const answer = (appended: readonly (Pending | Produced)[]): MaybeAnswer => {
@@ -86,7 +96,7 @@ export const produce: Handler<"produce"> = (broker, request, call) => {
   return areAppended(started)
     ? answer(started)
     : Promise.all(started.map((entry) => Promise.resolve(entry))).then(answer);
-};
+}
 
 type MaybeAnswer = Answer<"produce"> | Promise<Answer<"produce">>;
 
@@ -158,7 +168,7 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
 function appendAll(
   broker: BrokerServices,
   request: RequestOf<"produce">,
-  { access, connection, letGoOfRecords, records }: Call,
+  { access, connection, letGoOfRecords, logReady, records }: ProduceCall,
 ): Started[] {
   const isBorrowed = letGoOfRecords !== undefined;
   const acks = request.acks as Acks;
@@ -175,7 +185,7 @@ function appendAll(
       broker.figures.refused("produce", error);
       return refuse(target, error, message);
     }
-    return append(broker, target, {
+    const appending = {
       entry: {
         batch,
         isBorrowed,
@@ -187,7 +197,9 @@ function appendAll(
         keyPrefixes: access.keyPrefixes(target.topicId),
       },
       isNode: connection.isNode,
-    });
+    };
+    const appendNow = (): Started => append(broker, target, appending);
+    return inAppendOrder(sender, target, () => logReady?.(target)?.then(appendNow) ?? appendNow());
   });
 }
 

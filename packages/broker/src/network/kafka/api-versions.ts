@@ -17,12 +17,33 @@ const REBOOTSTRAP_REQUIRED = 129;
  */
 const listedFrom: { readonly [name: string]: number } = { produce: 0 };
 
-/** Clients that know it get another epoch for each transaction, and do not say before where they write to (KIP-890). */
-const features = {
-  supportedFeatures: [{ name: "transaction.version", minVersion: 0, maxVersion: 2 }],
-  finalizedFeaturesEpoch: 0,
-  finalizedFeatures: [{ name: "transaction.version", maxVersionLevel: 2, minVersionLevel: 2 }],
-};
+/** The first version whose clients can read a supported feature that starts at level 0. */
+const LEVEL_ZERO_FROM = 4;
+
+const featureLevels = [
+  // Level 1: the consumer group protocol (KIP-848).
+  { name: "group.version", level: 1 },
+  // Level 2: each transaction has its own epoch, and partitions join it implicitly (KIP-890).
+  { name: "transaction.version", level: 2 },
+];
+
+/** Returns the feature fields. Java clients 3.3 to 3.7 throw on a level 0 (KAFKA-17011). */
+function features(version: number) {
+  const supported = version >= LEVEL_ZERO_FROM ? featureLevels : [];
+  return {
+    supportedFeatures: supported.map(({ level, name }) => ({
+      name,
+      minVersion: 0,
+      maxVersion: level,
+    })),
+    finalizedFeaturesEpoch: 0,
+    finalizedFeatures: featureLevels.map(({ level, name }) => ({
+      name,
+      maxVersionLevel: level,
+      minVersionLevel: level,
+    })),
+  };
+}
 
 export function apiVersions(names: () => Iterable<string>): KafkaHandler<"apiVersions"> {
   const served = (): ServedApi[] =>
@@ -45,7 +66,7 @@ export function apiVersions(names: () => Iterable<string>): KafkaHandler<"apiVer
       }
       const { clientId } = call.connection;
       call.connection.introduce({ clientId, software: `${name} ${version}`.trim() });
-      return { errorCode: 0, apiKeys: served(), ...features };
+      return { errorCode: 0, apiKeys: served(), ...features(call.version) };
     },
     refuse: (_, problem) => ({ errorCode: problem.errorCode, apiKeys: [] }),
   };

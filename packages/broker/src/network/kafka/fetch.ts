@@ -3,16 +3,23 @@
 import type { RequestOf as KafkaRequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { fetch as fetchNatively } from "../../handlers/fetch.js";
+import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
+import { longPoll, releaseAll } from "../../handlers/fetch.js";
+import { COMMITTED, type Isolation } from "../../partitions/partition.js";
 import { kafkaCode } from "./errors.js";
 import type { KafkaCall, KafkaHandler } from "./handler.js";
-import { offsetBehind, stripped } from "./placeholders.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 type Wanted = RequestOf<"fetch">["partitions"][number];
+type Sent = Pick<StoredSlice, "aborted" | "chunks">;
 type Fetched = ResponseOf<"fetch">["partitions"][number];
 
-const NO_SESSION = -1;
+/**
+ * Compaction can remove the last records of a log. Kafka then sends one batch without records, and
+ * Java's consumer needs it to reach the end offset. Clients that fetch in older versions do not get
+ * it: kafka-go would return to offset 1, and kafka-python 2.0.2 would throw.
+ */
+const EMPTY_TAIL_FROM = 11;
 /** From this version on topics have ids here, too. */
 const IDS_FROM = 13;
 const UNKNOWN_TOPIC_ID = errorCode("UNKNOWN_TOPIC_ID");
@@ -25,15 +32,16 @@ const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): 
  * What one partition's answer says. Not who leads instead: Kafka says it from version 16 on, and @platformatic/kafka cannot read
  * an answer with that field.
  */
-function partitionAnswer(fetched: Fetched, records: readonly Uint8Array[]) {
+function partitionAnswer(fetched: Fetched, slice: Sent | undefined, isolation: Isolation) {
   return {
     partitionIndex: fetched.partition,
     errorCode: kafkaCode(fetched.errorCode),
     highWatermark: fetched.highWatermark,
     lastStableOffset: fetched.lastStableOffset,
     logStartOffset: fetched.logStartOffset,
-    abortedTransactions: null,
-    records,
+    abortedTransactions:
+      isolation === COMMITTED && fetched.errorCode === 0 ? (slice?.aborted ?? []) : null,
+    records: slice?.chunks ?? [],
   };
 }
 
@@ -51,27 +59,12 @@ interface Bounds {
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
-  readonly isolationLevel: number;
-}
-
-/** Each partition with its own chunks, which come back to back. */
-function* apart(
-  partitions: readonly Fetched[],
-  chunks: readonly Uint8Array[],
-): Generator<{ fetched: Fetched; own: readonly Uint8Array[] }> {
-  let next = 0;
-  for (const fetched of partitions) {
-    const from = next;
-    for (let bytes = 0; bytes < fetched.recordsLength; next++) {
-      bytes += chunks[next]?.length ?? fetched.recordsLength;
-    }
-    yield { fetched, own: chunks.slice(from, next) };
-  }
+  readonly isolation: Isolation;
 }
 
 /**
- * Reads until there is a record, something to say that cannot wait, or the time is over. What it passes on the way there are
- * batches without records.
+ * Reads until there is a record or an error, or the wait is over. An empty tail does not end the
+ * wait: kafkajs never moves past it, and would ask again without a pause.
  */
 async function read(
   broker: BrokerServices,
@@ -80,45 +73,40 @@ async function read(
 ): Promise<ReadonlyMap<string, PartitionAnswer>> {
   const { clock } = broker.runtime;
   const endMs = clock.monotonicMs() + bounds.maxWaitMs;
-  const passed = new Map<string, Uint8Array>();
+  const emptyTails = new Map<string, Sent>();
   for (;;) {
-    const answer = await fetchNatively(
-      broker,
-      {
-        replicaId: -1,
-        ...bounds,
-        maxWaitMs: Math.max(0, Math.min(bounds.maxWaitMs, endMs - clock.monotonicMs())),
-        sessionId: 0,
-        sessionEpoch: NO_SESSION,
-        partitions: [...wanted.values()],
-        forgotten: [],
-        rack: null,
-      },
-      call,
-    );
+    const poll = {
+      ...bounds,
+      maxWaitMs: Math.max(0, Math.min(bounds.maxWaitMs, endMs - clock.monotonicMs())),
+      wanted: [...wanted.values()],
+      session: undefined,
+      read: readStoredBatches,
+    };
+    const { answers: all, slices } = await longPoll(broker, poll, call);
     const answers = new Map<string, PartitionAnswer>();
     let hasNews = false;
     let hasPassed = false;
-    for (const { fetched, own } of apart(answer.body.partitions, answer.records ?? [])) {
+    for (const fetched of all) {
       const key = keyOf(fetched);
-      const { chunks, placeholder } = stripped(own);
-      if (placeholder !== undefined) {
+      let slice = slices.get(fetched);
+      if (slice?.isEmptyTail) {
         hasPassed = true;
-        passed.set(key, placeholder.slice());
-        const fetchOffset = offsetBehind(placeholder);
-        wanted.set(key, { ...(wanted.get(key) as Wanted), fetchOffset });
+        wanted.set(key, { ...(wanted.get(key) as Wanted), fetchOffset: slice.nextOffset });
+        if (call.version >= EMPTY_TAIL_FROM) {
+          const chunks = slice.chunks.map((chunk) => Uint8Array.from(chunk));
+          emptyTails.set(key, { chunks, aborted: [] });
+        }
+        slice = undefined;
       }
-      hasNews ||= chunks.length > 0 || fetched.errorCode !== 0;
-      const instead = passed.get(key);
-      const isBehind = chunks.length === 0 && fetched.errorCode === 0;
-      const records = isBehind && instead !== undefined ? [instead] : chunks;
-      answers.set(key, partitionAnswer(fetched, records));
+      hasNews ||= slice !== undefined || fetched.errorCode !== 0;
+      const sent = slice ?? (fetched.errorCode === 0 ? emptyTails.get(key) : undefined);
+      answers.set(key, partitionAnswer(fetched, sent, bounds.isolation));
     }
     if (hasNews || !hasPassed) {
-      call.whenSent(answer.release ?? (() => {}));
+      call.whenSent(() => releaseAll(slices));
       return answers;
     }
-    answer.release?.();
+    releaseAll(slices);
   }
 }
 
@@ -164,7 +152,7 @@ export const fetch: KafkaHandler<"fetch"> = {
       maxWaitMs: mustAnswer ? 0 : Math.max(0, maxWaitMs),
       minBytes: request.minBytes,
       maxBytes: Math.max(0, request.maxBytes),
-      isolationLevel: request.isolationLevel,
+      isolation: request.isolationLevel,
     };
     const answers = await read(broker, { wanted, bounds }, call);
     return {

@@ -217,6 +217,17 @@ describe("a client that speaks Kafka's protocol", () => {
       expect(world.simulation.nowMs - startMs).toBeLessThan(5_000);
     }));
 
+  it("gets no feature level 0 in a version whose Java clients throw on it", () =>
+    withKafka(async ({ kafka }) => {
+      const software = { clientSoftwareName: "apache-kafka-java", clientSoftwareVersion: "3.4.1" };
+      const lowest = async (version: number) => {
+        const { supportedFeatures } = await kafka.request("apiVersions", software, version);
+        return supportedFeatures.map(({ minVersion }) => minVersion);
+      };
+      expect(await lowest(3)).not.toContain(0);
+      expect(await lowest(4)).toContain(0);
+    }));
+
   it("is spared batches without records, but for the last when nothing follows", () =>
     withKafka(async ({ world, running, kafka }) => {
       await kafka.request("metadata", metadataRequest("orders"));
@@ -235,6 +246,8 @@ describe("a client that speaks Kafka's protocol", () => {
       };
       await appendEmpty(0);
       await appendEmpty(2);
+      const old = await kafka.request("fetch", fetchRequest(0), 10);
+      expect(old.responses[0]?.partitions[0]?.records?.[0]).toHaveLength(0);
       const startMs = world.simulation.nowMs;
       expect(await read(0, 500)).toMatchObject({ baseOffset: 2, recordCount: 0 });
       expect(world.simulation.nowMs - startMs).toBeGreaterThanOrEqual(500);

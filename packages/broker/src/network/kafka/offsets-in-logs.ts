@@ -4,10 +4,15 @@ import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, type TopicId, type WireErrorName } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { deleteRecords as deleteNatively } from "../../handlers/delete-records.js";
-import { listOffsets as listNatively } from "../../handlers/list-offsets.js";
+import { listAll } from "../../handlers/list-offsets.js";
+import type { Isolation, Partition } from "../../partitions/partition.js";
 import { kafkaCode } from "./errors.js";
 import type { KafkaHandler } from "./handler.js";
 import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
+
+/** The last stable offset or the high watermark. Kafka's clients read markers, and so reach it. */
+const latest = (partition: Partition, isolation: Isolation): number =>
+  partition.readableEnd(isolation);
 
 export const listOffsets: KafkaHandler<"listOffsets"> = {
   serve: async (broker, { isolationLevel, topics }, call) => ({
@@ -20,7 +25,8 @@ export const listOffsets: KafkaHandler<"listOffsets"> = {
       }),
       request: async (partitions) => {
         await Promise.all(partitions.flatMap((entry) => logReady(broker, entry) ?? []));
-        return (await listNatively(broker, { isolationLevel, partitions }, call)).body.partitions;
+        const question = { isolationLevel, partitions, latest };
+        return await call.connection.inTurn(() => listAll(broker, question, call));
       },
       answer: ({ partition, errorCode: code, timestamp, offset, leaderEpoch }) => ({
         partitionIndex: partition,

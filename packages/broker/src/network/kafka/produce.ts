@@ -43,7 +43,7 @@ const refused = (code: number): Produced => ({
 
 const hasId = ({ topicId }: Topic): boolean => topicId !== NO_UUID;
 
-/** One partition. Appends before it first waits, so that requests take effect in their order. */
+/** One partition. The batch takes its place in the append order before this function returns. */
 function append(
   broker: BrokerServices,
   { topic, partition, records }: Batch,
@@ -60,9 +60,11 @@ function append(
   const body = { acks: request.acks, timeoutMs: request.timeoutMs, partitions: [target] };
   const first = (answer: Answer<"produce">): Produced =>
     answer.body.partitions[0] ?? refused(errorCode("UNKNOWN_SERVER_ERROR"));
-  const work = (): Answer<"produce"> | Promise<Answer<"produce">> =>
-    produceNatively(broker, body, { ...call, records });
-  const answer = logReady(broker, target)?.then(work) ?? work();
+  const answer = produceNatively(broker, body, {
+    ...call,
+    records,
+    logReady: () => logReady(broker, target),
+  });
   return answer instanceof Promise ? answer.then(first) : first(answer);
 }
 

@@ -1,6 +1,11 @@
 // Transactions as Kafka's clients write them: the newer ones, which get an epoch for each, and the older ones.
 
-import { errorCode, RecordBatchBuilder, type WireErrorName } from "@millrace/protocol";
+import {
+  batchHeaders,
+  errorCode,
+  RecordBatchBuilder,
+  type WireErrorName,
+} from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
 import { KafkaClient } from "../../testing/kafka-client.js";
 import { createTopic, World } from "../../testing/simulated-broker.js";
@@ -102,6 +107,7 @@ describe("a client that knows transaction.version 2", () => {
         clientSoftwareVersion: "1",
       });
       expect(finalizedFeatures).toMatchObject([
+        { name: "group.version", maxVersionLevel: 1 },
         { name: "transaction.version", maxVersionLevel: 2 },
       ]);
       const first = await init();
@@ -113,11 +119,62 @@ describe("a client that knows transaction.version 2", () => {
       expect([bytes > 0, stableOffset]).toEqual([true, 2]);
       expect(await send(second, 0)).toBe(0);
       expect(await end(second, false)).toMatchObject({ errorCode: 0 });
-      // Nothing of what was rolled back, and no marker, whatever the isolation: clients have nothing to leave out.
-      expect((await read(1))[0]).toBe(bytes);
+      expect(await read(1)).toEqual([2 * bytes, 4]);
       expect(await send(first, 1)).toBe(code("INVALID_PRODUCER_EPOCH"));
     }));
 });
+
+describe("readers", () => {
+  const fetchFrom = async (client: KafkaClient, fetchOffset: number, isolationLevel: number) => {
+    const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }];
+    const request = { maxWaitMs: 0, minBytes: 0, isolationLevel };
+    const topics = [{ topic: "orders", partitions }];
+    const { responses } = await client.request("fetch", { ...request, topics }, 10);
+    const { abortedTransactions, records } = responses[0]?.partitions[0] ?? {};
+    const batches = [...batchHeaders(records?.[0] ?? new Uint8Array())].map(
+      ({ header }) => `${header.baseOffset}:${header.isControl ? "marker" : header.recordCount}`,
+    );
+    return { batches, aborted: abortedTransactions?.map(({ firstOffset }) => firstOffset) };
+  };
+
+  it("get markers, the aborted transactions and the last stable offset, also after a crash", () =>
+    withClient(async ({ end, init, send, world }) => {
+      let producer = await init();
+      for (const committed of [true, false, false]) {
+        await send(producer, 0);
+        producer = await end(producer, committed);
+      }
+      world.simulation.node("broker").crash({ powerLoss: true });
+      await world.start();
+      const client = await KafkaClient.open(world.clientRuntime.network);
+      const batches = ["0:1", "1:marker", "2:1", "3:marker", "4:1", "5:marker"];
+      expect(await fetchFrom(client, 0, 1)).toEqual({ batches, aborted: [2, 4] });
+      expect(await fetchFrom(client, 0, 0)).toEqual({ batches, aborted: undefined });
+      expect((await fetchFrom(client, 5, 1)).batches).toEqual(["5:marker"]);
+      const offsetAt = async (timestamp: number) => {
+        const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, timestamp }] }];
+        const request = { replicaId: -1, isolationLevel: 1, topics };
+        return (await client.request("listOffsets", request)).topics[0]?.partitions[0];
+      };
+      expect(await offsetAt(-1)).toMatchObject({ offset: 6, leaderEpoch: 1 });
+      expect(await offsetAt(-2)).toMatchObject({ offset: 0, leaderEpoch: 0 });
+      expect(await offsetAt(0)).toMatchObject({ offset: 0, leaderEpoch: 0 });
+    }));
+});
+
+it("appends batches in the order sent while the first waits to join its transaction", () =>
+  withClient(async ({ end, init, send, world }) => {
+    let producer = await init();
+    for (let round = 1; round <= 50; round++) {
+      const sent: Promise<number | undefined>[] = [];
+      for (let sequence = 0; sequence < 20; sequence++) {
+        sent.push(send(producer, sequence));
+        await world.simulation.sleep(0.002 * round);
+      }
+      expect(await Promise.all(sent)).toEqual(sent.map(() => 0));
+      producer = await end(producer, true);
+    }
+  }));
 
 describe("an older client", () => {
   it("adds its partitions first, and has one epoch and one row of sequences", () =>

@@ -1,0 +1,103 @@
+// Reads a partition for Kafka's clients. They get transaction markers and aborted records as the log
+// stores them, with a list of the aborted transactions (ADR 18). Batches without records are left
+// out: Kafka's log cleaner leaves gaps in their place, and several clients mishandle them.
+
+import { batchHeaders } from "@millrace/protocol";
+import type { LogSlice } from "@millrace/storage";
+import { COMMITTED, type Partition } from "../partitions/partition.js";
+import type { ReadRange } from "./fetch-reader.js";
+
+/** Positions in a record batch (RecordBatch v2). */
+const BATCH_LENGTH_AT = 8;
+const LOG_OVERHEAD_BYTES = 12;
+const RECORD_COUNT_AT = 57;
+
+/** The producer's batches from `firstOffset` to its next abort marker were rolled back. */
+export interface AbortedTransaction {
+  readonly producerId: number;
+  readonly firstOffset: number;
+}
+
+export interface StoredSlice extends LogSlice {
+  /** Empty for a reader of uncommitted records. */
+  readonly aborted: readonly AbortedTransaction[];
+  /** The slice is one batch without records, and the reader may read nothing behind it yet. */
+  readonly isEmptyTail: boolean;
+}
+
+type AbortedRanges = Partition["log"]["producers"]["transactions"]["aborted"];
+
+/** Returns whole batches with records, or the empty tail. @throws MillraceError */
+export function readStoredBatches(
+  partition: Partition,
+  range: ReadRange,
+): StoredSlice | Promise<StoredSlice> {
+  const { isolation, maxBytes, minOneBatch, offset } = range;
+  const endOffset = partition.readableEnd(isolation);
+  const { aborted, areUsed } = partition.log.producers.transactions;
+  const finish = (slice: LogSlice): StoredSlice | Promise<StoredSlice> => {
+    const chunks = slice.chunks.some(hasEmptyBatch) ? withRecords(slice.chunks) : slice.chunks;
+    if (chunks.length > 0 || slice.sizeBytes === 0) {
+      return {
+        ...slice,
+        chunks,
+        sizeBytes: chunks === slice.chunks ? slice.sizeBytes : sizeOf(chunks),
+        aborted: areUsed && isolation === COMMITTED ? abortedIn(chunks, aborted) : [],
+        isEmptyTail: false,
+      };
+    }
+    if (slice.nextOffset < endOffset) {
+      slice.release?.();
+      return readStoredBatches(partition, { ...range, offset: slice.nextOffset });
+    }
+    const last = slice.chunks.flatMap(batchesOf).slice(-1);
+    return { ...slice, chunks: last, sizeBytes: sizeOf(last), aborted: [], isEmptyTail: true };
+  };
+  const slice = partition.log.read({ offset, maxBytes, minOneBatch, endOffset });
+  return slice instanceof Promise ? slice.then(finish) : finish(slice);
+}
+
+const sizeOf = (chunks: readonly Uint8Array[]): number =>
+  chunks.reduce((sum, { length }) => sum + length, 0);
+
+/** Runs for every chunk that is sent, so it decodes no headers. */
+function hasEmptyBatch(chunk: Uint8Array): boolean {
+  const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
+  for (let at = 0; at < chunk.length; ) {
+    if (view.getInt32(at + RECORD_COUNT_AT) === 0) {
+      return true;
+    }
+    at += LOG_OVERHEAD_BYTES + view.getInt32(at + BATCH_LENGTH_AT);
+  }
+  return false;
+}
+
+const batchesOf = (chunk: Uint8Array): Uint8Array[] =>
+  Array.from(batchHeaders(chunk), ({ header, position }) =>
+    chunk.subarray(position, position + header.sizeBytes),
+  );
+
+const withRecords = (chunks: readonly Uint8Array[]): Uint8Array[] =>
+  chunks.flatMap(batchesOf).filter((batch) => !hasEmptyBatch(batch));
+
+/** Lists each aborted transaction that has records in the chunks, with the first of these. */
+function abortedIn(chunks: readonly Uint8Array[], ranges: AbortedRanges): AbortedTransaction[] {
+  const found: AbortedTransaction[] = [];
+  const awaitingMarker = new Set<number>();
+  for (const chunk of chunks) {
+    for (const { header } of batchHeaders(chunk)) {
+      const { baseOffset, isControl, isTransactional, producerId } = header;
+      if (isControl) {
+        awaitingMarker.delete(producerId);
+      } else if (
+        isTransactional &&
+        !awaitingMarker.has(producerId) &&
+        ranges.has(producerId, baseOffset)
+      ) {
+        awaitingMarker.add(producerId);
+        found.push({ producerId, firstOffset: baseOffset });
+      }
+    }
+  }
+  return found;
+}
