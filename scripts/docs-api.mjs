@@ -25,9 +25,7 @@ function sourcePaths() {
   };
   for (const name of readdirSync(join(root, "packages"))) {
     paths[`@millrace/${name}`] = [join(root, "packages", name, "src/index.ts")];
-  }
-  for (const entry of ["node", "browser", "memory"]) {
-    paths[`@millrace/runtime/${entry}`] = [join(root, `packages/runtime/src/${entry}/index.ts`)];
+    paths[`@millrace/${name}/*`] = [join(root, "packages", name, "src/*/index.ts")];
   }
   return paths;
 }

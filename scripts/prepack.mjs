@@ -15,13 +15,6 @@ execFileSync("npm", ["run", "--silent", "build"], {
   stdio: ["ignore", 2, 2],
   shell: process.platform === "win32",
 });
-if (existsSync(join(folder, "vite.config.js"))) {
-  const vite = join(root, "node_modules", "vite", "bin", "vite.js");
-  execFileSync(process.execPath, [vite, "build", "--logLevel", "warn"], {
-    cwd: folder,
-    stdio: ["ignore", 2, 2],
-  });
-}
 if (!existsSync(join(folder, "dist"))) {
   throw new Error(`${folder}: the build made no dist`);
 }

@@ -72,7 +72,7 @@ export function importProblem(rules, owner, specifier, { mayUseNode, isRuntimeNo
     return `${owner} (floor ${rules.floors[owner]}) imports ${target} (floor ${floor}); imports only point to a lower floor`;
   }
   const subPath = specifier.slice(target.length);
-  if (subPath !== "" && target !== "@millrace/runtime") {
+  if (subPath !== "" && subPath !== "/internal" && target !== "@millrace/runtime") {
     return `${specifier}: packages meet only through their public entry`;
   }
   return undefined;
@@ -133,9 +133,7 @@ function checkSource(rules, owner, folder, path) {
   const mayUseNode = rules.mayUseNode.includes(owner);
   const isRuntime = owner === "@millrace/runtime";
   const isPlatform =
-    owner === "@millrace/simulation" ||
-    rules.pages.includes(owner) ||
-    (isRuntime && /^(node|browser)\//.test(inside));
+    rules.pages.includes(owner) || (isRuntime && /^(node|browser|sim)\//.test(inside));
   const isRuntimeNode = isRuntime && rules.runtimeFoldersWithNode.includes(inside.split("/")[0]);
   if (!isTest) {
     for (const specifier of importsOf(text)) {

@@ -1,6 +1,7 @@
 // A small logger that writes one line per entry to a given function: JSON for machines, or text for a terminal.
 // It never throws, and no field can break out of its line. Rotation, files and speed are other loggers' business.
 
+import { isError } from "./errors.js";
 import { type LogFields, type Logger, type LogLevel, printable } from "./logger.js";
 
 export interface ConsoleLoggerOptions {
@@ -41,13 +42,13 @@ function plain(value: unknown, depth = 0): unknown {
   if (depth >= MAX_DEPTH) {
     return "[deeper]";
   }
-  if (value instanceof Error) {
+  if (isError(value)) {
     const { name, message, stack, cause } = value;
     const code = "code" in value ? value.code : undefined;
     return plain({ name, message, code, stack, cause }, depth);
   }
-  if (value instanceof Uint8Array) {
-    return `[${value.length} bytes]`;
+  if (ArrayBuffer.isView(value)) {
+    return `[${value.byteLength} bytes]`;
   }
   if (Array.isArray(value)) {
     return value.slice(0, MAX_ITEMS).map((item) => plain(item, depth + 1));

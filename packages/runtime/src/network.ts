@@ -78,6 +78,8 @@ export interface Connection {
 export interface DialOptions {
   /** Largest message accepted from the peer, in bytes; a larger one closes the connection (1009). */
   readonly maxFrameBytes: number;
+  /** @deprecated Use `maxFrameBytes`, which takes precedence. */
+  readonly maxMessageBytes?: number;
   readonly connectTimeoutMs: number;
   readonly signal?: AbortSignalLike;
   /**
@@ -149,6 +151,8 @@ export interface HttpResponse {
 export interface ListenLimits {
   /** Largest message from one connection; may be raised per connection by `AcceptedConnection.setMaxFrameBytes`. */
   readonly maxFrameBytes: number;
+  /** @deprecated Use `maxFrameBytes`, which takes precedence. */
+  readonly maxMessageBytes?: number;
   /**
    * Bytes of unfinished messages over all connections. Where they would be more, some sockets are not read until others'
    * messages have ended; a connection is only cut when those that wait hold too much themselves.
@@ -168,6 +172,8 @@ export interface AcceptedConnection extends Connection {
   readonly host: string | undefined;
   /** Raises (or lowers) the message limit of this connection, once it has said hello. */
   setMaxFrameBytes(bytes: number): void;
+  /** @deprecated Use `setMaxFrameBytes`. */
+  setMaxMessageBytes?(bytes: number): void;
 }
 
 /** Why an upgrade is refused, with the HTTP status that says it. */

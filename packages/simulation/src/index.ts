@@ -2,34 +2,34 @@
  * The simulated world: machines with disks, clocks and a network, in virtual time, from one seed.
  * @packageDocumentation
  */
+export { MemoryFileSystem, type MemoryFileSystemOptions } from "@millrace/runtime/memory";
 export {
+  type CrashOptions,
   calmWeather,
+  createSimRuntime,
   type DiskFaults,
+  type DiskOperation,
+  type DiskSnapshot,
   type FaultModel,
   type FaultOptions,
+  type LinkOptions,
+  type MachineClock,
+  type MachineName,
+  type MutationKind,
   type NetworkFaults,
   type NodeFaults,
-  swarmFaults,
-} from "./fault-options.js";
-export type { PowerLossModel } from "./file-inode.js";
-export { MemoryFileSystem, type MemoryFileSystemOptions } from "./memory/memory-file-system.js";
-export { Prng } from "./prng.js";
-export { RealHandleError } from "./real-handles.js";
-export { type MachineClock, SIMULATION_EPOCH_MS } from "./sim-clock.js";
-export type {
-  DiskOperation,
-  DiskSnapshot,
-  MutationKind,
-  OperationKind,
-  SimDisk,
-} from "./sim-disk.js";
-export type { MachineName, SimNetwork } from "./sim-network.js";
-export type { CrashOptions, SimNode, SimRuntimeOptions } from "./sim-node.js";
-export {
-  createSimRuntime,
+  type OperationKind,
+  type PowerLossModel,
+  Prng,
+  RealHandleError,
+  SIMULATION_EPOCH_MS,
+  type SimDisk,
+  type SimNetwork,
+  type SimNode,
+  type SimRuntimeOptions,
   Simulation,
   SimulationDeadlock,
   type SimulationOptions,
   SimulationTimeout,
-} from "./simulation.js";
-export type { LinkOptions } from "./topology.js";
+  swarmFaults,
+} from "@millrace/runtime/sim";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MillraceError } from "@millrace/protocol";
 import type { FileSystem, ServerRuntime } from "@millrace/runtime";
-import { MemoryFileSystem } from "@millrace/simulation";
+import { MemoryFileSystem } from "@millrace/runtime/memory";
 
 export interface BrokerFiles {
   readonly fileSystem: FileSystem;

@@ -2,6 +2,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
+import { nodeClock } from "@millrace/runtime/node";
 import { type ConsumerRecord, Millrace, type TopicSettings } from "millrace";
 import { readTopic } from "./read-topic.js";
 import { TestBroker, type TestClientOptions } from "./test-broker.js";
@@ -145,7 +146,7 @@ export class TestCluster implements AsyncDisposable {
 /** How long `close()` waits for clients. */
 const CLIENTS_GRACE_MS = 2_000;
 
-const pause = (ms = LOOK_MS): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const pause = (ms = LOOK_MS): Promise<void> => nodeClock.sleep(ms);
 
 /**
  * Starts a cluster of real brokers in this process, on free loopback ports, with their files in memory.

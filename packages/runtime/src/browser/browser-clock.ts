@@ -4,6 +4,10 @@ import type { Clock } from "../clock.js";
 import { startLongTimer } from "../long-timer.js";
 import { sleepOn } from "../sleep.js";
 
+// Taken at load, so that fake timers which a test installs later do not stop the client.
+const { clearTimeout, performance, setTimeout } = globalThis;
+const nowMs = Date.now;
+
 const startTimer = (delayMs: number, callback: () => void): (() => void) => {
   const timer = setTimeout(callback, delayMs);
   return () => clearTimeout(timer);
@@ -34,7 +38,7 @@ function createDefer(): (callback: () => void) => void {
 
 export const createBrowserClock = (): Clock => {
   const clock: Clock = {
-    nowMs: () => Date.now(),
+    nowMs,
     monotonicMs: () => performance.now(),
     setTimer: (delayMs, callback) => startLongTimer(startTimer, delayMs, callback),
     sleep: (delayMs, signal) => sleepOn(clock, delayMs, signal),

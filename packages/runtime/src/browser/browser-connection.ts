@@ -3,6 +3,7 @@
 
 import type { Clock, Timer } from "../clock.js";
 import { closeReasonText } from "../close-reason.js";
+import { toError } from "../errors.js";
 import type { Connection, ConnectionEvents } from "../network.js";
 import { OPEN, type WebSocketLike } from "./web-socket-like.js";
 
@@ -150,7 +151,7 @@ export class BrowserConnection implements Connection {
     try {
       call(this.#events);
     } catch (error) {
-      this.#error ??= error instanceof Error ? error : new Error(String(error));
+      this.#error ??= toError(error);
       this.terminate();
     }
   }

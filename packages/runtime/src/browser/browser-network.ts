@@ -2,6 +2,7 @@
 // that), so refusals of every kind are `UNREACHABLE`.
 
 import type { Clock } from "../clock.js";
+import { frameLimitOf } from "../deprecated.js";
 import {
   type Connection,
   type ConnectionEvents,
@@ -60,7 +61,8 @@ export class BrowserNetwork implements Network {
     options: DialOptions,
     attach: (connection: Connection) => ConnectionEvents,
   ): Promise<Connection> {
-    const { signal, connectTimeoutMs, maxFrameBytes } = options;
+    const { signal, connectTimeoutMs } = options;
+    const maxFrameBytes = frameLimitOf(options);
     const webSocket = new (this.#webSocket ?? platformWebSocket())(url, [SUB_PROTOCOL]);
     webSocket.binaryType = "arraybuffer";
     return new Promise((resolve, reject) => {

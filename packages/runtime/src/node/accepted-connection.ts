@@ -8,6 +8,7 @@ import type { AcceptedConnection } from "../network.js";
 import type { DirectSocket } from "./direct-socket.js";
 import { FrameMeter } from "./frame-meter.js";
 import type { PartialMessage, PartialMessages } from "./partial-messages.js";
+import { monotonicMs, setImmediate } from "./real-time.js";
 import { WebSocketConnection } from "./websocket-connection.js";
 import { dropUnfinishedMessage, setReceiverLimit } from "./websocket-options.js";
 
@@ -65,6 +66,11 @@ export class NodeAcceptedConnection extends WebSocketConnection implements Accep
     this.#direct?.start({ onBytes: (bytes) => this.#onBytes(bytes), onMessage }, head);
   }
 
+  /** @deprecated Use `setMaxFrameBytes`. */
+  setMaxMessageBytes(bytes: number): void {
+    this.setMaxFrameBytes(bytes);
+  }
+
   setMaxFrameBytes(bytes: number): void {
     this.#meter.maxFrameBytes = bytes;
     if (this.#direct !== undefined) {
@@ -79,7 +85,7 @@ export class NodeAcceptedConnection extends WebSocketConnection implements Accep
   }
 
   override resumeReading(): void {
-    this.#partialMessages.resume(this.#partial, performance.now());
+    this.#partialMessages.resume(this.#partial, monotonicMs());
     super.resumeReading();
   }
 
@@ -105,12 +111,12 @@ export class NodeAcceptedConnection extends WebSocketConnection implements Accep
       totalBytes: meter.announcedBytes,
       messageCount: meter.messageCount,
       dataBytes: () => meter.dataBytes,
-      nowMs: performance.now(),
+      nowMs: monotonicMs(),
     });
   }
 
   #forgetPartial(): void {
-    this.#partialMessages.forget(this.#partial, performance.now());
+    this.#partialMessages.forget(this.#partial, monotonicMs());
   }
 
   #cutIfOpen(): void {

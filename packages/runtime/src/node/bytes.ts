@@ -5,9 +5,9 @@ export function toUint8Array(data: Buffer | ArrayBuffer | Buffer[]): Uint8Array 
   if (Array.isArray(data)) {
     return toUint8Array(Buffer.concat(data));
   }
-  return data instanceof ArrayBuffer
-    ? new Uint8Array(data)
-    : new Uint8Array(data.buffer, data.byteOffset, data.length);
+  return ArrayBuffer.isView(data)
+    ? new Uint8Array(data.buffer, data.byteOffset, data.length)
+    : new Uint8Array(data);
 }
 
 /** Smaller messages share memory, whatever Node's pool is: 8 KiB in Node 20, 64 KiB in Node 26. */

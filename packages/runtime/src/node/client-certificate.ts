@@ -4,6 +4,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import type { ClientCertificate } from "../network.js";
+import { nowMs } from "./real-time.js";
 
 /** Node takes the first certificate out of the chain each time it is asked, so it is asked once. */
 const known = new WeakMap<TLSSocket, ClientCertificate | string>();
@@ -21,7 +22,7 @@ export function examineClient(socket: TLSSocket): void {
   const expiresAtMs = Date.parse(shown.validTo);
   if (!socket.authorized) {
     known.set(socket, String(socket.authorizationError));
-  } else if (Date.now() < expiresAtMs) {
+  } else if (nowMs() < expiresAtMs) {
     known.set(socket, { names: namesIn(shown), expiresAtMs });
   } else {
     // A session that is taken up again was checked when it began.

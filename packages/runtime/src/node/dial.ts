@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from "node:http";
 import type { createConnection, Socket, TcpNetConnectOpts } from "node:net";
-import { WebSocket } from "ws";
+import { frameLimitOf } from "../deprecated.js";
 import { printable } from "../logger.js";
 import {
   type Connection,
@@ -17,9 +17,11 @@ import { DialedConnection } from "./dialed-connection.js";
 import { DialedSocket } from "./dialed-socket.js";
 import { errnoOf } from "./file-errors.js";
 import { createScratch } from "./own-socket.js";
+import { clearTimeout, setTimeout } from "./real-time.js";
 import { certificateProblem, connectTls, speaksNoTls } from "./tls-dial.js";
 import type { TlsTrust } from "./tls-trust.js";
 import { KEEP_ALIVE_DELAY_MS, webSocketOptions } from "./websocket-options.js";
+import { WebSocket } from "./ws.js";
 
 /** How much of a refusal's body becomes part of the error. */
 const MAX_REFUSAL_BYTES = 1_024;
@@ -79,7 +81,8 @@ function readRefusal(
 /** See `Network.dial`. The sockets share one buffer: what a read puts there is taken from there before the next. */
 export function createDial(trust: TlsTrust = {}): Network["dial"] {
   const scratch = createScratch();
-  return (url, options, attach) => dial(url, { ...options, scratch, trust }, attach);
+  return (url, options, attach) =>
+    dial(url, { ...options, maxFrameBytes: frameLimitOf(options), scratch, trust }, attach);
 }
 
 interface InnerOptions extends DialOptions {

@@ -1,6 +1,7 @@
 // Node's file errors in the port's words.
 
 import { constants } from "node:os";
+import { isError, toError } from "../errors.js";
 import { FileError, type FileErrorCode } from "../file-system.js";
 
 const codes: Readonly<Record<string, FileErrorCode>> = {
@@ -18,10 +19,10 @@ const codes: Readonly<Record<string, FileErrorCode>> = {
 
 /** The errno name of a system error, as Node reports it; Node 20 has only a number for `EDQUOT`. */
 export function errnoOf(error: unknown): string | undefined {
-  if (error instanceof Error && "errno" in error && error.errno === -constants.errno.EDQUOT) {
+  if (isError(error) && "errno" in error && error.errno === -constants.errno.EDQUOT) {
     return "EDQUOT";
   }
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = isError(error) && "code" in error ? error.code : undefined;
   return typeof code === "string" ? code : undefined;
 }
 
@@ -31,7 +32,7 @@ export function toFileError(error: unknown, operation: string, path: string): Fi
     return error;
   }
   const errno = errnoOf(error);
-  const why = error instanceof Error ? error.message : String(error);
+  const why = toError(error).message;
   const code = codes[errno ?? ""] ?? "IO_ERROR";
   return new FileError(code, path, `cannot ${operation} ${path}: ${why}`, { cause: error });
 }

@@ -4,6 +4,7 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
+import { toError } from "../errors.js";
 import type { HttpRequest, HttpResponse } from "../network.js";
 import { errnoOf } from "./file-errors.js";
 
@@ -79,7 +80,7 @@ export async function answerRequest(
     if (!response.headersSent) {
       writeResponse(response, { status: 500, body: "internal error\n" });
     }
-    return error instanceof Error ? error : new Error(String(error));
+    return toError(error);
   }
 }
 

@@ -4,8 +4,8 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { type WebSocket, WebSocketServer } from "ws";
 import { BufferPool } from "../buffer-pool.js";
+import { frameLimitOf } from "../deprecated.js";
 import {
   type Listener,
   type ListenOptions,
@@ -21,8 +21,10 @@ import { bind } from "./listen-error.js";
 import { NEWCOMERS_MAX, Newcomers } from "./newcomers.js";
 import { createScratch } from "./own-socket.js";
 import { PartialMessages, TURNS_INTERVAL_MS } from "./partial-messages.js";
+import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "./real-time.js";
 import { SizedConnection } from "./sized-connection.js";
 import { KEEP_ALIVE_DELAY_MS, webSocketOptions } from "./websocket-options.js";
+import { type WebSocket, WebSocketServer } from "./ws.js";
 
 const MAX_HEADER_BYTES = 8 * 1024;
 const KEEP_ALIVE_TIMEOUT_MS = 5_000;
@@ -89,12 +91,12 @@ class NodeListener implements Listener {
       ...webSocketOptions,
       noServer: true,
       clientTracking: false,
-      maxPayload: options.limits.maxFrameBytes,
+      maxPayload: frameLimitOf(options.limits),
       handleProtocols: () => SUB_PROTOCOL,
     });
     this.#serve();
     const sweepMs = Math.max(20, Math.min(1_000, partialMessageTimeoutMs / 4));
-    this.#sweep = setInterval(() => this.#partialMessages.sweep(performance.now()), sweepMs);
+    this.#sweep = setInterval(() => this.#partialMessages.sweep(monotonicMs()), sweepMs);
     this.#sweep.unref();
   }
 
@@ -159,7 +161,7 @@ class NodeListener implements Listener {
   /** Until no connection is held back any more. */
   #takeTurns(): void {
     this.#turns ??= setInterval(() => {
-      if (!this.#partialMessages.takeTurns(performance.now())) {
+      if (!this.#partialMessages.takeTurns(monotonicMs())) {
         clearInterval(this.#turns);
         this.#turns = undefined;
       }
@@ -207,7 +209,7 @@ class NodeListener implements Listener {
       return;
     }
     this.#newcomers.settle(request.socket);
-    const { maxFrameBytes } = this.#options.limits;
+    const maxFrameBytes = frameLimitOf(this.#options.limits);
     const [scratch, pool] = [this.#scratch, this.#pool];
     const direct = DirectSocket.takeOver(socket, { maxFrameBytes, scratch, pool });
     const use = direct === undefined ? { socket, head } : { socket: direct.socket, head: noBytes };
@@ -227,7 +229,7 @@ class NodeListener implements Listener {
     const connection = new SizedConnection({
       accepted,
       scratch: this.#scratch,
-      maxFrameBytes: this.#options.limits.maxFrameBytes,
+      maxFrameBytes: frameLimitOf(this.#options.limits),
       partialMessages: this.#partialMessages,
       onViolation: (reason) => this.#report(accepted, reason),
       onClosed: (closed) => this.#forget(closed),
@@ -279,7 +281,7 @@ class NodeListener implements Listener {
     const { webSocket, socket, head } = upgraded;
     const connection = new NodeAcceptedConnection({
       ...upgraded,
-      maxFrameBytes: this.#options.limits.maxFrameBytes,
+      maxFrameBytes: frameLimitOf(this.#options.limits),
       partialMessages: this.#partialMessages,
       onViolation: (reason) => this.#report(socket, reason),
     });

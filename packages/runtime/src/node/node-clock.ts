@@ -4,6 +4,7 @@
 import type { Clock } from "../clock.js";
 import { startLongTimer } from "../long-timer.js";
 import { sleepOn } from "../sleep.js";
+import { clearTimeout, monotonicMs, nowMs, setImmediate, setTimeout } from "./real-time.js";
 
 const startTimer = (delayMs: number, callback: () => void): (() => void) => {
   const timeout = setTimeout(callback, delayMs).unref();
@@ -17,8 +18,8 @@ const startKeepingTimer = (delayMs: number, callback: () => void): (() => void) 
 
 /** The process's clock. */
 export const nodeClock: Clock = {
-  nowMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
+  nowMs,
+  monotonicMs,
   setTimer: (delayMs, callback, { keepsAlive = false } = {}) =>
     startLongTimer(keepsAlive ? startKeepingTimer : startTimer, delayMs, callback),
   sleep: (delayMs, signal) => sleepOn(nodeClock, delayMs, signal),

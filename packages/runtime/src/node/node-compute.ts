@@ -14,8 +14,10 @@ import {
   type ZstdCompressor,
 } from "../codecs/zstd-compress.js";
 import { decompressZstd } from "../codecs/zstd-decompress.js";
+import { zstdFrames } from "../codecs/zstd-frames.js";
 import type { CompressionCodec, ServerCompute } from "../compute.js";
 import { fastestCrc32c } from "./native-crc32c.js";
+import { monotonicMs, setImmediate } from "./real-time.js";
 
 const derive = promisify(pbkdf2);
 
@@ -42,15 +44,15 @@ const plain = (buffer: Buffer): Uint8Array =>
 const TURN_MS = 4;
 
 async function inTurns(steps: Steps<Uint8Array>): Promise<Uint8Array> {
-  let startedMs = performance.now();
+  let startedMs = monotonicMs();
   for (;;) {
     const step = steps.next();
     if (step.done === true) {
       return step.value;
     }
-    if (performance.now() - startedMs >= TURN_MS) {
+    if (monotonicMs() - startedMs >= TURN_MS) {
       await new Promise((resolve) => setImmediate(resolve));
-      startedMs = performance.now();
+      startedMs = monotonicMs();
     }
   }
 }
@@ -86,6 +88,12 @@ function bounded(
       }
     });
   });
+}
+
+/** @throws ComputeError `MALFORMED` when the first frame is truncated */
+function isOneZstdFrame(bytes: Uint8Array): boolean {
+  const [first] = zstdFrames(bytes);
+  return first?.bytes.length === bytes.length;
 }
 
 class NodeCompute implements ServerCompute {
@@ -148,7 +156,8 @@ class NodeCompute implements ServerCompute {
       case "lz4":
         return inTurns(decompressLz4(bytes, maxBytes));
       case "zstd":
-        return zstd === undefined
+        // zlib reads only the first frame, and takes a truncated frame for a complete one.
+        return zstd === undefined || !isOneZstdFrame(bytes)
           ? inTurns(decompressZstd(bytes, maxBytes))
           : bounded(bytes, maxBytes, (options, done) => zstd.zstdDecompress(bytes, options, done));
     }

@@ -20,6 +20,21 @@ describe("Node without zstd in zlib", () => {
     }
   });
 
+  it("agrees with the present Node on several frames and on a truncated one", async () => {
+    const frameOf = (text: string) =>
+      nodeCompute.compress("zstd", createTextEncoder().encode(text));
+    const both = new Uint8Array([...(await frameOf("first ")), ...(await frameOf("second"))]);
+    const truncated = (await frameOf("first ")).subarray(0, -2);
+    for (const compute of [nodeCompute, portableZstdCompute]) {
+      expect(Buffer.from(await compute.decompress("zstd", both, 99)).toString()).toBe(
+        "first second",
+      );
+      await expect(compute.decompress("zstd", truncated, 99)).rejects.toMatchObject({
+        code: "MALFORMED",
+      });
+    }
+  });
+
   it.each(["snappy", "lz4", "zstd"] as const)(
     "lets other work go on while %s expands",
     async (codec) => {

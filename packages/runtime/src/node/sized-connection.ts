@@ -2,6 +2,7 @@
 // framing). Bytes beyond a pause are kept as they came: at most one read.
 
 import type { Socket } from "node:net";
+import { toError } from "../errors.js";
 import type {
   AcceptedConnection,
   CloseReason,
@@ -12,6 +13,7 @@ import { messageMemory } from "./bytes.js";
 import { MessageAssembly } from "./message-assembly.js";
 import { ownSocket } from "./own-socket.js";
 import type { PartialMessage, PartialMessages } from "./partial-messages.js";
+import { monotonicMs } from "./real-time.js";
 import { addressOf, localAddressOf } from "./socket-address.js";
 import { securityOf } from "./tls-security.js";
 import { frameMemory, joinWritesOfTurn, writeFramed } from "./websocket-frame.js";
@@ -91,6 +93,11 @@ export class SizedConnection implements AcceptedConnection {
     return this.#socket.destroyed ? 0 : this.#socket.writableLength;
   }
 
+  /** @deprecated Use `setMaxFrameBytes`. */
+  setMaxMessageBytes(bytes: number): void {
+    this.setMaxFrameBytes(bytes);
+  }
+
   setMaxFrameBytes(bytes: number): void {
     this.#maxFrameBytes = bytes;
   }
@@ -118,7 +125,7 @@ export class SizedConnection implements AcceptedConnection {
       return;
     }
     this.#isPaused = false;
-    this.#options.partialMessages.resume(this.#partial, performance.now());
+    this.#options.partialMessages.resume(this.#partial, monotonicMs());
     for (const bytes of this.#unread.splice(0)) {
       this.#onRead(bytes);
     }
@@ -209,14 +216,14 @@ export class SizedConnection implements AcceptedConnection {
       totalBytes: this.#assembly.messageBytes,
       messageCount: this.#messageCount,
       dataBytes: () => this.#receivedBytes,
-      nowMs: performance.now(),
+      nowMs: monotonicMs(),
     });
   }
 
   #drop(): void {
     this.#assembly.drop();
     this.#unread = [];
-    this.#options.partialMessages.forget(this.#partial, performance.now());
+    this.#options.partialMessages.forget(this.#partial, monotonicMs());
   }
 
   #cut(reason: string): void {
@@ -237,7 +244,7 @@ export class SizedConnection implements AcceptedConnection {
     try {
       call(this.#events);
     } catch (error) {
-      this.#fail(error instanceof Error ? error : new Error(String(error)));
+      this.#fail(toError(error));
     }
   }
 }

@@ -10,7 +10,9 @@ import {
   type SecureContextOptions,
   type TLSSocket,
 } from "node:tls";
+import { toError } from "../errors.js";
 import { errnoOf } from "./file-errors.js";
+import { nowMs } from "./real-time.js";
 import type { TlsDialOptions, TlsTrust } from "./tls-trust.js";
 
 /** RFC 5280, section 4.2.1.12: `id-kp-serverAuth`. */
@@ -41,7 +43,7 @@ export function assertUsable(trust: TlsTrust): void {
   try {
     createSecureContext(contextOf(trust));
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = toError(error).message;
     throw new Error(`these certificates and keys cannot be used: ${reason}`, { cause: error });
   }
 }
@@ -103,7 +105,7 @@ function pinProblem(
   if (usages !== undefined && !usages.includes(SERVER_USAGE)) {
     return "its certificate is not for servers";
   }
-  const now = Date.now();
+  const now = nowMs();
   const isOfNow = [shown, issuer].every(
     ({ validFrom, validTo }) => Date.parse(validFrom) <= now && now <= Date.parse(validTo),
   );

@@ -5,6 +5,7 @@ import { promises as fs } from "node:fs";
 import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
 import { errnoOf } from "./file-errors.js";
+import { clearTimeout, setTimeout } from "./real-time.js";
 
 /** `sun_path` holds 108 bytes on Linux and 104 on macOS, with a final zero. */
 const MAX_SOCKET_PATH_BYTES = 103;

@@ -4,6 +4,7 @@
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 import { closeReasonText } from "../close-reason.js";
+import { toError } from "../errors.js";
 import type { CloseReason, Connection, ConnectionEvents, ConnectionSecurity } from "../network.js";
 import { toUint8Array } from "./bytes.js";
 import { addressOf } from "./socket-address.js";
@@ -186,7 +187,7 @@ export class WebSocketConnection implements Connection {
     try {
       call(this.#events);
     } catch (error) {
-      this.fail(error instanceof Error ? error : new Error(String(error)));
+      this.fail(toError(error));
     }
   }
 }

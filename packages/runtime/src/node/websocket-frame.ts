@@ -10,6 +10,7 @@
 //   | Masking key, when M is set (dialer to listener) | payload ... |
 
 import type { Writable } from "node:stream";
+import { nextTick } from "./real-time.js";
 
 const FINAL_BINARY = 0x82;
 const MASKED = 0x80;
@@ -64,7 +65,7 @@ export function joinWritesOfTurn(socket: Corkable): void {
     socket.cork();
     corked.push(socket);
     if (corked.length === 1) {
-      process.nextTick(uncorkAll);
+      nextTick(uncorkAll);
     }
   }
 }

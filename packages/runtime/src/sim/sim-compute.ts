@@ -1,0 +1,81 @@
+// The seam's `Compute`, all of it synchronous: a thread pool would finish in an order that no seed decides. WASM is
+// instantiated outside the microtask queue, so importing this module waits for zstd: it is there before the first
+// event of any simulation.
+
+import {
+  atOnce,
+  compressLz4,
+  compressSnappy,
+  decompressLz4,
+  decompressSnappy,
+  decompressZstd,
+  loadZstdCompressor,
+  tooLarge,
+  ZSTD_LEVEL_DEFAULT,
+} from "../codecs/index.js";
+import { type CompressionCodec, crc32c, type ServerCompute } from "../index.js";
+import { hmacSha256, pbkdf2Sha256, sha256 } from "./hashes.js";
+import { gunzip, gzip } from "./zlib.js";
+
+const compressZstd = await loadZstdCompressor();
+
+export class SimCompute implements ServerCompute {
+  readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
+
+  crc32c(bytes: Uint8Array, seed = 0): number {
+    return crc32c(bytes, seed);
+  }
+
+  sha256(bytes: Uint8Array): Uint8Array {
+    return sha256(bytes);
+  }
+
+  async pbkdf2Sha256(
+    password: Uint8Array,
+    salt: Uint8Array,
+    iterations: number,
+  ): Promise<Uint8Array> {
+    return pbkdf2Sha256(password, salt, iterations);
+  }
+
+  hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
+    return hmacSha256(key, message);
+  }
+
+  async compress(codec: CompressionCodec, bytes: Uint8Array, level?: number): Promise<Uint8Array> {
+    switch (codec) {
+      case "none":
+        return bytes;
+      case "gzip":
+        return gzip(bytes, level);
+      case "snappy":
+        return compressSnappy(bytes);
+      case "lz4":
+        return compressLz4(bytes);
+      case "zstd":
+        return compressZstd(bytes, level ?? ZSTD_LEVEL_DEFAULT);
+    }
+  }
+
+  async decompress(
+    codec: CompressionCodec,
+    bytes: Uint8Array,
+    maxBytes: number,
+  ): Promise<Uint8Array> {
+    switch (codec) {
+      case "none":
+        if (bytes.length > maxBytes) {
+          throw tooLarge(maxBytes);
+        }
+        return bytes;
+      case "gzip":
+        return gunzip(bytes, maxBytes);
+      case "snappy":
+        return atOnce(decompressSnappy(bytes, maxBytes));
+      case "lz4":
+        return atOnce(decompressLz4(bytes, maxBytes));
+      case "zstd":
+        return atOnce(decompressZstd(bytes, maxBytes));
+    }
+  }
+}
