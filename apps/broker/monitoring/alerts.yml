@@ -12,6 +12,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not serve"
+      - alert: MillraceOperationStalled
+        expr: millrace_stalled_operations > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Background work on {{ $labels.instance }} keeps failing; millrace cluster health names the cause"
       - alert: MillraceNoController
         expr: max(millrace_controller_silent) > 0
         for: 15s

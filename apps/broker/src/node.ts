@@ -14,6 +14,7 @@ import {
 import { Controller, METADATA_TOPIC, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ListenTls, ServerRuntime } from "@millrace/runtime";
+import { withStallMonitor } from "@millrace/runtime/internal";
 import { LogManager, type LogManagerOptions, type StorageConfig } from "@millrace/storage";
 import { StorageFailedError } from "./exit-codes.js";
 import { createFirstUser, type FirstUser } from "./first-user.js";
@@ -106,8 +107,9 @@ type Closing = () => Promise<void>;
  */
 export async function startNode(options: StartNodeOptions): Promise<Node> {
   const closings: Closing[] = [];
+  const runtime = withStallMonitor(options.runtime);
   try {
-    return await assemble({ ...options, config: withDefaults(options.config) }, closings);
+    return await assemble({ ...options, runtime, config: withDefaults(options.config) }, closings);
   } catch (error) {
     await closeAll(closings, options.runtime);
     throw error;
@@ -166,9 +168,8 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
   const broker = await Broker.start(changeBroker(parts));
   closings.push(() => broker.stop());
   await applyTopics(config.topics ?? [], {
-    clock: runtime.clock,
+    ...runtime,
     controller,
-    logger: runtime.logger,
     whenReady: (topicId) => broker.whenTopicReady(topicId),
   });
   let stopped: Promise<void> | undefined;

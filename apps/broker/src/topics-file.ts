@@ -4,7 +4,8 @@
 import type { ClusterMetadata, CreatedTopic, TopicImage } from "@millrace/controller";
 import { topicConfig } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import type { Clock, Logger } from "@millrace/runtime";
+import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
+import type { Work } from "@millrace/runtime/internal";
 
 export interface TopicSpec {
   readonly name: string;
@@ -112,6 +113,8 @@ export interface ApplyTopicsOptions {
   readonly clock: Pick<Clock, "sleep">;
   readonly controller: ClusterMetadata;
   readonly logger: Logger;
+  /** @internal Shows topics that wait for more brokers in the node's health. */
+  readonly stalls?: ServerRuntime["stalls"];
   /** Waits for a new topic's logs. */
   readonly whenReady: (topicId: string) => Promise<string | undefined>;
 }
@@ -148,6 +151,7 @@ export async function applyTopics(
   if (waiting.length > 0) {
     for (const { name, message } of waiting) {
       logger.warn({ topic: name, reason: message }, "a topic waits until more brokers have joined");
+      options.stalls?.blocked(creationOf(name), message);
     }
     const names = new Set(waiting.map(({ name }) => name));
     createLater(
@@ -180,6 +184,11 @@ async function whenReachable<T>(
   }
 }
 
+const creationOf = (subject: string): Work => ({
+  operation: "creating topics of the topics file",
+  subject,
+});
+
 const needsBrokers = ({ error }: CreatedTopic): boolean => error === "INVALID_REPLICATION_FACTOR";
 
 /** Returns those that are refused. All nodes of a cluster may have the same file, so a topic may be there by now. */
@@ -197,7 +206,7 @@ async function createTopics(
   return created.filter(({ error }) => error !== "NONE" && error !== "TOPIC_ALREADY_EXISTS");
 }
 
-/** Tries again whenever a broker has registered, until all are there. */
+/** Tries again whenever a broker has registered or a topic was created, until all are there. */
 function createLater(topics: readonly TopicSpec[], options: ApplyTopicsOptions): void {
   let left = topics;
   let isDue = true;
@@ -208,6 +217,12 @@ function createLater(topics: readonly TopicSpec[], options: ApplyTopicsOptions):
       isDue = false;
       const refused = await createTopics(left, options);
       const names = new Set(refused.map(({ name }) => name));
+      for (const { name } of left.filter((topic) => !names.has(topic.name))) {
+        options.stalls?.resolved(creationOf(name));
+      }
+      for (const { name, message } of refused) {
+        options.stalls?.blocked(creationOf(name), message);
+      }
       left = left.filter(({ name }) => names.has(name));
     }
     isBusy = false;
@@ -218,11 +233,12 @@ function createLater(topics: readonly TopicSpec[], options: ApplyTopicsOptions):
   const start = (): void => {
     attempt().catch((error: unknown) => {
       isBusy = false;
+      isDue = true;
       options.logger.warn({ error }, "topics of the topics file cannot be created yet");
     });
   };
   const unsubscribe = options.controller.subscribe((records) => {
-    isDue ||= records.some(({ kind }) => kind === "registerBroker");
+    isDue ||= records.some(({ kind }) => kind === "registerBroker" || kind === "topic");
     if (isDue && !isBusy) {
       start();
     }

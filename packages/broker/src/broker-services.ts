@@ -17,6 +17,7 @@ import type { FreshMetadata } from "./nodes/fresh-metadata.js";
 import type { NodeRequests } from "./nodes/node-requests.js";
 import type { Audit } from "./operations/audit.js";
 import type { BrokerFigures } from "./operations/broker-figures.js";
+import type { ClusterStalls } from "./operations/cluster-stalls.js";
 import type { NodeStats } from "./operations/node-stats.js";
 import type { RefusedNodes } from "./operations/refused-nodes.js";
 import type { Registration } from "./operations/registration.js";
@@ -46,6 +47,8 @@ export interface BrokerServices {
   readonly partitions: PartitionSet;
   readonly registration: Registration;
   readonly refusedNodes: RefusedNodes;
+  /** Background work that keeps failing, on any broker. */
+  readonly stalls: ClusterStalls;
   readonly sessions: FetchSessions;
   /** Of followers on other nodes, by connection. */
   readonly replicaSessions: WeakMap<object, ReplicaSession>;

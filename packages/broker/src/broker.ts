@@ -5,6 +5,7 @@
 import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
 import { FRAME_OVERHEAD_BYTES } from "@millrace/protocol";
 import { type Logger, randomUuid, type ServerRuntime } from "@millrace/runtime";
+import { type StallMonitor, withStallMonitor } from "@millrace/runtime/internal";
 import type { Log, LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./broker-config.js";
 import type { BrokerServices } from "./broker-services.js";
@@ -24,6 +25,11 @@ import { type NodeRequests, noNodes } from "./nodes/node-requests.js";
 import { clientUrls } from "./nodes/node-url.js";
 import { Audit } from "./operations/audit.js";
 import { BrokerFigures, type ProcessFigures, unknownProcess } from "./operations/broker-figures.js";
+import {
+  ClusterStalls,
+  describeStall,
+  STALL_REPORT_INTERVAL_MS,
+} from "./operations/cluster-stalls.js";
 import type { BrokerStatus, Health } from "./operations/health.js";
 import { Housekeeping } from "./operations/housekeeping.js";
 import { metricsText } from "./operations/metrics.js";
@@ -70,10 +76,14 @@ export interface BrokerOptions extends LoginSettings {
   readonly controllerLink?: ControllerLink | undefined;
 }
 
+interface MonitoredOptions extends BrokerOptions {
+  readonly runtime: ServerRuntime & { readonly stalls: StallMonitor };
+}
+
 export class Broker {
   /** Resolves when the broker had to stop by itself: its storage failed. Never rejects. */
   readonly failed: Promise<Error>;
-  readonly #options: BrokerOptions;
+  readonly #options: MonitoredOptions;
   readonly #logger: Logger;
   readonly #services: BrokerServices;
   readonly #housekeeping: Housekeeping;
@@ -87,7 +97,7 @@ export class Broker {
   readonly #groupAges = new GroupAges();
 
   private constructor(
-    options: BrokerOptions,
+    options: MonitoredOptions,
     partitions: PartitionSet,
     registration: Registration,
   ) {
@@ -95,7 +105,7 @@ export class Broker {
     this.#options = options;
     this.#logger = runtime.logger.child({ component: "broker", nodeId: logs.nodeId });
     this.#startedAtMs = runtime.clock.monotonicMs();
-    this.#housekeeping = new Housekeeping(runtime.clock, this.#logger);
+    this.#housekeeping = new Housekeeping({ ...runtime, logger: this.#logger });
     const figures = options.figures ?? new BrokerFigures();
     const responses = new ByteBudget(config["queued.max.response.bytes"]);
     const freshMetadata = new FreshMetadata(runtime.clock, controller);
@@ -111,6 +121,12 @@ export class Broker {
       partitions,
       registration,
       refusedNodes: new RefusedNodes(runtime.clock),
+      stalls: new ClusterStalls({
+        clock: runtime.clock,
+        monitor: runtime.stalls,
+        controller,
+        nodes,
+      }),
       sessions: new FetchSessions({
         maxSessions: config["max.incremental.fetch.session.cache.slots"],
         maxPartitions: ALL_SESSIONS_PARTITIONS_MAX,
@@ -148,13 +164,15 @@ export class Broker {
 
   /** Registers, gives every partition its log, and serves. */
   static async start(options: BrokerOptions): Promise<Broker> {
-    const { runtime, logs, controller, config, nodes } = options;
+    const { logs, controller, config, nodes } = options;
+    const runtime = withStallMonitor(options.runtime);
     const incarnationId = randomUuid(runtime.random);
     const registration = new Registration({
       clock: runtime.clock,
       controller,
       nodes: options.nodes ?? noNodes,
       logger: runtime.logger,
+      stalls: runtime.stalls,
       sessionTimeoutMs: config["broker.session.timeout.ms"],
       createRequest: () => ({
         nodeId: logs.nodeId,
@@ -183,7 +201,7 @@ export class Broker {
       replication,
       topicDefaults: config.topicDefaults,
     });
-    const broker = new Broker(options, partitions, registration);
+    const broker = new Broker({ ...options, runtime }, partitions, registration);
     broker.#run();
     return broker;
   }
@@ -219,6 +237,7 @@ export class Broker {
       disk: logs.isDiskFull ? "full" : "ok",
       quarantined: namesOf((log) => log.state === "quarantined"),
       uncleanable: namesOf((log) => log.uncleanable !== undefined),
+      stalls: runtime.stalls.list().map(describeStall),
       connections: listener.connectionCount,
       cleaner: logs.cleaner.totals,
       scrub: logs.scrubTotals,
@@ -258,6 +277,7 @@ export class Broker {
       ...this.#options,
       ...this.#services,
       status: this.#currentStatus,
+      stallCount: this.#options.runtime.stalls.list().length,
       connections: this.#options.listener.connectionCount,
       requestQueueBytes: this.#connections.queuedBytes,
       responseQueueBytes: responses.usedBytes,
@@ -306,6 +326,11 @@ export class Broker {
       name: "statistics",
       intervalMs: STATS_INTERVAL_MS,
       run: () => this.#services.stats.take(runtime.clock.monotonicMs()),
+    });
+    this.#housekeeping.start({
+      name: "stall reports",
+      intervalMs: STALL_REPORT_INTERVAL_MS,
+      run: () => this.#services.stalls.publish(),
     });
     this.#currentStatus = "running";
     this.#services.logins.warnOfGaps();

@@ -39,15 +39,20 @@ export interface ControllerOutage {
 /** Names that a message has room for. */
 const EXAMPLES_MAX = 3;
 
-/** @param refusals why nodes were not let in, with what to do */
+/**
+ * @param refusals why nodes were not let in, with what to do
+ * @param stalls background work of the brokers that keeps failing
+ */
 export function clusterProblems(
   image: MetadataImage,
   {
     outage,
     refusals = [],
+    stalls = [],
   }: {
     readonly outage?: ControllerOutage | undefined;
     readonly refusals?: readonly string[];
+    readonly stalls?: readonly ClusterProblem[];
   } = {},
 ): readonly ClusterProblem[] {
   const partitions = [...image.topicsById.values()].flatMap((topic) =>
@@ -66,9 +71,10 @@ export function clusterProblems(
     ...disksFull(image, partitions),
     ...brokersDown(image, partitions),
     ...refusals.map((message) => ({ severity: "warning", message }) as const),
+    ...stalls,
     ...catchingUp(image, partitions, outage),
     ...withoutSpare(image, partitions),
-    ...moving(partitions),
+    ...moving(partitions, stalls.length > 0),
     ...single(image, partitions),
   ];
 }
@@ -248,12 +254,13 @@ function* withoutSpare(
   }
 }
 
-function* moving(partitions: readonly Found[]): Iterable<ClusterProblem> {
+function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<ClusterProblem> {
   const found = partitions.filter(
     ({ partition }) => partition.addingReplicas.length + partition.removingReplicas.length > 0,
   );
   if (found.length > 0) {
-    const message = `Replicas of ${counted(found.length, "partition")} are on their way to other brokers (${examples(found)}): nothing to do.`;
+    const advice = hasStalls ? "the failures above may hold them up" : "nothing to do";
+    const message = `Replicas of ${counted(found.length, "partition")} are on their way to other brokers (${examples(found)}): ${advice}.`;
     yield { severity: "notice", message };
   }
 }

@@ -44,7 +44,7 @@ const HANDOVER_MS = 1_500;
 
 export type ControllerRuntime = Pick<
   ServerRuntime,
-  "clock" | "random" | "compute" | "logger" | "fileSystem"
+  "clock" | "random" | "compute" | "logger" | "fileSystem" | "stalls"
 >;
 
 export interface ControllerOptions {

@@ -19,9 +19,10 @@ import { Waiters } from "./waiters.js";
 const RETRY_MS = 200;
 /** A voter without a leader takes part in an election first. */
 const ELECTION_MS = 3_000;
+const FOLLOWING = { operation: "fetching the metadata" };
 
 export interface MetadataFollowerOptions {
-  readonly runtime: Pick<ServerRuntime, "clock"> & { readonly logger: Logger };
+  readonly runtime: Pick<ServerRuntime, "clock" | "stalls"> & { readonly logger: Logger };
   readonly store: MetadataStore;
   readonly quorum: Quorum;
   readonly nodes: OtherNodes | undefined;
@@ -86,6 +87,7 @@ export class MetadataFollower {
       const electionMs = store.nodes.voters.length === 0 || !store.nodes.isVoter ? 0 : ELECTION_MS;
       const waitMs = this.#leaderlessSinceMs + electionMs - runtime.clock.monotonicMs();
       if (quorum.leaderId !== -1) {
+        runtime.stalls?.resolved(FOLLOWING);
         await this.#news.wait();
       } else if (waitMs > 0) {
         await this.#news.wait(waitMs);
@@ -93,7 +95,9 @@ export class MetadataFollower {
         try {
           await this.#fetch(nodes);
           this.#toldReason = "";
+          runtime.stalls?.resolved(FOLLOWING);
         } catch (error) {
+          runtime.stalls?.retrying(FOLLOWING, error);
           this.#tell(reasonOf(error));
           this.#foundId = -1;
           await this.#news.wait(RETRY_MS);

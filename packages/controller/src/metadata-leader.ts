@@ -19,6 +19,7 @@ import { LedLog } from "./quorum/led-log.js";
 import type { Quorum } from "./quorum/quorum.js";
 
 const RETRY_MS = 200;
+const TAKING_OVER = { operation: "taking over as the active controller" };
 
 export interface MetadataLeaderOptions {
   readonly runtime: ControllerRuntime & { readonly logger: Logger };
@@ -96,6 +97,7 @@ export class MetadataLeader {
       batch.append({ key: null, value, timestamp: clock.nowMs() });
       const outcome = log.append(batch.build({ compute }), { mayUseReserve: true });
       if (!outcome.ok) {
+        runtime.stalls?.retrying(TAKING_OVER, outcome.message);
         logger.error({ reason: outcome.message }, "this node cannot decide the metadata yet");
         clock.setTimer(RETRY_MS, () => {
           if (quorum.isLeading && quorum.term === epoch && this.#term === undefined) {
@@ -105,6 +107,7 @@ export class MetadataLeader {
         return;
       }
     }
+    runtime.stalls?.resolved(TAKING_OVER);
     this.#term = { epoch, log, fromOffset: log.endOffset, hasBegun: false };
     quorum.logChanged();
     this.#beginIfReady();

@@ -158,6 +158,7 @@ export const apis = {
     transactions.abortTransactionResponse,
   ),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
+  reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   coordinateTxn: forNodes(
     1003,
     transactions.coordinateTxnRequest,

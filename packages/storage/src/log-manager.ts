@@ -231,9 +231,9 @@ export class LogManager {
     nowMs: number,
     committedOffsetOf: (log: Log) => number = (log) => log.flushedOffset,
   ): Promise<number> {
-    const { logger } = this.#runtime;
+    const { logger, stalls } = this.#runtime;
     const idleSinceMs = nowMs - this.#storage.producerIdExpirationMs;
-    return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger });
+    return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger, stalls });
   }
 
   /** Writes and syncs all that is queued, marks the shutdown as clean, unlocks. After a failure: only unlocks. */

@@ -7,7 +7,10 @@ import type { OpenDirectoryOptions } from "./directory/data-directory.js";
 import type { RecoveryProgress } from "./log-types.js";
 import type { ProducerState } from "./state/producer-state.js";
 
-export type StorageRuntime = Pick<ServerRuntime, "clock" | "random" | "fileSystem" | "logger"> &
+export type StorageRuntime = Pick<
+  ServerRuntime,
+  "clock" | "random" | "fileSystem" | "logger" | "stalls"
+> &
   Pick<ClientRuntime, "compute">;
 
 export interface StorageConfig {

@@ -11,6 +11,7 @@ import { Shard } from "@millrace/coordinator";
 import { GroupCoordinator, groupPartition } from "@millrace/groups";
 import { isMillraceError, MillraceError, type ProducerId, type TopicId } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
+import type { Work } from "@millrace/runtime/internal";
 import { TransactionCoordinator } from "@millrace/transactions";
 import type { BrokerConfig } from "../broker-config.js";
 import type { NodeRequests } from "../nodes/node-requests.js";
@@ -45,6 +46,11 @@ interface Led {
 
 /** One commit may hold the progress of many partitions. */
 const MESSAGE_BYTES_MAX = 1_048_588;
+
+const loadingOf = ({ topic, partition }: Partition): Work => ({
+  operation: "loading groups and transactions",
+  subject: `${topic}-${partition}`,
+});
 
 export class GroupCoordinators {
   /** They live on the same logs, so that a transaction and the positions that it commits can be one batch. */
@@ -238,6 +244,7 @@ export class GroupCoordinators {
 
   #resign(partition: Partition, { log, groups, transactions }: Led): void {
     this.#led.delete(partition);
+    this.#options.runtime.stalls?.resolved(loadingOf(partition));
     groups.stop();
     transactions.stop();
     log.lose();
@@ -311,6 +318,7 @@ export class GroupCoordinators {
       transactions.stop();
       const isOver = isMillraceError(error) && error.code === "NOT_COORDINATOR";
       if (!isOver && this.#led.get(partition)?.log === log) {
+        this.#options.runtime.stalls?.blocked(loadingOf(partition), error);
         this.#logger.error(
           { topic: CONSUMER_OFFSETS_TOPIC, partition: partition.partition, error },
           "the groups of this partition cannot be served",

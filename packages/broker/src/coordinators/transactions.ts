@@ -101,7 +101,23 @@ export class Transactions {
   }
 
   /** Resolves when the partition has the marker, or is gone for good. @throws MillraceError why not; try again */
-  async mark({ partition, topicId }: Place, marker: CoordinatorMarker): Promise<void> {
+  async mark(place: Place, marker: CoordinatorMarker): Promise<void> {
+    const { controller, runtime } = this.#options;
+    const topic = controller.image.topicsById.get(place.topicId)?.name ?? place.topicId;
+    const work = {
+      operation: "writing transaction markers",
+      subject: `${topic}-${place.partition}`,
+    };
+    try {
+      await this.#markAtLeader(place, marker);
+      runtime.stalls?.resolved(work);
+    } catch (error) {
+      runtime.stalls?.retrying(work, error);
+      throw error;
+    }
+  }
+
+  async #markAtLeader({ partition, topicId }: Place, marker: CoordinatorMarker): Promise<void> {
     const { controller, nodes } = this.#options;
     if (!controller.image.topicsById.has(topicId)) {
       // Changes nothing; its answer comes when the image here is as new as the controller's.

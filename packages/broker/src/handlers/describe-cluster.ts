@@ -46,7 +46,11 @@ export const describeCluster: Handler<"describeCluster"> = (broker, _request, ca
       topicCount: mayLookCloser ? image.topicsById.size : 0,
       partitionCount: mayLookCloser ? image.partitionCount : 0,
       problems: mayLookCloser
-        ? clusterProblems(image, { outage, refusals: broker.refusedNodes.reasons })
+        ? clusterProblems(image, {
+            outage,
+            refusals: broker.refusedNodes.reasons,
+            stalls: broker.stalls.problems(),
+          })
         : [],
       voters: voters.map((nodeId) => ({
         nodeId,

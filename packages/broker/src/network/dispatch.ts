@@ -50,6 +50,7 @@ import {
   electLeaders,
   unregisterBroker,
 } from "../handlers/replicas.js";
+import { reportStalls } from "../handlers/stalls.js";
 import { createToken, describeTokens, revokeToken } from "../handlers/tokens.js";
 import {
   abortTransaction,
@@ -112,6 +113,7 @@ const handlers: { readonly [N in ApiName]: Handler<N> } = {
   consumerGroupDescribe,
   deleteGroups,
   replicaProgress,
+  reportStalls,
   envelope,
   brokerHeartbeat,
   fetchSnapshot,

@@ -51,6 +51,7 @@ const REFUSED_LOGINS_MAX = 10;
 const ANONYMOUS = { name: "ANONYMOUS", loginName: "ANONYMOUS" };
 const RETRY_MS = 2_000;
 const WRITE_TIMEOUT_MS = 10_000;
+const WRITING = { operation: "writing the audit log" };
 
 /** Who asked. */
 interface Asking {
@@ -213,7 +214,9 @@ export class Audit implements LoginWatch {
         this.#waiting.splice(0, events.length);
         this.#leftOut -= leftOut;
         this.#hasTold = false;
+        this.#options.runtime.stalls?.resolved(WRITING);
       } catch (error) {
+        this.#options.runtime.stalls?.retrying(WRITING, error);
         if (!this.#hasTold) {
           this.#hasTold = true;
           this.#logger.error(

@@ -18,6 +18,8 @@ export interface Health {
   readonly quarantined: readonly string[];
   /** Compacted partitions that the log cleaner leaves alone because it cannot clean them. */
   readonly uncleanable: readonly string[];
+  /** Background work that keeps failing, each with its cause. Absent while the broker starts. */
+  readonly stalls?: readonly string[];
   readonly connections: number;
   /** What the log cleaner has done since the start. */
   readonly cleaner: CleanerTotals;

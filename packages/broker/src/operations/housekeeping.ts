@@ -1,7 +1,10 @@
 // What a broker does from time to time: retention, closing idle connections, another try for logs that could
 // not be created. One timer each; a round that is still running is not started again.
 
-import type { Clock, Logger, Timer } from "@millrace/runtime";
+import type { ServerRuntime, Timer } from "@millrace/runtime";
+
+/** A task that runs less often counts as stalled after a single failure. */
+const RETRY_LOOP_MS_MAX = 5_000;
 
 export interface HousekeepingTask {
   readonly name: string;
@@ -9,23 +12,23 @@ export interface HousekeepingTask {
   run(): unknown;
 }
 
+type HousekeepingRuntime = Pick<ServerRuntime, "clock" | "logger" | "stalls">;
+
 export class Housekeeping {
-  readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #runtime: HousekeepingRuntime;
   readonly #timers = new Map<HousekeepingTask, Timer>();
   readonly #running = new Set<Promise<void>>();
   #isStopped = false;
 
-  constructor(clock: Clock, logger: Logger) {
-    this.#clock = clock;
-    this.#logger = logger;
+  constructor(runtime: HousekeepingRuntime) {
+    this.#runtime = runtime;
   }
 
   start(task: HousekeepingTask): void {
     if (this.#isStopped) {
       return;
     }
-    const timer = this.#clock.setTimer(task.intervalMs, () => {
+    const timer = this.#runtime.clock.setTimer(task.intervalMs, () => {
       const round = this.#runOnce(task).finally(() => {
         this.#running.delete(round);
         this.start(task);
@@ -45,10 +48,14 @@ export class Housekeeping {
   }
 
   async #runOnce(task: HousekeepingTask): Promise<void> {
+    const { logger, stalls } = this.#runtime;
+    const work = { operation: `the periodic task "${task.name}"` };
     try {
       await task.run();
+      stalls?.resolved(work);
     } catch (error) {
-      this.#logger.error({ task: task.name, error }, "housekeeping failed; it is tried again");
+      stalls?.[task.intervalMs <= RETRY_LOOP_MS_MAX ? "retrying" : "blocked"](work, error);
+      logger.error({ task: task.name, error }, "housekeeping failed; it is tried again");
     }
   }
 }

@@ -70,4 +70,5 @@ export const withoutNames = (health: Health): Health => ({
   ...health,
   quarantined: health.quarantined.map(() => "a partition"),
   uncleanable: health.uncleanable.map(() => "a partition"),
+  stalls: (health.stalls ?? []).map(() => "an operation"),
 });

@@ -13,6 +13,9 @@ const histogram = (help: string): MetricMeaning => ({ type: "histogram", help })
 export const metricsCatalogue = {
   millrace_build_info: gauge("1, with the versions of the broker and of Node as labels."),
   millrace_ready: gauge("1 while the broker serves."),
+  millrace_stalled_operations: gauge(
+    "Background operations that keep failing; /health names their causes.",
+  ),
   millrace_connections: gauge("Open connections of clients."),
   millrace_connections_opened_total: counter("Connections that were accepted."),
   millrace_connections_refused_total: counter("Connections that were refused or cut, by reason."),

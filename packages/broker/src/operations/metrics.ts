@@ -34,6 +34,8 @@ export interface MetricsSource {
   readonly registration: Pick<Registration, "isControllerSilent">;
   readonly figures: BrokerFigures;
   readonly status: BrokerStatus;
+  /** Background operations that keep failing. */
+  readonly stallCount: number;
   readonly softwareVersion: string;
   readonly connections: number;
   readonly requestQueueBytes: number;
@@ -69,6 +71,7 @@ function addNode(text: MetricsText, source: MetricsSource): void {
   text.add("millrace_build_info", 1, { version, node_version });
   text.add("millrace_ready", source.status === "running" ? 1 : 0);
   text.add("millrace_controller_silent", source.registration.isControllerSilent ? 1 : 0);
+  text.add("millrace_stalled_operations", source.stallCount);
   text.add("millrace_connections", source.connections);
   text.add("millrace_connections_opened_total", figures.openedConnections);
   text.add("millrace_failed_logins_total", figures.failedLogins);

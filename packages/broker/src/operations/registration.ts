@@ -6,6 +6,7 @@
 import type { ClusterMetadata, CommandRequest, PartitionsOfTopic } from "@millrace/controller";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
+import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import { type NodeRequests, noNodes } from "../nodes/node-requests.js";
 
@@ -18,12 +19,14 @@ const HEARTBEATS_PER_SESSION = 5;
 const NEWS_PAUSE_MS = 200;
 /** Without an answer; a controller that stands still is not asked more often. */
 const UNANSWERED_MAX = 3;
+const SESSION = { operation: "the session with the controller" };
 
 export interface RegistrationOptions {
   readonly clock: Clock;
   readonly controller: ClusterMetadata;
   readonly nodes: NodeRequests;
   readonly logger: Logger;
+  readonly stalls: StallMonitor;
   readonly sessionTimeoutMs: number;
   /** What to say, as things are now. */
   readonly createRequest: () => CommandRequest<"registerBroker">;
@@ -98,7 +101,7 @@ export class Registration {
     const request = createRequest();
     try {
       this.#incarnation = await controller.submit("registerBroker", request);
-      this.#toldReason = "";
+      this.#succeeded();
     } catch (error) {
       const isFull = isMillraceError(error) && error.code === "STORAGE_FULL";
       if (!isFull || !controller.image.brokers.has(request.nodeId)) {
@@ -199,7 +202,7 @@ export class Registration {
       } else {
         await nodes.request(controller.controllerId, "brokerHeartbeat", body, options);
       }
-      this.#toldReason = "";
+      this.#succeeded();
     } catch (error) {
       const isOver = isMillraceError(error) && error.code === "STALE_BROKER_EPOCH";
       if (!isOver || this.#incarnation !== incarnation) {
@@ -210,9 +213,15 @@ export class Registration {
     }
   }
 
+  #succeeded(): void {
+    this.#toldReason = "";
+    this.#options.stalls.resolved(SESSION);
+  }
+
   /** Each reason once. Nobody has to hear a broker that has stopped. */
   #tell(error: unknown, message: string): void {
     const reason = reasonOf(error);
+    this.#options.stalls.retrying(SESSION, error);
     if (reason !== this.#toldReason && !this.#isStopped) {
       this.#toldReason = reason;
       this.#options.logger.error({ reason }, message);

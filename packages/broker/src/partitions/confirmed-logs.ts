@@ -2,11 +2,13 @@
 // one that has everything.
 
 import type { ClusterMetadata, PartitionsOfTopic } from "@millrace/controller";
-import type { Logger } from "@millrace/runtime";
+import type { StallMonitor } from "@millrace/runtime/internal";
+
+const CONFIRMING = { operation: "confirming new logs to the controller" };
 
 export class ConfirmedLogs {
   readonly #controller: ClusterMetadata;
-  readonly #logger: Logger;
+  readonly #stalls: StallMonitor | undefined;
   readonly #hosted: (topicId: string, partition: number) => unknown;
   readonly #stopListening: () => void;
   #isConfirming = false;
@@ -15,11 +17,11 @@ export class ConfirmedLogs {
 
   constructor(
     controller: ClusterMetadata,
-    logger: Logger,
+    stalls: StallMonitor | undefined,
     hosted: (topicId: string, partition: number) => unknown,
   ) {
     this.#controller = controller;
-    this.#logger = logger;
+    this.#stalls = stalls;
     this.#hosted = hosted;
     // New topics wait for that. What the former controller left unanswered may never have been written.
     this.#stopListening = controller.onController(() => this.confirm());
@@ -43,14 +45,13 @@ export class ConfirmedLogs {
     }
     const topics = [...this.#unconfirmed()];
     if (topics.length === 0) {
+      this.#stalls?.resolved(CONFIRMING);
       return;
     }
     this.#isConfirming = true;
     this.#controller
       .submit("confirmLogs", { nodeId, brokerEpoch, topics })
-      .catch((error: unknown) => {
-        this.#logger.debug({ error }, "new logs are not confirmed yet");
-      })
+      .catch((error: unknown) => this.#stalls?.retrying(CONFIRMING, error))
       .finally(() => {
         this.#isConfirming = false;
         if (this.#isDueAgain) {

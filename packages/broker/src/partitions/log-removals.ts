@@ -2,7 +2,7 @@
 // committed; what fails here is tried again, at the latest by the next start.
 
 import type { WireErrorName } from "@millrace/protocol";
-import { FileError, type Logger } from "@millrace/runtime";
+import { FileError, type ServerRuntime } from "@millrace/runtime";
 import type { Log, LogManager } from "@millrace/storage";
 import { wireErrorOf } from "../wire-error.js";
 import { inParallel } from "./in-parallel.js";
@@ -23,13 +23,13 @@ export function logProblem(error: unknown): LogProblem {
 
 export class LogRemovals {
   readonly #logs: LogManager;
-  readonly #logger: Logger;
+  readonly #runtime: Pick<ServerRuntime, "logger" | "stalls">;
   readonly #underWay = new Map<string, Promise<void>>();
   readonly #leftovers = new Map<string, { logs: Log[]; problem: LogProblem }>();
 
-  constructor(logs: LogManager, logger: Logger) {
+  constructor(logs: LogManager, runtime: Pick<ServerRuntime, "logger" | "stalls">) {
     this.#logs = logs;
-    this.#logger = logger;
+    this.#runtime = runtime;
   }
 
   /** A new log may have the name of one that goes: it waits for these. None rejects. */
@@ -39,6 +39,8 @@ export class LogRemovals {
 
   /** @param key a topic's id, or that and a partition: what `whenDone` asks for */
   remove(key: string, logs: Promise<readonly Log[]>): void {
+    const { logger, stalls } = this.#runtime;
+    const work = { operation: "deleting logs", subject: key };
     const left: Log[] = [];
     const removal = logs
       .then((all) =>
@@ -52,12 +54,14 @@ export class LogRemovals {
       )
       .then(() => {
         this.#leftovers.delete(key);
+        stalls?.resolved(work);
       })
       .catch((error: unknown) => {
+        stalls?.retrying(work, error);
         const known = this.#leftovers.has(key);
         this.#leftovers.set(key, { logs: left, problem: logProblem(error) });
         if (!known) {
-          this.#logger.error({ key, error }, "a log that is not needed cannot be removed yet");
+          logger.error({ key, error }, "a log that is not needed cannot be removed yet");
         }
       })
       .finally(() => this.#underWay.delete(key));

@@ -28,7 +28,7 @@ import { ProducerOwners } from "./producer-owners.js";
 import { Traffic } from "./traffic.js";
 
 export interface PartitionSetOptions {
-  readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "diagnostics" | "logger">;
+  readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "diagnostics" | "logger" | "stalls">;
   readonly logs: LogManager;
   readonly controller: ClusterMetadata;
   /** Absent on a node that is alone. */
@@ -83,9 +83,11 @@ export class PartitionSet {
     this.#logger = options.runtime.logger.child({ component: "partitions" });
     this.#contents = new CompressedContents(options.runtime);
     this.#producers = new ProducerOwners(options.controller);
-    this.#removals = new LogRemovals(options.logs, this.#logger);
-    this.#confirmed = new ConfirmedLogs(options.controller, this.#logger, (topicId, partition) =>
-      this.hosted(topicId, partition),
+    this.#removals = new LogRemovals(options.logs, { ...options.runtime, logger: this.#logger });
+    this.#confirmed = new ConfirmedLogs(
+      options.controller,
+      options.runtime.stalls,
+      (topicId, partition) => this.hosted(topicId, partition),
     );
     this.#unsubscribe = options.controller.subscribe((records) => this.#follow(records));
   }
@@ -291,9 +293,16 @@ export class PartitionSet {
     this.#topics.set(topicId, topic);
     const before = topic.problem;
     const earlier = [topic.pending, ...this.#removals.underWay];
+    const { controller, runtime } = this.#options;
+    const subject = controller.image.topicsById.get(topicId)?.name ?? topicId;
+    const work = { operation: "creating logs", subject };
     topic.pending = Promise.all(earlier)
-      .then(() => this.#createMissing(topicId, topic))
+      .then(async () => {
+        await this.#createMissing(topicId, topic);
+        runtime.stalls?.resolved(work);
+      })
       .catch((error: unknown) => {
+        runtime.stalls?.retrying(work, error);
         topic.problem = logProblem(error);
         const { message } = topic.problem;
         if (message !== before?.message) {

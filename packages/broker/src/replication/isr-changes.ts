@@ -6,7 +6,9 @@ import {
   takesRecords,
   type IsrProposal as WireProposal,
 } from "@millrace/controller";
+import { MillraceError } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
+import type { StallMonitor, Work } from "@millrace/runtime/internal";
 import { within } from "../within.js";
 import type { ReplicaLeader } from "./replica-leader.js";
 
@@ -18,10 +20,16 @@ const ANSWER_TIMEOUT_MS = 3_000;
 export interface IsrChangesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly stalls: StallMonitor | undefined;
   readonly controller: ClusterMetadata;
   /** `replica.lag.time.max.ms`. */
   readonly lagMaxMs: number;
 }
+
+const workOf = ({ log }: ReplicaLeader): Work => ({
+  operation: "changing the in-sync replicas",
+  subject: `${log.topic}-${log.partition}`,
+});
 
 export class IsrChanges {
   readonly #options: IsrChangesOptions;
@@ -43,6 +51,7 @@ export class IsrChanges {
   remove(leader: ReplicaLeader): void {
     this.#leaders.delete(leader);
     this.#due.delete(leader);
+    this.#options.stalls?.resolved(workOf(leader));
   }
 
   /** Looks soon whether the leader wants another ISR. */
@@ -78,7 +87,9 @@ export class IsrChanges {
       const asked = new Map<ReplicaLeader, WireProposal>();
       for (const leader of this.#due) {
         const proposal = this.#proposalOf(leader);
-        if (proposal !== undefined) {
+        if (proposal === undefined) {
+          this.#options.stalls?.resolved(workOf(leader));
+        } else {
           asked.set(leader, proposal);
         }
       }
@@ -93,16 +104,17 @@ export class IsrChanges {
 
   /** Whether the controller took all of it. What it did not take is due again. */
   async #submit(asked: ReadonlyMap<ReplicaLeader, WireProposal>): Promise<boolean> {
-    const { controller, logger } = this.#options;
+    const { controller, logger, stalls } = this.#options;
     const leaders = [...asked.keys()];
     const partitions = [...asked.values()];
     let isDone = true;
-    const again = (leader: ReplicaLeader, reason: object): void => {
+    const again = (leader: ReplicaLeader, error: unknown): void => {
       const { topic, partition } = leader.log;
-      logger.debug({ topic, partition, ...reason }, "another ISR was refused");
+      logger.debug({ topic, partition, error }, "another ISR was refused");
       isDone = false;
       if (this.#leaders.has(leader)) {
         this.#due.add(leader);
+        stalls?.retrying(workOf(leader), error);
       }
     };
     try {
@@ -112,13 +124,16 @@ export class IsrChanges {
       const work = controller.submit("alterPartition", request);
       const answers = await within(this.#options.clock, ANSWER_TIMEOUT_MS, work);
       for (const [index, { error, message }] of answers.entries()) {
-        if (error !== "NONE") {
-          again(leaders[index] as ReplicaLeader, { error, message });
+        const leader = leaders[index] as ReplicaLeader;
+        if (error === "NONE") {
+          stalls?.resolved(workOf(leader));
+        } else {
+          again(leader, new MillraceError(error, message ?? undefined));
         }
       }
     } catch (error) {
       for (const leader of leaders) {
-        again(leader, { error });
+        again(leader, error);
       }
     }
     return isDone;

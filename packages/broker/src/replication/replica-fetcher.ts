@@ -9,7 +9,8 @@ import {
   type ResponseOf,
   reasonOf,
 } from "@millrace/protocol";
-import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
+import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
+import type { Work } from "@millrace/runtime/internal";
 import type { NodeChannelName, NodeRequests } from "../nodes/node-requests.js";
 import type { Next, ReplicaFollower } from "./replica-follower.js";
 
@@ -26,7 +27,7 @@ const REST_MAX_MS = 100;
 type Progress = RequestOf<"replicaProgress">["partitions"];
 
 export interface ReplicaFetcherOptions {
-  readonly runtime: Pick<ClientRuntime, "clock" | "random">;
+  readonly runtime: Pick<ServerRuntime, "clock" | "random" | "stalls">;
   readonly logger: Logger;
   readonly nodes: NodeRequests;
   readonly nodeId: NodeId;
@@ -43,6 +44,8 @@ interface Followed {
   readonly unsubscribe: () => void;
   /** When it could not go on the last time. */
   againMs: number;
+  /** The flushed offset at the last refusal; undefined once the replica has made progress. */
+  refusedAt?: number | undefined;
 }
 
 const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): string =>
@@ -86,7 +89,7 @@ export class ReplicaFetcher {
         this.#report(follower);
       }
       if (follower.fellBack()) {
-        this.#afterwards(follower, "ask later");
+        this.#afterwards(follower, { refusal: "fetched records could not be written to the disk" });
       }
     });
     this.#followed.set(key, { follower, unsubscribe, againMs: ASK_AGAIN_MS });
@@ -106,6 +109,7 @@ export class ReplicaFetcher {
       this.#followed.delete(key);
       this.#toAsk.delete(follower);
       this.#flushed.delete(follower);
+      this.#options.runtime.stalls?.resolved(this.#workOf(follower));
       const { topicId, partition } = follower.log;
       this.#forgotten.set(key, { topicId, partition });
       this.#wakeWhenIdle();
@@ -194,13 +198,19 @@ export class ReplicaFetcher {
   async #run(): Promise<void> {
     const { runtime, logger, leaderId, channel } = this.#options;
     const backoff = new Backoff({ initialMs: 20, maxMs: 1_000, random: runtime.random });
+    const work = {
+      operation: `fetching from broker ${leaderId}`,
+      subject: `${channel} connection`,
+    };
     let failures = 0;
     while (!this.isIdle) {
       try {
         await this.#exchange();
         failures = 0;
         this.#wasTold = false;
+        runtime.stalls?.resolved(work);
       } catch (error) {
+        runtime.stalls?.retrying(work, error);
         if (!this.#wasTold && !this.isIdle) {
           this.#wasTold = true;
           const why = isMillraceError(error) ? { reason: reasonOf(error) } : { error };
@@ -211,6 +221,7 @@ export class ReplicaFetcher {
         failures++;
       }
     }
+    runtime.stalls?.resolved(work);
     this.#sessionEpoch = 0;
     this.#isRunning = false;
   }
@@ -277,18 +288,28 @@ export class ReplicaFetcher {
       next.then(
         (later) => this.#afterwards(follower, later),
         // A full disk, say; a fault of it that is final stops the broker.
-        () => this.#afterwards(follower, "ask later"),
+        (refusal: unknown) => this.#afterwards(follower, { refusal }),
       );
       return;
     }
     const followed = this.#followed.get(keyOf(follower.log));
-    if (next === "ask later" && followed !== undefined) {
-      this.#options.runtime.clock.setTimer(followed.againMs, () => this.#ask(follower));
+    const { clock, stalls } = this.#options.runtime;
+    if (typeof next === "object" && followed !== undefined) {
+      followed.refusedAt = follower.log.flushedOffset;
+      stalls?.retrying(this.#workOf(follower), next.refusal);
+      clock.setTimer(followed.againMs, () => this.#ask(follower));
       followed.againMs = Math.min(2 * followed.againMs, ASK_AGAIN_MAX_MS);
       return;
     }
     if (followed !== undefined) {
       followed.againMs = ASK_AGAIN_MS;
+    }
+    // An append that a full disk discards a moment later is no progress.
+    const refusedAt = followed?.refusedAt;
+    const isCured = next === "wait" || follower.log.flushedOffset !== refusedAt;
+    if (followed !== undefined && refusedAt !== undefined && isCured) {
+      followed.refusedAt = undefined;
+      stalls?.resolved(this.#workOf(follower));
     }
     if (next === "ask") {
       this.#ask(follower);
@@ -296,6 +317,11 @@ export class ReplicaFetcher {
     if (follower.isKeepingUp && this.#options.channel === "catch-up") {
       this.#options.onKeepingUp(follower);
     }
+  }
+
+  #workOf({ log }: ReplicaFollower): Work {
+    const operation = `replication from broker ${this.#options.leaderId}`;
+    return { operation, subject: `${log.topic}-${log.partition}` };
   }
 
   #rest(delayMs: number): Promise<void> {

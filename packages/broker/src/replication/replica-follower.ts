@@ -2,12 +2,16 @@
 // follower-step.ts says.
 
 import {
+  errorName,
   isMillraceError,
   type LeaderEpoch,
+  MillraceError,
   type NodeId,
   type Offset,
+  RECORD_BATCH_HEADER_BYTES,
   type RequestOf,
   type ResponseOf,
+  readBatchHeader,
 } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import { followerStep } from "./follower-step.js";
@@ -28,10 +32,10 @@ type Wanted = RequestOf<"fetch">["partitions"][number];
 type Answer = ResponseOf<"fetch">["partitions"][number];
 
 /**
- * What to do about the partition after an answer: ask anew, at once or after a while; or wait, because the leader knows what
- * is wanted.
+ * The fetcher's next step for the partition: ask again, or wait because the leader knows the fetch
+ * offset. After a refusal it asks again with a delay, and reports the cause.
  */
-export type Next = "ask" | "ask later" | "wait";
+export type Next = "ask" | "wait" | { readonly refusal: unknown };
 
 export class ReplicaFollower {
   readonly log: Log;
@@ -40,6 +44,7 @@ export class ReplicaFollower {
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
   #leaderHighWatermark: Offset;
+  #leaderStartOffset: Offset = 0;
   #askedOffset: Offset = -1;
   #isDeleting = false;
   #isOver = false;
@@ -60,6 +65,7 @@ export class ReplicaFollower {
   /** The next start goes on with what is known to be committed. To be called when more is flushed. */
   remember(): void {
     this.log.committed.moveTo(this.highWatermark);
+    this.#followLogStart();
   }
 
   /** Whether a full disk took back what the leader thinks is here. Says so once. */
@@ -105,23 +111,60 @@ export class ReplicaFollower {
       case "ignore":
         return "ask";
       case "wait":
-        return "ask later";
+        return {
+          refusal: new MillraceError(errorName(answer.errorCode), answer.errorMessage ?? undefined),
+        };
       case "truncate":
         return this.#cut(() => log.truncateToEpochEnd(step.leaderEnd));
       case "start again":
         return this.#cut(() => log.truncateFullyAndStartAt(step.offset));
       case "append": {
-        const outcome = log.appendAsFollower(records, { leaderEpoch, isBorrowed: true });
-        this.#heard(answer);
-        // With more to come the leader would have filled the answer.
-        this.isKeepingUp ||= outcome.ok && records.length < FETCH_BYTES_MAX / 2;
-        return outcome.ok ? "ask" : "ask later";
+        const batchStart = this.#straddlingBatchStart(records);
+        return batchStart === undefined
+          ? this.#append(answer, records)
+          : this.#startAtBatch(batchStart, answer, Uint8Array.from(records));
       }
       case "go on":
         this.#heard(answer);
         this.isKeepingUp = true;
         return "wait";
     }
+  }
+
+  #append(answer: Answer, records: Uint8Array): Next {
+    const { leaderEpoch, log } = this;
+    const outcome = log.appendAsFollower(records, { leaderEpoch, isBorrowed: true });
+    this.#heard(answer);
+    if (!outcome.ok) {
+      return { refusal: new MillraceError(outcome.error, outcome.message) };
+    }
+    // With more to come the leader would have filled the answer.
+    this.isKeepingUp ||= records.length < FETCH_BYTES_MAX / 2;
+    return "ask";
+  }
+
+  /**
+   * A leader's log start may lie inside a batch, and the leader sends that batch whole. Returns its
+   * base offset if this log is empty and begins inside it.
+   */
+  #straddlingBatchStart(records: Uint8Array): Offset | undefined {
+    const { logStartOffset, logEndOffset } = this.log;
+    if (logStartOffset < logEndOffset || records.length < RECORD_BATCH_HEADER_BYTES) {
+      return undefined;
+    }
+    const { baseOffset, lastOffset } = readBatchHeader(records, 0);
+    return baseOffset < logEndOffset && logEndOffset <= lastOffset ? baseOffset : undefined;
+  }
+
+  /**
+   * Begins the log with the leader's whole batch. The records cannot be fetched again afterwards,
+   * because the leader serves nothing below its log start. The start here follows once they are
+   * flushed.
+   */
+  async #startAtBatch(baseOffset: Offset, answer: Answer, records: Uint8Array): Promise<Next> {
+    this.#askedOffset = baseOffset;
+    await this.#cut(() => this.log.truncateFullyAndStartAt(baseOffset));
+    return this.#isOver ? "wait" : this.#append(answer, records);
   }
 
   /** The damaged log is forgotten: nothing counts on it any more. */
@@ -138,8 +181,13 @@ export class ReplicaFollower {
 
   #heard({ highWatermark, logStartOffset }: Answer): void {
     this.#leaderHighWatermark = Math.max(this.#leaderHighWatermark, highWatermark);
+    this.#leaderStartOffset = logStartOffset;
     this.remember();
-    const start = Math.min(logStartOffset, this.highWatermark);
+  }
+
+  /** Deletes the records that the leader has deleted, as far as they are committed here. */
+  #followLogStart(): void {
+    const start = Math.min(this.#leaderStartOffset, this.highWatermark);
     if (start > this.log.logStartOffset && !this.#isDeleting) {
       this.#isDeleting = true;
       this.log

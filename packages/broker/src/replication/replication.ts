@@ -11,7 +11,7 @@ import { ReplicaFollower } from "./replica-follower.js";
 import { ReplicaLeader } from "./replica-leader.js";
 
 export interface ReplicationOptions {
-  readonly runtime: Pick<ServerRuntime, "clock" | "random" | "logger">;
+  readonly runtime: Pick<ServerRuntime, "clock" | "random" | "logger" | "stalls">;
   readonly controller: ClusterMetadata;
   readonly nodes: NodeRequests;
   /** Drawn at this start: what an earlier one led it leads no more. */
@@ -30,10 +30,16 @@ export class Replication {
 
   constructor(options: ReplicationOptions) {
     const { runtime, controller, lagMaxMs } = options;
-    const { clock } = runtime;
+    const { clock, stalls } = runtime;
     this.#options = options;
     this.#logger = runtime.logger.child({ component: "replication" });
-    this.#isrChanges = new IsrChanges({ clock, controller, lagMaxMs, logger: this.#logger });
+    this.#isrChanges = new IsrChanges({
+      clock,
+      controller,
+      lagMaxMs,
+      stalls,
+      logger: this.#logger,
+    });
   }
 
   get nodeId(): NodeId {

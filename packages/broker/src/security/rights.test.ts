@@ -67,6 +67,7 @@ type NodeApi =
   | "brokerHeartbeat"
   | "fetchSnapshot"
   | "replicaProgress"
+  | "reportStalls"
   | "coordinateTxn"
   | "writeTxnMarkers";
 
@@ -491,7 +492,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(9);
+      expect(forNodes).toHaveLength(10);
     }));
 });
 

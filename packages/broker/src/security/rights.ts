@@ -127,6 +127,7 @@ export const rights: { readonly [N in ApiName]: Right<RequestOf<N>> } = {
     whole: ({ principal }) => (principal === null ? [] : [cluster]),
   },
   replicaProgress: forNodes,
+  reportStalls: forNodes,
   envelope: forNodes,
   brokerHeartbeat: forNodes,
   fetchSnapshot: forNodes,

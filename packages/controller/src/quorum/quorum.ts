@@ -28,6 +28,9 @@ import { storedVote } from "./stored-vote.js";
 import { learnFromSuccessors } from "./successors.js";
 
 const RETRY_MS = 200;
+const APPENDING = { operation: "replicating the metadata log" };
+const STORING_VOTE = { operation: "storing the quorum vote" };
+const FETCHING_SNAPSHOT = { operation: "fetching a metadata snapshot" };
 /** A cluster at rest should cost next to nothing, and a leader's silence is noticed after a second at the earliest. */
 const HEARTBEAT_MS = 200;
 /** Of one message: a receiver applies it in one turn. */
@@ -37,7 +40,9 @@ const LATE_MS = 50;
 const noBytes: Uint8Array = new Uint8Array(0);
 
 export interface QuorumOptions {
-  readonly runtime: Pick<ServerRuntime, "clock" | "random"> & { readonly logger: Logger };
+  readonly runtime: Pick<ServerRuntime, "clock" | "random" | "stalls"> & {
+    readonly logger: Logger;
+  };
   readonly store: MetadataStore;
   readonly self: Voter;
   /** undefined: there are none. */
@@ -283,7 +288,9 @@ export class Quorum {
       if (fromOffset !== undefined && header.baseOffset >= fromOffset) {
         try {
           store.appendFetched(bytes.subarray(position));
+          runtime.stalls?.resolved(APPENDING);
         } catch (error) {
+          runtime.stalls?.retrying(APPENDING, error);
           // The leader sends it again.
           runtime.logger.warn({ reason: reasonOf(error) }, "records of the metadata are not taken");
         }
@@ -311,8 +318,10 @@ export class Quorum {
     while (!store.isAlone) {
       try {
         await store.votes.store(state);
+        runtime.stalls?.resolved(STORING_VOTE);
         break;
       } catch (error) {
+        runtime.stalls?.retrying(STORING_VOTE, error);
         if (!wasTold) {
           wasTold = true;
           runtime.logger.error({ error }, "this node's vote cannot be stored: it takes no part");
@@ -361,10 +370,11 @@ export class Quorum {
           break;
         }
       } catch (error) {
-        runtime.logger.warn({ reason: reasonOf(error) }, "a snapshot could not be fetched");
+        runtime.stalls?.retrying(FETCHING_SNAPSHOT, error);
       }
       await runtime.clock.sleep(RETRY_MS, signal).catch(() => undefined);
     }
+    runtime.stalls?.resolved(FETCHING_SNAPSHOT);
     this.#isFetchingSnapshot = false;
   }
 

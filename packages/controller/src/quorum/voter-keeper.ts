@@ -9,9 +9,10 @@ import type { Quorum } from "./quorum.js";
 import { nextVoters, stepTowards } from "./voters.js";
 
 const RETRY_MS = 1_000;
+const CHANGING = { operation: "changing the voters" };
 
 export interface VoterKeeperOptions {
-  readonly runtime: Pick<ServerRuntime, "clock"> & { readonly logger: Logger };
+  readonly runtime: Pick<ServerRuntime, "clock" | "stalls"> & { readonly logger: Logger };
   readonly store: MetadataStore;
   readonly quorum: Quorum;
   readonly nodeId: NodeId;
@@ -56,8 +57,12 @@ export class VoterKeeper {
       return;
     }
     this.#options.submit("alterVoters", { voters }).then(
-      () => this.tend(),
+      () => {
+        runtime.stalls?.resolved(CHANGING);
+        this.tend();
+      },
       (error: unknown) => {
+        runtime.stalls?.retrying(CHANGING, error);
         const level = isMillraceError(error) && error.retriable ? "debug" : "warn";
         runtime.logger[level]({ reason: reasonOf(error) }, "the voters are not changed yet");
         this.#timer = runtime.clock.setTimer(RETRY_MS, () => {

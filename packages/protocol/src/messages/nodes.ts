@@ -2,6 +2,7 @@
 
 import { NODE_FRAME_BYTES_MAX } from "../limits.js";
 import {
+  array,
   boolean,
   bytes,
   integer,
@@ -106,3 +107,24 @@ export const raftRequest = map({
 });
 
 export const raftResponse = map({});
+
+export const reportStallsRequest = map({
+  /** The sender. */
+  nodeId: int32,
+  /** All its operations that keep failing; an empty list withdraws the last report. */
+  stalls: array(
+    map({
+      operation: text(200),
+      /** Examples of the failing objects, such as partitions. */
+      subjects: array(text(300), 10),
+      /** The number of all failing objects. */
+      count: integer(0),
+      /** The latest error. */
+      cause: text(500),
+      durationMs: integer(0),
+    }),
+    100,
+  ),
+});
+
+export const reportStallsResponse = map({});

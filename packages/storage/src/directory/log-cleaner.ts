@@ -61,6 +61,8 @@ export interface LogCleanerOptions {
   readonly isBusy: () => boolean;
 }
 
+const COMPACTION = { operation: "compaction" };
+
 interface Candidate {
   readonly log: Log;
   readonly plan: CompactionPlan;
@@ -72,6 +74,8 @@ export class LogCleaner {
   readonly #totals = { passes: 0, removedBytes: 0, lastPassMs: -1 };
   #running: Promise<readonly CompactionReport[]> | undefined;
   #isStopped = false;
+  /** A log could not be cleaned in the current round. */
+  #hasFailed = false;
 
   /** @internal */
   constructor(options: LogCleanerOptions) {
@@ -103,6 +107,7 @@ export class LogCleaner {
     const reports: CompactionReport[] = [];
     /** Logs that get no further pass in this round. */
     const done = new Set<Log>();
+    this.#hasFailed = false;
     while (!this.#isStopped) {
       const next = await this.#dirtiest(options, done);
       if (next === undefined) {
@@ -115,6 +120,9 @@ export class LogCleaner {
       if (report !== undefined) {
         reports.push(report);
       }
+    }
+    if (!this.#hasFailed) {
+      this.#options.runtime.stalls?.resolved(COMPACTION);
     }
     return reports;
   }
@@ -214,7 +222,10 @@ export class LogCleaner {
   }
 
   #tell(log: Log, error: unknown, message: string): void {
-    this.#options.runtime.logger.warn({ log: logName(log), error }, message);
+    const { logger, stalls } = this.#options.runtime;
+    this.#hasFailed = true;
+    stalls?.blocked(COMPACTION, error);
+    logger.warn({ log: logName(log), error }, message);
   }
 }
 

@@ -132,11 +132,16 @@ export class OffsetCheckpointer {
       return;
     }
     this.#isCheckpointing = true;
+    const { logger, stalls } = this.#options.runtime;
+    const work = { operation: "storing the recovery points" };
     void this.#prepare()
-      .then(() => this.store())
+      .then(async () => {
+        await this.store();
+        stalls?.resolved(work);
+      })
       .catch((error: unknown) => {
+        stalls?.blocked(work, error);
         // Only the next start gets slower; a broken disk shows itself where something is promised.
-        const { logger } = this.#options.runtime;
         logger.warn({ path: this.#options.directory.path, error }, "checkpoint not stored");
       })
       .finally(() => {

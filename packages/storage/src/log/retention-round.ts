@@ -1,6 +1,7 @@
 // Applies every log's retention once. A fault is one log's: the others go on, and the next round tries again.
 
 import type { Logger } from "@millrace/runtime";
+import type { StallMonitor } from "@millrace/runtime/internal";
 import type { Log } from "./log.js";
 
 /** Returns the bytes removed. */
@@ -13,17 +14,26 @@ export async function applyRetentionTo(
     /** What lies behind it stays. */
     readonly committedOffsetOf: (log: Log) => number;
     readonly logger: Logger;
+    readonly stalls: StallMonitor | undefined;
   },
 ): Promise<number> {
-  const { nowMs, idleSinceMs, committedOffsetOf, logger } = options;
+  const { nowMs, idleSinceMs, committedOffsetOf, logger, stalls } = options;
+  const work = { operation: "retention" };
+  let failure: unknown;
   let removed = 0;
   for (const log of logs) {
     log.producers.expire(idleSinceMs);
     try {
       removed += await log.applyRetention(nowMs, committedOffsetOf(log));
     } catch (error) {
+      failure ??= error;
       logger.warn({ directory: log.directory, error }, "retention failed");
     }
+  }
+  if (failure === undefined) {
+    stalls?.resolved(work);
+  } else {
+    stalls?.blocked(work, failure);
   }
   return removed;
 }

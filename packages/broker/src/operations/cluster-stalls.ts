@@ -1,0 +1,83 @@
+// The stalls of all brokers, so that `cluster health` shows them whichever broker answers. A broker
+// sends its own to the others while it has any; a healthy cluster exchanges nothing.
+
+import type { ClusterMetadata, ClusterProblem } from "@millrace/controller";
+import type { NodeId } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
+import type { Stall, StallMonitor } from "@millrace/runtime/internal";
+import type { NodeRequests } from "../nodes/node-requests.js";
+
+/** How often `publish` is called. */
+export const STALL_REPORT_INTERVAL_MS = 1_000;
+/** A report counts this long: its sender may have died since. */
+const REPORT_LIFETIME_MS = 5_000;
+/** The limit of a `reportStalls` request. */
+const STALLS_MAX = 100;
+
+export interface ClusterStallsOptions {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly monitor: StallMonitor;
+  readonly controller: Pick<ClusterMetadata, "image" | "nodeId">;
+  readonly nodes: NodeRequests;
+}
+
+interface Report {
+  readonly stalls: readonly Stall[];
+  readonly expiresMs: number;
+}
+
+export class ClusterStalls {
+  readonly #options: ClusterStallsOptions;
+  readonly #reports = new Map<NodeId, Report>();
+  #hadStalls = false;
+
+  constructor(options: ClusterStallsOptions) {
+    this.#options = options;
+  }
+
+  /** Sends this broker's stalls to the other brokers, and an empty list once they have ended. */
+  publish(): void {
+    const { controller, monitor, nodes } = this.#options;
+    const stalls = monitor.list().slice(0, STALLS_MAX);
+    if (stalls.length === 0 && !this.#hadStalls) {
+      return;
+    }
+    this.#hadStalls = stalls.length > 0;
+    const request = { nodeId: controller.nodeId, stalls };
+    const options = { channel: "control", timeoutMs: REPORT_LIFETIME_MS } as const;
+    for (const { nodeId, isFenced } of controller.image.brokers.values()) {
+      if (nodeId !== controller.nodeId && !isFenced) {
+        // The next report follows in a second, and this broker's own log has the cause.
+        nodes.request(nodeId, "reportStalls", request, options).catch(() => undefined);
+      }
+    }
+  }
+
+  /** Takes another broker's report. */
+  receive(nodeId: NodeId, stalls: readonly Stall[]): void {
+    const expiresMs = this.#options.clock.monotonicMs() + REPORT_LIFETIME_MS;
+    this.#reports.set(nodeId, { stalls, expiresMs });
+  }
+
+  /** Returns one warning for each stall of each broker. */
+  problems(): ClusterProblem[] {
+    const { clock, controller, monitor } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const reported = [...this.#reports].flatMap(([nodeId, { stalls, expiresMs }]) =>
+      expiresMs > nowMs ? stalls.map((stall) => problemOf(nodeId, stall)) : [],
+    );
+    return [...monitor.list().map((stall) => problemOf(controller.nodeId, stall)), ...reported];
+  }
+}
+
+function problemOf(nodeId: NodeId, stall: Stall): ClusterProblem {
+  return { severity: "warning", message: `Broker ${nodeId}: ${describeStall(stall)}.` };
+}
+
+/** Describes a stall in one line: the operation, its subjects, the duration and the cause. */
+export function describeStall({ operation, subjects, count, cause, durationMs }: Stall): string {
+  const more = count > subjects.length ? ` and ${count - subjects.length} more` : "";
+  const names = subjects.length === 0 ? "" : ` (${subjects.join(", ")}${more})`;
+  const seconds = Math.round(durationMs / 1000);
+  return `${operation}${names} has been failing for ${seconds} s: ${cause.replace(/\.$/, "")}`;
+}
