@@ -10,12 +10,13 @@ import { createNodeRuntime } from "@millrace/runtime/node";
 import { Prng } from "@millrace/simulation";
 import { type Anomaly, findAnomalies } from "../cluster/anomalies.js";
 import { History } from "../cluster/history.js";
+import { TrimmedTopic } from "../cluster/trimmed-topic.js";
 import { ClusterProcesses } from "../process/cluster-processes.js";
 import { describeSchedule, type Fault } from "../sim/cluster/faults.js";
 import { ReaderWitness } from "../sim/cluster/witness.js";
 import { readAll, topic } from "../sim/workload.js";
 import { Clients } from "./clients.js";
-import type { Control } from "./controls.js";
+import { type Control, noControl } from "./controls.js";
 import { Disk } from "./disk.js";
 import { type ChaosKind, commit, isExclusive } from "./faults.js";
 import { Machines } from "./machines.js";
@@ -111,6 +112,7 @@ class Round {
   readonly #running = new Set<ChaosKind>();
   readonly #problems: string[] = [];
   readonly #startedAtMs = performance.now();
+  #trimmed: TrimmedTopic | undefined;
   #isStormy = true;
   #lateAtMs = performance.now() + PATIENCE_MS;
 
@@ -136,6 +138,7 @@ class Round {
 
   async end(): Promise<void> {
     this.#clients.killAll();
+    await this.#trimmed?.stop();
     await this.#machines.killAll();
     await this.#admin.close();
     await this.#options.network.calm();
@@ -150,6 +153,16 @@ class Round {
       ifNotExists: true,
       config: { ...topicSettings.config, "segment.bytes": 1_048_576 },
     });
+    // A negative control loses records on purpose, and only the main topic shall show it.
+    if (topicSettings === noControl) {
+      this.#trimmed = await TrimmedTopic.start({
+        surroundings: realSurroundings(Prng.fromSeed(plan.seed).fork("trimming")),
+        runtime: quietRuntime(),
+        bootstrap: this.#bootstrap,
+        admin: this.#admin,
+        replicationFactor: topicSettings.replicationFactor,
+      });
+    }
     this.#clients.start("producer", "a");
     this.#clients.start("producer", "b");
     this.#clients.start("follower", "follower");
@@ -229,6 +242,7 @@ class Round {
     await this.#within("the group has everything", this.#groupAt(ends));
     await this.#within("the members leave", this.#finish("member"));
     await this.#within("all replicas are in sync", this.#inSync());
+    await this.#within("the trimmed topic takes a new replica", this.#checkTrimmed());
     for (const event of clients.history()) {
       history.add(event);
     }
@@ -244,6 +258,13 @@ class Round {
     complete(clients.names("member"));
     this.#say(`healed after ${((performance.now() - healedAtMs) / 1_000).toFixed(1)} s`);
     return history;
+  }
+
+  async #checkTrimmed(): Promise<void> {
+    const problem = await this.#trimmed?.check();
+    if (problem !== undefined) {
+      throw new Error(problem);
+    }
   }
 
   async #finish(role: "producer" | "follower" | "member", ends?: readonly number[]): Promise<void> {

@@ -2,11 +2,12 @@
 // weather, in which everything must be answered, read and on every replica again.
 
 import { Admin, type PartitionDescription } from "@millrace/client-admin";
-import { type Diagnostics, silentDiagnostics } from "@millrace/runtime";
+import { type Diagnostics, type ServerRuntime, silentDiagnostics } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { findAnomalies } from "../../cluster/anomalies.js";
 import { History } from "../../cluster/history.js";
 import { ReplicaRules, type ReplicaState } from "../../cluster/replica-rules.js";
+import { TrimmedTopic } from "../../cluster/trimmed-topic.js";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { readAll, SimFollower, SimProducer, topic } from "../workload.js";
 import { brokerLog } from "./broker-log.js";
@@ -102,22 +103,12 @@ class World {
   async run(): Promise<string | undefined> {
     const { host } = this;
     const simulation = this.#simulation;
-    const { nodes, schedule, weather, workload } = this.#plan;
+    const { schedule, weather, workload } = this.#plan;
     const bootstrap = host.urls;
     const runtime = simulation.node("client").runtime();
     host.start();
     const admin = new Admin({ runtime, bootstrap });
-    await this.#allNodes(admin);
-    if (nodes === 5) {
-      // They are three by themselves.
-      const { brokers } = await admin.describeCluster();
-      await admin.quorum.alterVoters(brokers.map(({ nodeId }) => nodeId));
-    }
-    await admin.createTopic(topic, {
-      partitions: workload.partitions,
-      replicationFactor: Math.min(3, nodes),
-      config: { "min.insync.replicas": this.#minInsyncReplicas },
-    });
+    const trimmed = await this.#setUp(admin, runtime);
 
     this.#phase = "stormy";
     simulation.setFaults(weather);
@@ -180,8 +171,29 @@ class World {
     this.history.add({ kind: "complete", readers: group.names });
     this.#phase = "waiting for the replicas";
     await this.#inSync(admin);
+    this.#phase = "waiting for the replicas of the trimmed topic";
+    const trimProblem = await trimmed?.check();
     await admin.close();
-    return group.problem ?? this.#anomalies() ?? this.#differences();
+    return group.problem ?? this.#anomalies() ?? this.#differences() ?? trimProblem;
+  }
+
+  /** Waits for all nodes, and creates the topics. */
+  async #setUp(admin: Admin, runtime: ServerRuntime): Promise<TrimmedTopic | undefined> {
+    const { nodes, workload, isTrimming } = this.#plan;
+    const replicationFactor = Math.min(3, nodes);
+    await this.#allNodes(admin);
+    if (nodes === 5) {
+      // They are three by themselves.
+      const { brokers } = await admin.describeCluster();
+      await admin.quorum.alterVoters(brokers.map(({ nodeId }) => nodeId));
+    }
+    await admin.createTopic(topic, {
+      partitions: workload.partitions,
+      replicationFactor,
+      config: { "min.insync.replicas": this.#minInsyncReplicas },
+    });
+    const clients = { surroundings: this.#simulation, runtime, bootstrap: this.host.urls, admin };
+    return isTrimming ? await TrimmedTopic.start({ ...clients, replicationFactor }) : undefined;
   }
 
   /** Each change of a partition of records is held against the rules, on the node where it happens. */

@@ -17,6 +17,8 @@ export interface Plan {
   readonly schedule: readonly Fault[];
   readonly weather: FaultOptions;
   readonly workload: Omit<WorkloadOptions, "bootstrap">;
+  /** A second topic is trimmed at random offsets. */
+  readonly isTrimming: boolean;
   readonly broker: Readonly<Record<string, string>>;
 }
 
@@ -40,6 +42,7 @@ export function drawPlan(simulation: Simulation): Plan {
       lingerMs: random.below(2) * random.below(20),
       valueBytesMax: 1 + random.below(random.float() < 0.3 ? 4_000 : 200),
     },
+    isTrimming: seed % 2 === 1,
     broker: { "log.segment.bytes": String(16_384 + random.below(100_000)) },
   };
 }
