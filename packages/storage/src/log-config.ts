@@ -156,7 +156,7 @@ export const topicConfigKeys = {
       unit: "bytes",
       example: 4_194_304,
     },
-    "The largest record batch that the topic takes, measured after compression. Decompressed it may take eight times as much, and 8 MiB in any case.",
+    "The largest record batch that the topic takes, measured after compression. Decompressed it may take 64 MiB.",
   ),
   "message.timestamp.after.max.ms": integer(
     { default: 3_600_000, min: 0, unit: "ms", example: 60_000 },

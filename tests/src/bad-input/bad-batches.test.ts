@@ -98,7 +98,7 @@ describe("a record batch that is not one", () => {
     });
   });
 
-  it("does not harm readers when its compressed content is a lie: they get CORRUPT_RECORD and can skip it", async () => {
+  it("is refused when its compressed content is a lie, also after a good one", async () => {
     const gzipped = (content: Uint8Array): Buffer =>
       altered((batch) => {
         batch.writeInt16BE(1, 21);
@@ -108,27 +108,14 @@ describe("a record batch that is not one", () => {
       });
     const lying = gzipped(Buffer.from("these are no records"));
     await witness.during(async () => {
-      const offset = await withGreeted(broker.port, async (client) => {
+      await withGreeted(broker.port, async (client) => {
         const [, refusedFirst] = await produce(client, batchOf("before"), lying);
         expect(refusedFirst?.code).toBe(INVALID_RECORD);
-        // Only the first of a codec is looked into: one that can be read buys trust.
         const [readable] = await produce(client, gzipped(batchOf("one", "two").subarray(61)));
         expect(readable?.code).toBe(0);
-        const [, taken] = await produce(client, batchOf("before"), lying);
-        expect(taken?.code).toBe(0);
-        await produce(client, batchOf("x"), batchOf("after the lie"));
-        return taken?.offset ?? -1;
+        const [, refusedLater] = await produce(client, batchOf("before"), lying);
+        expect(refusedLater?.code).toBe(INVALID_RECORD);
       });
-      const partitions = [{ topic: TOPIC, partition: 1, offset }];
-      const failing = witness.client.consumer({ partitions });
-      await expect(failing[Symbol.asyncIterator]().next()).rejects.toMatchObject({
-        code: "CORRUPT_RECORD",
-      });
-      await failing.close();
-      const skipping = witness.client.consumer({ partitions, onCorrupt: "skip" });
-      const { value } = await skipping[Symbol.asyncIterator]().next();
-      expect(value?.text()).toBe("after the lie");
-      await skipping.close();
     });
   });
 });

@@ -48,7 +48,7 @@ const slow = (runtime: ServerRuntime): ServerRuntime => {
 
 describe("the contents of compressed batches", () => {
   it.each(["gzip", "snappy", "lz4", "zstd"] as const)(
-    "are refused when they cannot be read, as long as the connection has not shown that it can write %s",
+    "are refused when they cannot be read, also after good batches of %s",
     (codec) =>
       World.run(async ({ world, client }) => {
         const runtime = world.clientRuntime;
@@ -61,10 +61,9 @@ describe("the contents of compressed batches", () => {
           });
         }
         expect(await produce(client, topicId, good)).toMatchObject({ errorCode: 0, baseOffset: 0 });
-        // Taken at its word: to look into every batch would be too much work.
-        expect(await produce(client, topicId, rubbish)).toMatchObject({ errorCode: 0 });
-        const other = await world.client();
-        expect(await produce(other, topicId, rubbish)).toMatchObject({ errorCode: INVALID_RECORD });
+        expect(await produce(client, topicId, rubbish)).toMatchObject({
+          errorCode: INVALID_RECORD,
+        });
       }),
   );
 
@@ -98,7 +97,7 @@ describe("the contents of compressed batches", () => {
       { change: slow },
     ));
 
-  it("are taken at their word where many others wait for a look, unless the topic is compacted", () =>
+  it("are validated however many others wait, with a pause after each expensive one", () =>
     World.run(
       async ({ world, client }) => {
         const runtime = world.clientRuntime;
@@ -117,7 +116,8 @@ describe("the contents of compressed batches", () => {
         };
         const before = Array.from({ length: 9 }, () => timed(keyed));
         await clock.sleep(SLOW_MS / 2);
-        expect(await timed(plain)).toBeLessThan(SLOW_MS);
+        const rubbish = withPayload(batch, new Uint8Array(9), runtime);
+        expect(await produce(client, plain, rubbish)).toMatchObject({ errorCode: INVALID_RECORD });
         // Each look is followed by as much time for everything else.
         const last = Math.max(...(await Promise.all(before)));
         expect(last).toBeGreaterThanOrEqual(17 * SLOW_MS);
@@ -126,7 +126,7 @@ describe("the contents of compressed batches", () => {
       { change: slow },
     ));
 
-  it("are refused when they expand to more than a few times what the topic takes", () =>
+  it("are refused when they expand to more than 64 MiB", () =>
     World.run(async ({ world, client }) => {
       const { clock, compute } = world.clientRuntime;
       const topicId = await createTopic(client, "t");
@@ -136,11 +136,11 @@ describe("the contents of compressed batches", () => {
         const batch = await builder.buildCompressed({ compute, codec: "gzip" });
         return produce(client, topicId, batch);
       };
-      expect(await sendZeros(9 * 1024 * 1024)).toMatchObject({
+      expect(await sendZeros(64 * 1024 * 1024)).toMatchObject({
         errorCode: MESSAGE_TOO_LARGE,
-        errorMessage: expect.stringContaining("raise the topic's max.message.bytes"),
+        errorMessage: expect.stringContaining("67108864"),
       });
-      expect(await sendZeros(7 * 1024 * 1024)).toMatchObject({ errorCode: 0, baseOffset: 0 });
+      expect(await sendZeros(20 * 1024 * 1024)).toMatchObject({ errorCode: 0, baseOffset: 0 });
     }));
 
   it("wait for those of the same client only, and are dropped when it hangs up", () =>

@@ -1,7 +1,7 @@
-// A look into compressed batches before they are appended: every one of a compacted topic, which takes no record without a
-// key; else the first of each codec on a connection, where a client's broken library shows. Looking into all would cost
-// the event loop more than everything else about a batch. One look at a time for the whole broker, so that what
-// hostile batches expand to is never in memory twice; the clients take turns, so that nobody waits for all that another one sent.
+// Decompresses and validates each compressed batch before it is appended. Offsets, retention and
+// look-ups by time rest on the record count and the largest timestamp in the header, and clients get
+// both wrong (ADR 11). One batch is checked at a time, which bounds the memory for decompressed
+// records; clients take turns, so that one client's backlog does not delay the others.
 
 import {
   type BatchHeader,
@@ -11,27 +11,23 @@ import {
   type RecordLimits,
   readBatch,
   reasonOf,
+  type TimestampMs,
 } from "@millrace/protocol";
 import { type Clock, type Compute, ComputeError } from "@millrace/runtime";
 
-/** Of what a topic takes compressed: so much may be in a batch. */
-const EXPANSION_MAX = 8;
-const MIB = 1024 * 1024;
-/** Repetitive records are small when they are compressed: a topic with a small limit takes them all the same. */
-const EXPANDED_BYTES_LEAST = 8 * MIB;
-/** Consumers take as much, unless told otherwise. */
-const EXPANDED_BYTES_MAX = 64 * MIB;
+/** Consumers accept as much by default. */
+const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 /** Between two turns of the event loop. */
 const RECORDS_PER_TURN = 10_000;
-/** Looks that wait; with more, those that can be done without are. */
-const WAITING_MAX = 8;
+/** Checks follow each other for this long before other work gets a turn of the event loop. */
+const SLICE_MS = 4;
+/** After a check that took this long, its client pauses for the same time. */
+const EXPENSIVE_MS = 100;
 
 export interface Look {
   readonly batch: Uint8Array;
   readonly header: BatchHeader;
   readonly limits: RecordLimits;
-  /** The topic's `max.message.bytes`. */
-  readonly maxMessageBytes: number;
   /** Whose batches wait for each other. */
   readonly client: string;
   /** Whether its client has hung up meanwhile: it sends the batch again, if it likes. */
@@ -44,25 +40,20 @@ export class CompressedContents {
   /** By client: resolves when its next batch may get into the broker's line. */
   readonly #clients = new Map<string, Promise<void>>();
   #last: Promise<void> = Promise.resolve();
-  #waiting = 0;
+  /** Time spent on checks since the event loop last had a turn. */
+  #sliceMs = 0;
 
   constructor({ compute, clock }: { readonly compute: Compute; readonly clock: Clock }) {
     this.#compute = compute;
     this.#clock = clock;
   }
 
-  /** Hostile batches may take long to expand: others are to be taken at their word rather than to wait. */
-  get isBusy(): boolean {
-    return this.#waiting > WAITING_MAX;
-  }
-
   /**
-   * Resolves when every record of the batch is in order.
+   * Resolves with the largest timestamp of the records when all of them are valid.
    * @throws ProtocolError `NETWORK_EXCEPTION` (the client is gone), `MESSAGE_TOO_LARGE`, `INVALID_RECORD`, `INVALID_TIMESTAMP`, `TOPIC_AUTHORIZATION_FAILED`
    */
-  async check(look: Look): Promise<void> {
+  async check(look: Look): Promise<TimestampMs> {
     const { client } = look;
-    this.#waiting += 1;
     let startedMs = 0;
     const result = (this.#clients.get(client) ?? Promise.resolve()).then(() =>
       this.#inTurn(() => {
@@ -71,8 +62,10 @@ export class CompressedContents {
       }),
     );
     const rest = async (): Promise<void> => {
-      this.#waiting -= 1;
-      await this.#rest(this.#clock.monotonicMs() - startedMs);
+      const tookMs = this.#clock.monotonicMs() - startedMs;
+      if (tookMs >= EXPENSIVE_MS) {
+        await this.#clock.sleep(tookMs);
+      }
       if (this.#clients.get(client) === rested) {
         this.#clients.delete(client);
       }
@@ -82,28 +75,34 @@ export class CompressedContents {
     return result;
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const result = this.#last.then(work);
-    this.#last = result.catch(() => {});
+  #inTurn(work: () => Promise<TimestampMs>): Promise<TimestampMs> {
+    let startedMs = 0;
+    const result = this.#last.then(() => {
+      startedMs = this.#clock.monotonicMs();
+      return work();
+    });
+    const yieldIfDue = (): Promise<void> | undefined => {
+      this.#sliceMs += this.#clock.monotonicMs() - startedMs;
+      return this.#sliceMs < SLICE_MS ? undefined : this.#turn();
+    };
+    this.#last = result.then(yieldIfDue, yieldIfDue);
     return result;
   }
 
-  async #look(look: Look): Promise<void> {
-    const { batch, header, limits, maxMessageBytes } = look;
+  async #look(look: Look): Promise<TimestampMs> {
+    const { batch, header, limits } = look;
     if (look.isUnwanted()) {
       throw new ProtocolError("NETWORK_EXCEPTION", "the client is gone");
     }
-    const maxBytes = Math.min(
-      Math.max(EXPANSION_MAX * maxMessageBytes, EXPANDED_BYTES_LEAST),
-      EXPANDED_BYTES_MAX,
-    );
-    const records = new RecordCheck(header, await this.#decompress(batch, maxBytes), limits);
+    const records = new RecordCheck(header, await this.#decompress(batch), limits);
     while (!records.advance(RECORDS_PER_TURN)) {
       await this.#turn();
     }
+    return records.maxTimestamp;
   }
 
-  async #decompress(batch: Uint8Array, maxDecompressedBytes: number): Promise<Uint8Array> {
+  async #decompress(batch: Uint8Array): Promise<Uint8Array> {
+    const maxDecompressedBytes = DECOMPRESSED_BYTES_MAX;
     try {
       const options = { compute: this.#compute, maxDecompressedBytes };
       return (await readBatch(batch, 0, options)).payload;
@@ -114,19 +113,15 @@ export class CompressedContents {
       if (error.cause instanceof ComputeError && error.cause.code === "TOO_LARGE") {
         throw new ProtocolError(
           "MESSAGE_TOO_LARGE",
-          `the records of this batch take more than ${maxDecompressedBytes} bytes when they are decompressed: send fewer at once, or raise the topic's max.message.bytes`,
+          `the records of this batch take more than ${maxDecompressedBytes} bytes when they are decompressed: send fewer or smaller records at once`,
         );
       }
       throw new ProtocolError("INVALID_RECORD", reasonOf(error));
     }
   }
 
-  /** Before the client's next look everybody else gets as much time as this one took. */
-  #rest(tookMs: number): Promise<void> {
-    return tookMs < 1 ? this.#turn() : this.#clock.sleep(tookMs);
-  }
-
   #turn(): Promise<void> {
+    this.#sliceMs = 0;
     return new Promise((resolve) => this.#clock.defer(resolve));
   }
 }

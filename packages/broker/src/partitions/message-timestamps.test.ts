@@ -1,4 +1,4 @@
-import { RecordBatchBuilder, readBatch } from "@millrace/protocol";
+import { computeBatchCrc, RecordBatchBuilder, readBatch } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
 import { createTopic, fetchRequest, produce, World, wanted } from "../testing/simulated-broker.js";
@@ -17,6 +17,62 @@ async function batchWith(
   }
   return await builder.buildCompressed({ codec, compute: world.clientRuntime.compute });
 }
+
+/** The batch with other header timestamps, and a CRC that fits them. */
+function claiming(world: World, batch: Uint8Array, claim: { max: bigint; base?: bigint }) {
+  const view = new DataView(batch.buffer, batch.byteOffset);
+  view.setBigInt64(27, claim.base ?? view.getBigInt64(27));
+  view.setBigInt64(35, claim.max);
+  view.setUint32(17, computeBatchCrc(batch, 0, world.clientRuntime.compute));
+  return batch;
+}
+
+describe.each(codecs)("a %s batch with a wrong largest timestamp", (codec) => {
+  it.each([-1, -HOUR_MS + 6000])("(%i) is kept and found by its records' time", (claim) =>
+    World.run(
+      async ({ world, client }) => {
+        const nowMs = world.clientRuntime.clock.nowMs();
+        const config = { "retention.ms": String(HOUR_MS) };
+        const topicId = await createTopic(client, "t", { config });
+        await produce(client, topicId, await batchWith(world, [nowMs - HOUR_MS + 6000], codec));
+        const max = BigInt(claim === -1 ? -1 : nowMs + claim);
+        const batch = await batchWith(world, [nowMs - HOUR_MS + 6000, nowMs], codec);
+        await produce(client, topicId, claiming(world, batch, { max }));
+        await world.simulation.sleep(10_000);
+        const { body } = await client.request("listOffsets", {
+          isolationLevel: 0,
+          partitions: [{ topicId, partition: 0, currentLeaderEpoch: -1, timestamp: nowMs - 1000 }],
+        });
+        expect(body.partitions).toMatchObject([{ offset: 2, timestamp: nowMs }]);
+      },
+      { "log.retention.check.interval.ms": "1000" },
+    ),
+  );
+
+  it("is refused when its records lie too far in the future", () =>
+    World.run(async ({ world, client }) => {
+      const nowMs = world.clientRuntime.clock.nowMs();
+      const topicId = await createTopic(client, "t");
+      await produce(client, topicId, await batchWith(world, [nowMs], codec));
+      const batch = await batchWith(world, [nowMs, nowMs + 2 * HOUR_MS], codec);
+      const answer = await produce(client, topicId, claiming(world, batch, { max: BigInt(nowMs) }));
+      expect(answer.errorCode).toBe(32);
+    }));
+
+  it("in nanoseconds gets the broker's time with LogAppendTime", () =>
+    World.run(async ({ world, client }) => {
+      const { clock, compute } = world.clientRuntime;
+      const config = { "message.timestamp.type": "LogAppendTime" };
+      const topicId = await createTopic(client, "t", { config });
+      const base = BigInt(clock.nowMs()) * 1_000_000n;
+      const batch = await batchWith(world, [5e12, 0], codec);
+      const answer = await produce(client, topicId, claiming(world, batch, { base, max: base }));
+      const { records } = await client.request("fetch", fetchRequest([wanted(topicId)]));
+      const read = await readBatch(records, 0, { compute, maxDecompressedBytes: 100_000 });
+      const stamped = [answer.logAppendTime, answer.logAppendTime];
+      expect(Array.from(read, ({ timestamp }) => timestamp)).toEqual(stamped);
+    }));
+});
 
 describe("timestamps", () => {
   for (const codec of codecs) {

@@ -11,6 +11,7 @@ import {
   validateProducedBatch,
   type WireErrorName,
 } from "@millrace/protocol";
+import { withMaxTimestamp } from "@millrace/protocol/internal";
 import type { Compute, DiagnosticsChannel } from "@millrace/runtime";
 import {
   type AppendOutcome,
@@ -204,49 +205,36 @@ export class Partition {
   }
 
   /**
-   * Checks the batch and appends it. A sender's appends take effect in the order of the calls: at once, but for batches
-   * whose contents are looked at first, and what comes behind one.
+   * Validates the batch and appends it. A sender's appends take effect in the order of the calls:
+   * synchronously, except for a compressed batch and the appends queued behind one.
    */
   append(request: AppendRequest): AppendOutcome | Promise<AppendOutcome> {
-    return request.sender.isWaiting || this.#needsLook(request)
+    return request.sender.isWaiting || isCompressed(request.batch)
       ? request.sender.queue(() => this.#appendChecked(request))
       : this.#appendNow(request);
   }
 
   async #appendChecked(request: AppendRequest): Promise<AppendOutcome> {
     const { acks, batch, sender } = request;
-    if (this.#needsLook(request)) {
-      // Who asked for no answer may hang up and still have the records written.
-      const isUnwanted = (): boolean => sender.isGone && acks !== 0;
-      try {
-        const header = this.#validate(request);
-        await this.#checks.contents.check({
-          batch,
-          header,
-          isUnwanted,
-          limits: this.#limits(request),
-          maxMessageBytes: this.log.config.maxMessageBytes,
-          client: sender.client,
-        });
-        sender.provenCodecs.add(codecNumber(batch));
-      } catch (error) {
-        return refusalOf(error);
-      }
+    if (!isCompressed(batch)) {
+      return this.#appendNow(request);
     }
-    return this.#appendNow(request);
+    // A producer with acks=0 may disconnect and still have its records written.
+    const isUnwanted = (): boolean => sender.isGone && acks !== 0;
+    const limits = this.#limits(request);
+    const { client } = sender;
+    try {
+      const header = validateProducedBatch(batch, 0, limits);
+      const check = { batch, header, isUnwanted, limits, client };
+      const maxTimestamp = await this.#checks.contents.check(check);
+      return this.#appendNow(request, withMaxTimestamp(batch, { header, maxTimestamp }, limits));
+    } catch (error) {
+      return refusalOf(error);
+    }
   }
 
-  /** Whether the batch is decompressed before it is appended. */
-  #needsLook({ batch, keyPrefixes, sender }: AppendRequest): boolean {
-    const codec = codecNumber(batch);
-    if (codec === 0) {
-      return false;
-    }
-    const mayTrust = sender.provenCodecs.has(codec) || this.#checks.contents.isBusy;
-    return keyPrefixes !== undefined || isCompacted(this.log.config) || !mayTrust;
-  }
-
-  #appendNow(request: AppendRequest): AppendOutcome {
+  /** @param validated the header of a batch that needs no further validation */
+  #appendNow(request: AppendRequest, validated?: BatchHeader): AppendOutcome {
     // Another broker may lead by now: the request waited for a coordinator, or to be unpacked.
     if (!this.isLeading) {
       return refuse("NOT_LEADER_OR_FOLLOWER", "another broker leads the partition by now");
@@ -257,7 +245,7 @@ export class Partition {
       return refuse("NOT_ENOUGH_REPLICAS", message);
     }
     try {
-      const header = this.#validate(request);
+      const header = validated ?? validateProducedBatch(request.batch, 0, this.#limits(request));
       if (header.sizeBytes !== request.batch.length) {
         return refuse("INVALID_RECORD", "a request carries exactly one batch per partition");
       }
@@ -287,10 +275,6 @@ export class Partition {
     return this.leader?.hasEnoughReplicas ?? isEnough;
   }
 
-  #validate(request: AppendRequest): BatchHeader {
-    return validateProducedBatch(request.batch, 0, this.#limits(request));
-  }
-
   #limits({ hasJoined, keyPrefixes, nowMs }: AppendRequest): ProducedBatchLimits {
     const { config } = this.log;
     const isStamped = config.messageTimestampType === "LogAppendTime";
@@ -300,6 +284,7 @@ export class Partition {
       mayBeTransactional: hasJoined,
       keyPrefixes,
       requireKeys: isCompacted(config),
+      logAppendTimeMs: isStamped ? nowMs : undefined,
       minTimestampMs: isStamped
         ? undefined
         : Math.max(0, nowMs - config.messageTimestampBeforeMaxMs),
@@ -384,7 +369,8 @@ export class Partition {
   }
 }
 
-const codecNumber = (batch: Uint8Array): number => (batch[ATTRIBUTES_LOW_AT] ?? 0) & CODEC_MASK;
+const isCompressed = (batch: Uint8Array): boolean =>
+  ((batch[ATTRIBUTES_LOW_AT] ?? 0) & CODEC_MASK) !== 0;
 
 /** A refused batch; anything unexpected goes on as an exception. */
 function refusalOf(error: unknown): Refusal {

@@ -1,4 +1,4 @@
-// The appends of one connection. They take effect in the order sent, though the contents of some batches are looked at
+// The appends of one connection. They take effect in the order sent, though compressed batches are validated
 // first (`CompressedContents`); what other connections send does not wait for that.
 
 import { hostOf } from "../security/host.js";
@@ -12,8 +12,6 @@ export interface SendingConnection {
 
 export class Sender {
   readonly #connection: SendingConnection | undefined;
-  /** Numbers of the codecs of which it has proven that it can write them. */
-  readonly provenCodecs = new Set<number>();
   #last: Promise<unknown> | undefined;
 
   /** `connection`: absent, when the broker itself writes. */

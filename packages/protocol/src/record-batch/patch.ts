@@ -5,6 +5,7 @@ import type { Compute } from "@millrace/runtime";
 import {
   readInt16,
   readInt32,
+  readInt64,
   readUint32,
   writeInt16,
   writeInt32,
@@ -16,6 +17,7 @@ import {
   ATTRIBUTES_AT,
   BASE_OFFSET_AT,
   BASE_SEQUENCE_AT,
+  BASE_TIMESTAMP_AT,
   BATCH_LENGTH_AT,
   CRC_AT,
   LEADER_EPOCH_AT,
@@ -68,6 +70,24 @@ export function patchMaxTimestamp(
 ): void {
   writeInt64(bytes, position + MAX_TIMESTAMP_AT, maxTimestamp);
   patchCrc(bytes, position, compute);
+}
+
+/**
+ * Replaces header timestamps that are no milliseconds since 1970, such as nanoseconds, and writes a
+ * new CRC. Only for a batch whose records get the broker's time anyway.
+ */
+export function replaceUnusableTimestamps(
+  bytes: Uint8Array,
+  position: number,
+  { timestampMs, compute }: { readonly timestampMs: TimestampMs; readonly compute: Checksum },
+): void {
+  for (const at of [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT]) {
+    const timestamp = readInt64(bytes, position + at);
+    if (!Number.isSafeInteger(timestamp) || timestamp < -1) {
+      writeInt64(bytes, position + at, timestampMs);
+      patchCrc(bytes, position, compute);
+    }
+  }
 }
 
 export interface ProducerFields {

@@ -14,6 +14,8 @@ export interface RecordLimits {
   /** Bounds of CreateTime timestamps, inclusive; absent: none. */
   readonly minTimestampMs?: TimestampMs | undefined;
   readonly maxTimestampMs?: TimestampMs | undefined;
+  /** The broker's time, if the topic replaces the producer's timestamps. Those may then be anything. */
+  readonly logAppendTimeMs?: TimestampMs | undefined;
 }
 
 export function refuse(code: WireErrorName, problem: string): ProtocolError {
@@ -47,6 +49,7 @@ export class RecordCheck {
     const reader = this.#reader;
     const { recordCount, baseTimestamp } = this.#header;
     const { keyPrefixes, requireKeys, minTimestampMs = -1 } = this.#limits;
+    const keepsTimestamps = this.#limits.logAppendTimeMs === undefined;
     const stopAt = Math.min(recordCount, this.#index + count);
     let maxTimestamp = this.#maxTimestamp;
     for (let index = this.#index; index < stopAt; index++) {
@@ -60,7 +63,7 @@ export class RecordCheck {
       if (reader.readInt() !== index) {
         throw refuse("INVALID_RECORD", `has a record (${index}) with a wrong offset delta`);
       }
-      if (timestamp < -1 || (timestamp !== -1 && timestamp < minTimestampMs)) {
+      if (keepsTimestamps && timestamp !== -1 && timestamp < Math.max(0, minTimestampMs)) {
         throw refuse("INVALID_TIMESTAMP", `has a record (${index}) with an impossible timestamp`);
       }
       maxTimestamp = Math.max(maxTimestamp, timestamp);

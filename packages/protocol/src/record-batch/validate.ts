@@ -8,6 +8,7 @@
 import type { Compute } from "@millrace/runtime";
 import { readInt16 } from "../big-endian.js";
 import { isMillraceError, ProtocolError, reasonOf } from "../errors.js";
+import type { TimestampMs } from "../ids.js";
 import { type BatchHeader, readBatchHeader, readBatchSize } from "./header.js";
 import {
   ATTRIBUTES_AT,
@@ -17,7 +18,7 @@ import {
   RECORDS_AT,
   UNUSED_BITS,
 } from "./layout.js";
-import { isBatchCrcValid, patchMaxTimestamp } from "./patch.js";
+import { isBatchCrcValid, patchMaxTimestamp, replaceUnusableTimestamps } from "./patch.js";
 import { RecordCheck, type RecordLimits, refuse } from "./record-check.js";
 
 export interface ProducedBatchLimits extends RecordLimits {
@@ -29,8 +30,8 @@ export interface ProducedBatchLimits extends RecordLimits {
 }
 
 /**
- * Checks the batch at `position` and returns its header, whose largest timestamp it corrects. A compressed one's records are for
- * `RecordCheck`, once they are decompressed.
+ * Checks the batch at `position` and returns its header, whose largest timestamp it corrects. A compressed batch still needs
+ * `RecordCheck` over its decompressed records, and its largest timestamp is unverified until then.
  * @throws ProtocolError `CORRUPT_MESSAGE` (size, magic, CRC), `MESSAGE_TOO_LARGE`, `UNSUPPORTED_COMPRESSION_TYPE`,
  *   `INVALID_TIMESTAMP`, `INVALID_RECORD` (everything else).
  */
@@ -55,6 +56,9 @@ export function validateProducedBatch(
   if (!isBatchCrcValid(bytes, position, limits.compute)) {
     throw refuse("CORRUPT_MESSAGE", "does not have the CRC it claims");
   }
+  if (limits.logAppendTimeMs !== undefined) {
+    replaceUnusableTimestamps(bytes, position, { ...limits, timestampMs: limits.logAppendTimeMs });
+  }
   const header = readSentHeader(bytes, position);
   checkHeader(header, limits);
   if (header.codec === "none") {
@@ -62,15 +66,33 @@ export function validateProducedBatch(
     const records = new RecordCheck(header, payload, limits);
     records.advance();
     const { maxTimestamp } = records;
-    if (maxTimestamp !== header.maxTimestamp) {
-      // kafkajs gets it wrong when only some of the records have a timestamp; Kafka corrects it, too.
-      patchMaxTimestamp(bytes, position, { maxTimestamp, compute: limits.compute });
-      const corrected = readBatchHeader(bytes, position);
-      checkTimestamps(corrected, limits);
-      return corrected;
-    }
+    const batch = position === 0 ? bytes : bytes.subarray(position);
+    return withMaxTimestamp(batch, { header, maxTimestamp }, limits);
   }
   return header;
+}
+
+/**
+ * Writes the records' largest timestamp into a header that claims another, as Kafka does, and
+ * returns the true header. kafkajs is wrong when only some records have a timestamp, and Sarama
+ * before 1.45.1 writes -1.
+ * @throws ProtocolError `INVALID_TIMESTAMP`
+ */
+export function withMaxTimestamp(
+  batch: Uint8Array,
+  { header, maxTimestamp }: { readonly header: BatchHeader; readonly maxTimestamp: TimestampMs },
+  limits: ProducedBatchLimits,
+): BatchHeader {
+  if (maxTimestamp === header.maxTimestamp || limits.logAppendTimeMs !== undefined) {
+    return header;
+  }
+  if (!Number.isSafeInteger(maxTimestamp)) {
+    throw refuse("INVALID_TIMESTAMP", "has a timestamp too far in the future");
+  }
+  patchMaxTimestamp(batch, 0, { maxTimestamp, compute: limits.compute });
+  const corrected = readBatchHeader(batch, 0);
+  checkTimestamps(corrected, limits);
+  return corrected;
 }
 
 /** The header of a batch whose CRC is right: what is wrong with it is the sender's doing. */

@@ -16,7 +16,7 @@ import { SegmentIndexes } from "../segment/segment-indexes.js";
 import { type LogState, segmentPlace } from "../state/log-state.js";
 import { replayProducers } from "../state/producer-replay.js";
 import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
-import { planRetention, type RetainedSegment } from "./retention-plan.js";
+import { planRetention, type RetainedSegment, type RetentionRules } from "./retention-plan.js";
 
 /** Below every offset. */
 const NOTHING = -1;
@@ -29,13 +29,22 @@ export async function trimByRetention(
 ): Promise<number> {
   const deletes = log.config.cleanupPolicy !== "compact";
   const segments = await retainedSegments(log);
-  const count = planRetention(segments, {
+  const rules = {
     retentionMs: deletes ? log.config.retentionMs : -1,
     retentionBytes: deletes ? log.config.retentionBytes : -1,
     logStartOffset: log.marks.start,
     highWatermark: Math.min(committedOffset, log.marks.flushed),
     nowMs,
-  });
+  };
+  let count = planRetention(segments, rules);
+  for (let index = 0; index < count; index++) {
+    const segment = segments[index] as RetainedSegment;
+    const newestMs = await verifiedNewestMs(log, log.segments.all[index] as Segment, rules);
+    if (newestMs !== undefined) {
+      segments[index] = { ...segment, newestMs };
+      count = planRetention(segments, rules);
+    }
+  }
   if (count === 0) {
     return 0;
   }
@@ -68,6 +77,40 @@ async function retained(log: LogState, segment: Segment): Promise<RetainedSegmen
   const newestMs =
     maxTimestamp >= 0 ? maxTimestamp : (await log.runtime.fileSystem.status(path)).modifiedMs;
   return { sizeBytes, newestMs, endOffset };
+}
+
+/**
+ * Returns the time of a segment's last write if that is within the retention, and a batch in it
+ * states no largest timestamp. Such records may be new although all others are old: a producer may
+ * omit timestamps, and earlier releases stored compressed batches without correcting their headers.
+ */
+async function verifiedNewestMs(
+  log: LogState,
+  segment: Segment,
+  { retentionMs, nowMs }: RetentionRules,
+): Promise<number | undefined> {
+  const { maxTimestamp, endOffset } = segment;
+  const looksExpired = retentionMs >= 0 && maxTimestamp >= 0 && nowMs - maxTimestamp > retentionMs;
+  if (!looksExpired || endOffset <= log.marks.start) {
+    return undefined;
+  }
+  const { modifiedMs } = await log.runtime.fileSystem.status(segment.path);
+  if (nowMs - modifiedMs > retentionMs) {
+    return undefined;
+  }
+  let hasUnknownTime = false;
+  await segment.reading((file) =>
+    scanBatches({
+      file,
+      from: 0,
+      to: segment.sizeBytes,
+      visit: ({ header }) => {
+        hasUnknownTime = header.recordCount > 0 && header.maxTimestamp < 0;
+        return !hasUnknownTime;
+      },
+    }),
+  );
+  return hasUnknownTime ? modifiedMs : undefined;
 }
 
 /** The log begins at `startOffset` from now on; segments that lie wholly before it are removed. */

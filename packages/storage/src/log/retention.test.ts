@@ -4,6 +4,23 @@ import { appendFlushed, batchOf, createLog, openManager } from "../testdata/harn
 import type { Log } from "./log.js";
 
 describe("retention by time", () => {
+  it("keeps new records without a timestamp that share a segment with old ones", async () => {
+    const simulation = new Simulation({ seed: 1 });
+    const runtime = simulation.node("broker").runtime();
+    const { clock } = runtime;
+    await simulation.run(async () => {
+      const manager = await openManager({ runtime });
+      const log = await createLog(manager, { "retention.ms": "60000" });
+      await appendFlushed(log, { values: ["old"], timestamp: clock.nowMs() - 100_000 });
+      await appendFlushed(log, { values: ["new"], timestamp: -1 });
+      await log.applyRetention(clock.nowMs());
+      expect(log.logStartOffset).toBe(0);
+      await log.applyRetention(clock.nowMs() + 61_000);
+      expect(log.logStartOffset).toBe(2);
+      await manager.close();
+    });
+  });
+
   it("counts from the last write where records have no timestamp", async () => {
     const simulation = new Simulation({ seed: 2 });
     const { clock, ...runtime } = simulation.node("broker").runtime();
