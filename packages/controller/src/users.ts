@@ -10,6 +10,11 @@ export interface PasswordVerifier {
   readonly iterations: number;
   readonly storedKey: string;
   readonly serverKey: string;
+  /**
+   * The credential for SCRAM-SHA-512. The fields above are for SCRAM-SHA-256; their keys are empty
+   * when the user has only this one.
+   */
+  readonly sha512?: Omit<PasswordVerifier, "sha512">;
 }
 
 const RESOURCE = { resourceType: "cluster", resourceName: "security" } as const;

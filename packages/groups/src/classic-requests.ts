@@ -19,6 +19,8 @@ export interface ClassicJoin {
   readonly protocols: readonly ClassicProtocol[];
   /** A new member is told its id first, and joins with it: otherwise a lost answer would leave a member behind that nobody is. */
   readonly requiresKnownMember: boolean;
+  /** The client understands `skipsAssignment` (KIP-814). Default false. */
+  readonly canSkipAssignment?: boolean;
 }
 
 export interface ClassicJoined {
@@ -30,6 +32,8 @@ export interface ClassicJoined {
   /** The member that assigns the partitions. */
   readonly leaderId: string;
   readonly memberId: string;
+  /** The leader has restarted, and the assignment stays as it is. */
+  readonly skipsAssignment?: boolean;
   /** All of them, for the leader; empty for the others. */
   readonly members: readonly {
     readonly memberId: string;
@@ -47,6 +51,9 @@ export interface ClassicMemberName {
 }
 
 export interface ClassicSync extends ClassicMemberName {
+  /** The protocol that the member believes the group has, if it says so (KIP-559). */
+  readonly protocolType?: string | null;
+  readonly protocolName?: string | null;
   /** From the leader; empty from the others. */
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[];
 }

@@ -34,6 +34,8 @@ type OwnHeartbeat = RequestOf<"consumerGroupHeartbeat">;
 /** `partitions` null: the same as before, as Kafka's clients say it. */
 export type HeartbeatRequest = Omit<OwnHeartbeat, "partitions"> & {
   readonly partitions: OwnHeartbeat["partitions"] | null;
+  /** The regular expression that `settings.topics` came from. It counts only with `settings`. */
+  readonly regex?: { readonly source: string; readonly named: readonly string[] } | undefined;
 };
 
 interface Exchanges {

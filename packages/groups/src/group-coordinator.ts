@@ -168,7 +168,8 @@ export class GroupCoordinator {
     const missing = new Set(this.#missing(request));
     const partitions = request.partitions.filter((entry) => !missing.has(entry));
     const client = clientOf(connection);
-    if (request.memberId !== null) {
+    // A transaction's commit comes from the producer, and shows nothing about the member.
+    if (request.memberId !== null && transaction === undefined) {
       this.#hear({ groupId: request.groupId, memberId: request.memberId }, client);
     }
     const commit = { ...request, partitions };
@@ -260,6 +261,14 @@ export class GroupCoordinator {
   /** All groups at a glance. Uncommitted changes are among them. */
   overview(): Iterable<GroupOverview> {
     return overview(this.#groups.state);
+  }
+
+  /** Returns what a member asked for last, or undefined if the group has no such member. */
+  subscriptionOf({
+    groupId,
+    memberId,
+  }: MemberName): Pick<HeartbeatRequest, "regex" | "settings"> | undefined {
+    return this.#groups.state.groups.get(groupId)?.members.get(memberId);
   }
 
   /** The topics for which offsets are committed. */

@@ -36,6 +36,12 @@ export const int16: Type<number> = {
   absent: 0,
 };
 
+export const uint16: Type<number> = {
+  read: (reader) => reader.int16() & 0xffff,
+  write: (writer, value) => writer.int16((value << 16) >> 16),
+  absent: 0,
+};
+
 export const int32: Type<number> = {
   read: (reader) => reader.int32(),
   write: (writer, value) => writer.int32(value),

@@ -101,7 +101,12 @@ interface Exchanges {
    * its id or its transactional id; none: of all.
    */
   readonly list: [
-    { readonly transactionalId?: string; readonly producers?: readonly string[] },
+    {
+      readonly transactionalId?: string;
+      readonly producers?: readonly string[];
+      /** Lists every transactional id instead, with or without a transaction. */
+      readonly allIds?: boolean;
+    },
     readonly ListedTransaction[],
   ];
   /** The client of these producers lost its connection. */

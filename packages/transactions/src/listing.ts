@@ -12,7 +12,7 @@ export const oldest = (listed: readonly ListedTransaction[]): readonly ListedTra
 
 export function list(
   { transactionalIds, transactions }: TransactionState,
-  { producers = [], transactionalId }: CommandOf<"list">,
+  { allIds = false, producers = [], transactionalId }: CommandOf<"list">,
 ): TransactionDecision<"list"> {
   const wanted = transactionalId === undefined ? undefined : transactionalIds.get(transactionalId);
   const names = new Set<string | null>(producers);
@@ -20,10 +20,10 @@ export function list(
     const { epoch, keepsEpoch, state } = transaction;
     const isNamed =
       names.size === 0 || names.has(String(producerId)) || names.has(transaction.transactionalId);
-    const isListed =
-      transactionalId === undefined ? state !== "idle" && isNamed : producerId === wanted;
+    const isOfKind = allIds ? transaction.transactionalId !== null : state !== "idle";
+    const isListed = transactionalId === undefined ? isOfKind && isNamed : producerId === wanted;
     const producerEpoch = isEnding(transaction) && !keepsEpoch ? epoch - 1 : epoch;
     return isListed ? [{ ...transaction, producerId, producerEpoch }] : [];
   });
-  return { answer: oldest(listed) };
+  return { answer: allIds ? listed : oldest(listed) };
 }

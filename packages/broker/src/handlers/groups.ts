@@ -177,6 +177,7 @@ export function connectionOf({ connection }: Call): GroupConnection {
     connection: connection.number,
     clientId: connection.clientId,
     clientHost: connection.remoteAddress,
+    ...(connection.keepsSessions && { keepsSessions: true }),
     whenClosed(callback) {
       if (connection.isOpen) {
         connection.whenClosed(callback);

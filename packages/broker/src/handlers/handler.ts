@@ -59,6 +59,8 @@ export interface CallConnection {
   introduce(client: { clientId: string | null; software: string }): void;
   /** The other side has proved that it is a node of the cluster. */
   readonly isNode: boolean;
+  /** Its group members outlive it until their sessions end: it is a Kafka client's. */
+  readonly keepsSessions?: boolean;
   readonly credentials: Credentials;
   /** What all connections of its kind may hold of answers. */
   readonly responses: BrokerServices["responses"];

@@ -1,8 +1,9 @@
 // One connection's login, step by step. It has one try.
 
-import { BEARER_MECHANISM, SCRAM_MECHANISM } from "@millrace/client-core";
+import { BEARER_MECHANISM } from "@millrace/client-core";
 import { MillraceError, type TokenRight } from "@millrace/protocol";
 import type { ScramExchange } from "./scram-exchange.js";
+import { isScram } from "./scram-hashes.js";
 
 /** The password itself (RFC 4616): only inside TLS. */
 export const PLAIN_MECHANISM = "PLAIN";
@@ -32,7 +33,7 @@ export interface LoginStep {
 
 export interface LoginParts {
   readonly mechanisms: readonly string[];
-  createExchange(): ScramExchange;
+  createExchange(mechanism: string): ScramExchange;
   /** Undefined: what this node knows of the name is the newest. */
   whenKnown(name: string): Promise<void> | undefined;
   /** @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED` */
@@ -73,7 +74,7 @@ export class Login {
         `here a client logs in by ${mechanisms.join(" or ")}${hint}`,
       );
     }
-    if (step === "over" || (step === "last" && mechanism !== SCRAM_MECHANISM)) {
+    if (step === "over" || (step === "last" && !isScram(mechanism))) {
       throw new MillraceError("ILLEGAL_SASL_STATE", "a connection has one login");
     }
     if (mechanism === PLAIN_MECHANISM) {
@@ -82,22 +83,22 @@ export class Login {
     if (mechanism === BEARER_MECHANISM) {
       return this.#parts.byProvider(message).then((user) => ({ authBytes: noBytes, user }));
     }
-    return step === "first" ? this.#first(message) : this.#last(message);
+    return step === "first" ? this.#first(mechanism, message) : this.#last(message);
   }
 
-  #first(message: Uint8Array): LoginStep | Promise<LoginStep> {
-    const step = this.#challenge(message);
+  #first(mechanism: string, message: Uint8Array): LoginStep | Promise<LoginStep> {
+    const step = this.#challenge(mechanism, message);
     const news = this.#parts.whenKnown(this.#name);
     if (news === undefined) {
       return step;
     }
     // The message's memory is used again when this returns.
     const copy = message.slice();
-    return news.then(() => this.#challenge(copy));
+    return news.then(() => this.#challenge(mechanism, copy));
   }
 
-  #challenge(message: Uint8Array): LoginStep {
-    this.#exchange = this.#parts.createExchange();
+  #challenge(mechanism: string, message: Uint8Array): LoginStep {
+    this.#exchange = this.#parts.createExchange(mechanism);
     const { challenge, username } = this.#exchange.first(message);
     this.#parts.assertMayTry(username);
     this.#name = username;

@@ -16,6 +16,7 @@ import {
   areAclsEnforced,
   type ClusterMetadata,
   findToken,
+  type PasswordVerifier,
   parseVerifier,
   securitySecret,
   storedVerifier,
@@ -35,6 +36,8 @@ import { hostOf } from "./host.js";
 import { Login, PLAIN_MECHANISM, type User } from "./login.js";
 import { isLoopbackHost } from "./origin.js";
 import { ScramExchange, type Verifier } from "./scram-exchange.js";
+import { SCRAM_SHA_512_MECHANISM } from "./scram-hashes.js";
+import { credentialFor } from "./user-credentials.js";
 
 /** What `millrace users` gives to new passwords; users that do not exist seem to have it. */
 const USUAL_ITERATIONS = 10_000;
@@ -88,7 +91,7 @@ export interface LoginsOptions extends LoginSettings {
 /** What a name that logs in stands for. */
 interface Account {
   readonly user: string;
-  readonly verifier: Verifier;
+  readonly verifier: PasswordVerifier;
   readonly expiresAtMs: number;
   readonly rights: readonly TokenRight[] | null;
 }
@@ -137,7 +140,7 @@ export class Logins {
 
   /** For Kafka's clients. */
   mechanismsFor(visitor: Visitor): readonly string[] {
-    const own = this.ownMechanismsFor(visitor);
+    const own = [...this.ownMechanismsFor(visitor), SCRAM_SHA_512_MECHANISM];
     return visitor.security === undefined ? own : [...own, PLAIN_MECHANISM];
   }
 
@@ -149,11 +152,12 @@ export class Logins {
     }
     return new Login({
       mechanisms,
-      createExchange: () =>
+      createExchange: (mechanism) =>
         new ScramExchange({
           compute: this.#options.runtime.compute,
+          mechanism,
           nonce: this.#nonce(),
-          verifierOf: (name) => this.#verifierOf(name),
+          verifierOf: (name) => this.#verifierOf(name, mechanism),
         }),
       byPassword: (message) => this.byPassword(message, visitor),
       byProvider: (message) => this.#byProvider(message, visitor),
@@ -350,10 +354,12 @@ export class Logins {
   }
 
   /** Of an unknown user one that no password fits, and that stays the same on all nodes. */
-  #verifierOf(name: string): Verifier {
+  #verifierOf(name: string, mechanism: string = SCRAM_MECHANISM): Verifier {
     const { image } = this.#options.controller;
     const secret = textBytes(securitySecret(image) ?? this.#ownSecret);
-    const made = this.#options.runtime.compute.hmacSha256(secret, textBytes(name));
+    // Real credentials have a salt for each mechanism, so made-up ones have, too.
+    const subject = mechanism === SCRAM_MECHANISM ? name : `${mechanism},${name}`;
+    const made = this.#options.runtime.compute.hmacSha256(secret, textBytes(subject));
     const key = toBase64(made);
     const nobody = {
       salt: toBase64(made.subarray(0, 16)),
@@ -361,7 +367,7 @@ export class Logins {
       storedKey: key,
       serverKey: key,
     };
-    return this.#accountOf(name)?.verifier ?? nobody;
+    return credentialFor(this.#accountOf(name)?.verifier, mechanism) ?? nobody;
   }
 
   #nonce(): string {

@@ -359,6 +359,10 @@ const kafkaRequests: { readonly [N in KafkaGuarded]: (place: Place) => object } 
     permissionType: 1,
   }),
   describeUserScramCredentials: () => ({ users: null }),
+  alterUserScramCredentials: () => ({
+    deletions: [{ name: "carol", mechanism: 1 }],
+    upsertions: [],
+  }),
   describeClientQuotas: () => ({ components: [], strict: false }),
   alterClientQuotas: () => ({
     entries: [

@@ -316,6 +316,7 @@ export const kafkaRights: { readonly [N in KafkaApiName]: KafkaRight<N> } = {
   describeClientQuotas: describesQuotas,
   alterClientQuotas: altersQuotas,
   describeUserScramCredentials: describesCluster,
+  alterUserScramCredentials: altersCluster,
   describeAcls: describesCluster,
   createAcls: altersCluster,
   deleteAcls: altersCluster,

@@ -1,9 +1,17 @@
-// The broker's side of SCRAM-SHA-256 (RFC 5802, RFC 7677) on one connection. `client-core/src/scram.ts` has the picture. It takes
+// The broker's side of SCRAM (RFC 5802, RFC 7677) on one connection. `client-core/src/scram.ts` has the picture. It takes
 // the same steps and as long for users that do not exist.
 
-import { fromBase64, isSame, textBytes, toBase64, xor } from "@millrace/client-core";
+import {
+  fromBase64,
+  isSame,
+  SCRAM_MECHANISM,
+  textBytes,
+  toBase64,
+  xor,
+} from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { createTextDecoder, type ServerCompute } from "@millrace/runtime";
+import { scramHash } from "./scram-hashes.js";
 
 /** What the cluster keeps of a password. All in base64. */
 export interface Verifier {
@@ -15,6 +23,8 @@ export interface Verifier {
 
 export interface ScramExchangeOptions {
   readonly compute: ServerCompute;
+  /** Default: SCRAM-SHA-256. */
+  readonly mechanism?: string;
   /** Printable, no comma. */
   readonly nonce: string;
   /** Of an unknown user a made-up one, always the same: then the challenge does not tell. */
@@ -36,6 +46,7 @@ const decoder = createTextDecoder();
 export class ScramExchange {
   readonly #options: ScramExchangeOptions;
   #header = "";
+  #clientNonce = "";
   #nonce = "";
   #transcript = "";
   #username = "";
@@ -55,6 +66,7 @@ export class ScramExchange {
     const verifier = this.#options.verifierOf(username);
     this.#username = username;
     this.#header = toBase64(textBytes(header));
+    this.#clientNonce = nonce;
     this.#nonce = nonce + this.#options.nonce;
     const challenge = `r=${this.#nonce},s=${verifier.salt},i=${verifier.iterations}`;
     this.#transcript = `${bare},${challenge}`;
@@ -68,39 +80,43 @@ export class ScramExchange {
   last(message: Uint8Array): Uint8Array | undefined {
     const match = finalShape.exec(decoder.decode(message));
     const [, bare = "", header = "", nonce = "", proofText = ""] = match ?? [];
+    if (match !== null && nonce === this.#clientNonce + this.#nonce) {
+      throw new MillraceError(
+        "SASL_AUTHENTICATION_FAILED",
+        "the client repeats its SCRAM nonce, as librdkafka does before 2.6.1: upgrade it, or use PLAIN inside TLS",
+      );
+    }
     // CVE-2024-56128: a nonce that is not compared lets a login be repeated.
     if (match === null || nonce !== this.#nonce || header !== this.#header) {
       throw malformed();
     }
-    const { compute, verifierOf } = this.#options;
+    const { compute, mechanism = SCRAM_MECHANISM, verifierOf } = this.#options;
+    const hash = scramHash(mechanism, compute);
     // Looked up again: the password may have changed since the challenge.
     const verifier = verifierOf(this.#username);
     const storedKey = fromBase64(verifier.storedKey);
     const serverKey = fromBase64(verifier.serverKey);
     const all = textBytes(`${this.#transcript},${bare}`);
-    const clientKey = xor(compute.hmacSha256(storedKey, all), proofOf(proofText));
-    const signature = compute.hmacSha256(serverKey, all);
-    return isSame(compute.sha256(clientKey), storedKey)
+    const clientKey = xor(hash.hmac(storedKey, all), proofOf(proofText, hash.sizeBytes));
+    const signature = hash.hmac(serverKey, all);
+    return isSame(hash.digest(clientKey), storedKey)
       ? textBytes(`v=${toBase64(signature)}`)
       : undefined;
   }
 }
 
-function proofOf(text: string): Uint8Array {
+function proofOf(text: string, sizeBytes: number): Uint8Array {
   let proof = new Uint8Array(0);
   try {
     proof = fromBase64(text) as typeof proof;
   } catch {
     throw malformed();
   }
-  if (proof.length !== 32) {
+  if (proof.length !== sizeBytes) {
     throw malformed();
   }
   return proof;
 }
 
 const malformed = (): MillraceError =>
-  new MillraceError(
-    "SASL_AUTHENTICATION_FAILED",
-    "this is no message of SCRAM-SHA-256 that fits here",
-  );
+  new MillraceError("SASL_AUTHENTICATION_FAILED", "this is no message of SCRAM that fits here");

@@ -12,7 +12,8 @@ import type { CloseReason, Connection, Network } from "@millrace/runtime";
 import { joined } from "./door.js";
 
 interface Expected {
-  readonly name: ApiName;
+  /** Undefined for a bare SASL token. */
+  readonly name: ApiName | undefined;
   readonly version: number;
   readonly resolve: (body: unknown) => void;
   readonly reject: (error: Error) => void;
@@ -23,6 +24,7 @@ export class KafkaClient {
   /** Requests without an answer, in their order: Kafka answers in the same. */
   readonly #expected: Expected[] = [];
   #correlationId = 0;
+  clientId = "test";
   closed: CloseReason | undefined;
 
   private constructor(connection: Connection) {
@@ -64,13 +66,22 @@ export class KafkaClient {
     });
   }
 
+  /** Exchanges SASL tokens without headers, as after SaslHandshake 0. */
+  exchange(token: Uint8Array): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      const take = (answer: unknown): void => resolve(Uint8Array.from(answer as Uint8Array));
+      this.#expected.push({ name: undefined, version: 0, resolve: take, reject });
+      this.connection.send([token]);
+    });
+  }
+
   /** Sends a request that gets no answer. */
   tell<N extends ApiName>(
     name: N,
     body: RequestInput<N>,
     apiVersion: number = apis[name].versions.max,
   ): void {
-    const header = { apiVersion, correlationId: ++this.#correlationId, clientId: "test" };
+    const header = { apiVersion, correlationId: ++this.#correlationId, clientId: this.clientId };
     this.connection.send([joined(encodeRequest(name, header, body))]);
   }
 
@@ -78,7 +89,7 @@ export class KafkaClient {
     const expected = this.#expected.shift();
     if (expected !== undefined) {
       const { name, version, resolve } = expected;
-      resolve(decodeResponse(name, version, message).body);
+      resolve(name === undefined ? message : decodeResponse(name, version, message).body);
     }
   }
 }

@@ -46,6 +46,8 @@ export interface UserChange {
   readonly change: "create" | "setPassword" | "delete";
   /** null for `delete`. */
   readonly verifier: PasswordVerifier | null;
+  /** The stored text that the change builds on. The change is refused if that has changed. */
+  readonly replaces?: string;
 }
 
 export interface AlterUsersRequest {
@@ -115,12 +117,15 @@ function lastAdministrator(
 
 function problemOf(
   image: MetadataImage,
-  { change, name, verifier }: UserChange,
+  { change, name, replaces, verifier }: UserChange,
   room: number,
 ): ItemResult | undefined {
   const isKnown = storedVerifier(image, name) !== undefined;
   if (change !== "create" && !isKnown) {
     return failure("RESOURCE_NOT_FOUND", `there is no user ${name}`);
+  }
+  if (replaces !== undefined && replaces !== storedVerifier(image, name)) {
+    return failure("INVALID_UPDATE_VERSION", `another request has just changed ${name}: try again`);
   }
   if (change !== "delete" && verifier === null) {
     return failure("INVALID_REQUEST", "a user needs a password");

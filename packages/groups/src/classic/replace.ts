@@ -4,7 +4,8 @@ import type { Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupDecision } from "../command.js";
 import type { ClassicMember, Group } from "../state/group-state.js";
 import { sessionTimer } from "../timers.js";
-import { isSame, metadataFor } from "./members.js";
+import { chooseProtocol, metadataFor } from "./members.js";
+import { namesOtherTopics } from "./subscription.js";
 import { stableRecord } from "./sync.js";
 
 /** Undefined when the members have to meet all the same. */
@@ -21,22 +22,33 @@ export function replaceMember(
   }
   const member: ClassicMember = { ...before, protocols, rebalanceTimeoutMs, sessionTimeoutMs };
   const { leader, protocol, protocolType } = classic;
-  if (!isSame(metadataFor(before, protocol), metadataFor(member, protocol))) {
+  const members = [...classicMembers].filter(([id]) => id !== former);
+  const isResubscribed =
+    protocolType === "consumer" &&
+    namesOtherTopics(metadataFor(before, protocol), metadataFor(member, protocol));
+  if (isResubscribed || chooseProtocol([...members.map(([, each]) => each), member]) !== protocol) {
     return undefined;
   }
-  const members = [...classicMembers].filter(([id]) => id !== former);
+  const all = [...members, [memberId, member] as const];
+  // A leader that cannot skip the assignment is not told that it leads: it would assign partitions
+  // that no member waits for. The others go on to watch the topics' metadata (KIP-814).
+  const leads = leader === former && request.canSkipAssignment === true;
   const round = { ...classic, leader: leader === former ? memberId : leader };
   return {
     answer: {
       generationId: epoch,
       protocolType,
       protocolName: protocol,
-      // A leader that comes back is not told that it leads: it would assign partitions that nobody waits for.
-      leaderId: leader,
+      leaderId: leads ? memberId : leader,
       memberId,
-      members: [],
+      skipsAssignment: leads,
+      members: (leads ? all : []).map(([id, each]) => ({
+        memberId: id,
+        instanceId: each.instanceId,
+        metadata: metadataFor(each, protocol),
+      })),
     },
-    records: [stableRecord({ groupId, epoch, round }, [...members, [memberId, member]])],
+    records: [stableRecord({ groupId, epoch, round }, all)],
     volatile: [
       { kind: "classicMember", groupId, memberId, member },
       { kind: "session", groupId, memberId, session: { client, isConnected: true } },

@@ -48,10 +48,12 @@ export function heartbeatClassic(
 export function classicCommitProblem(
   state: GroupState,
   name: ClassicMemberName,
+  isInTransaction: boolean,
 ): ReturnType<typeof refused> | undefined {
   return (
     membershipProblem(state, name) ??
-    (state.groups.get(name.groupId)?.classic?.phase === "completing"
+    // Java's producer takes REBALANCE_IN_PROGRESS for a fatal error.
+    (state.groups.get(name.groupId)?.classic?.phase === "completing" && !isInTransaction
       ? refused("REBALANCE_IN_PROGRESS", "the leader is assigning the partitions; ask for yours")
       : undefined)
   );

@@ -28,6 +28,13 @@ export function syncClassic(
     return problem ?? refused("UNKNOWN_MEMBER_ID", "join again");
   }
   const { group, groupId, member, memberId, round } = membership;
+  const { protocolName, protocolType } = request;
+  if (
+    (protocolType ?? round.protocolType) !== round.protocolType ||
+    (protocolName ?? round.protocol) !== round.protocol
+  ) {
+    return refused("INCONSISTENT_GROUP_PROTOCOL", `${groupId} uses another protocol; join again`);
+  }
   if (round.phase === "stable") {
     return { answer: syncedAnswer(membership, member.assignment) };
   }

@@ -67,11 +67,11 @@ function effectsOf(
     memberEpoch === holding.epoch && partitions !== null
       ? release(membership, partitions, at)
       : none;
-  const { settings } = request;
+  const { regex, settings } = request;
   const changed: StateRecord[] =
-    settings === null || isSame(settings, member.settings)
+    settings === null || isSame({ settings, regex }, member)
       ? []
-      : [{ kind: "member", groupId, memberId, body: { settings } }];
+      : [{ kind: "member", groupId, memberId, body: { settings, regex } }];
   return {
     records: [...released.records, ...changed],
     volatile: [{ kind: "heartbeat", groupId, memberId, commandId: at.commandId }],

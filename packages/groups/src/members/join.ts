@@ -27,7 +27,7 @@ export function join(
   }
   const group = state.groups.get(groupId);
   const name = { groupId, memberId };
-  const member = { settings };
+  const member = { settings, ...(request.regex && { regex: request.regex }) };
   const former = group && memberWithInstance(group, settings.instanceId);
   const problem =
     nameProblem(name) ??

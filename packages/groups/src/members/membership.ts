@@ -63,12 +63,14 @@ export function patienceWith(
 /**
  * Why a request on this connection changes nothing, if it does not. A client connects again only when it has given up its
  * last connection. What still comes from there was sent before, and would undo what the client did since.
+ * Kafka's clients are exempt: they use several connections side by side.
  */
 export function connectionProblem(
   { group, memberId }: Membership,
-  { connection }: ClientInfo,
+  { connection, keepsSessions }: ClientInfo,
 ): { readonly error: "NETWORK_EXCEPTION"; readonly message: string } | undefined {
-  return connection < (group.sessions.get(memberId)?.client.connection ?? 0)
+  return keepsSessions !== true &&
+    connection < (group.sessions.get(memberId)?.client.connection ?? 0)
     ? {
         error: "NETWORK_EXCEPTION",
         message: `${memberId} has used a later connection since; send everything there`,

@@ -45,6 +45,6 @@ export function settingsProblem(
       );
 }
 
-export function isSame(a: Settings, b: Settings): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
+export function isSame(a: Member, b: Member): boolean {
+  return JSON.stringify([a.settings, a.regex]) === JSON.stringify([b.settings, b.regex]);
 }

@@ -69,8 +69,11 @@ export function decideCommit(
     const { instanceId = null, partitions } = request;
     const generationId = partitions[0]?.epoch ?? group.epoch;
     return (
-      classicCommitProblem(state, { groupId, generationId, memberId, instanceId }) ??
-      committed(state, request, () => undefined)
+      classicCommitProblem(
+        state,
+        { groupId, generationId, memberId, instanceId },
+        isInTransaction,
+      ) ?? committed(state, request, () => undefined)
     );
   }
   const membership = membershipOf(state, { groupId, memberId });

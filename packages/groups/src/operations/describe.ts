@@ -71,7 +71,7 @@ export function describe(
           type: typeOf(group),
           state: stateOf(state, groupId, group),
           epoch: group.epoch,
-          assignor: group.classic?.protocol ?? chosenAssignor(group),
+          assignor: shortName(group.classic?.protocol ?? chosenAssignor(group)),
           members: [
             ...sorted(group.members).map((entry) => describeMember(group, ...entry)),
             ...sorted(group.classicMembers).map((entry) => describeClassicMember(group, ...entry)),
@@ -80,6 +80,10 @@ export function describe(
         },
       };
 }
+
+/** The native protocol takes 64 characters. A classic group's clients choose the name freely. */
+const shortName = (assignor: string): string =>
+  assignor.slice(0, 64).replace(/[\ud800-\udbff]$/, "");
 
 type MemberDescription = GroupDescription["members"][number];
 

@@ -16,8 +16,9 @@ export function freeBytes({ config, filledElsewhere, usage }: GroupState): numbe
   return config.stateBytesMax - (usage.get("bytes") ?? 0) - filledElsewhere();
 }
 
-export function sizeOfMember({ settings }: GroupRecordBody<"member">): number {
-  const characters = settings.topics.reduce((sum, topic) => sum + topic.length, 0);
+export function sizeOfMember({ regex, settings }: GroupRecordBody<"member">): number {
+  const texts = [...settings.topics, ...(regex ? [regex.source, ...regex.named] : [])];
+  const characters = texts.reduce((sum, { length }) => sum + length, 0);
   return MEMBER_BYTES + CHARACTER_BYTES * characters;
 }
 

@@ -2,14 +2,15 @@
 
 import { api } from "../api.js";
 import { field, struct } from "../struct.js";
-import { array, int16, int32, string } from "../types.js";
+import { array, bool, int16, int32, string } from "../types.js";
 
 export const alterPartitionReassignments = api({
   key: 45,
-  versions: { min: 0, max: 0 },
+  versions: { min: 0, max: 1 },
   flexibleFrom: 0,
   request: struct({
     timeoutMs: field(int32, "0+", 60000),
+    allowReplicationFactorChange: field(bool, "1+", true),
     topics: array(
       struct({
         name: string,
@@ -21,6 +22,7 @@ export const alterPartitionReassignments = api({
   }),
   response: struct({
     throttleTimeMs: field(int32, "0+", 0),
+    allowReplicationFactorChange: field(bool, "1+", true),
     errorCode: int16,
     errorMessage: string.orNull,
     responses: array(

@@ -6,7 +6,7 @@ import { array, bool, int16, int32, string } from "../types.js";
 
 export const createPartitions = api({
   key: 37,
-  versions: { min: 0, max: 1 },
+  versions: { min: 0, max: 3 },
   flexibleFrom: 2,
   request: struct({
     topics: array(

@@ -6,7 +6,7 @@ import { array, int8, int16, int32, string } from "../types.js";
 
 export const describeAcls = api({
   key: 29,
-  versions: { min: 1, max: 2 },
+  versions: { min: 1, max: 3 },
   flexibleFrom: 2,
   request: struct({
     resourceTypeFilter: int8,

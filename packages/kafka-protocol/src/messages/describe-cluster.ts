@@ -6,9 +6,13 @@ import { array, bool, int8, int16, int32, string } from "../types.js";
 
 export const describeCluster = api({
   key: 60,
-  versions: { min: 0, max: 1 },
+  versions: { min: 0, max: 2 },
   flexibleFrom: 0,
-  request: struct({ includeClusterAuthorizedOperations: bool, endpointType: field(int8, "1+", 1) }),
+  request: struct({
+    includeClusterAuthorizedOperations: bool,
+    endpointType: field(int8, "1+", 1),
+    includeFencedBrokers: field(bool, "2+"),
+  }),
   response: struct({
     throttleTimeMs: field(int32, "0+", 0),
     errorCode: int16,
@@ -22,6 +26,7 @@ export const describeCluster = api({
         host: string,
         port: int32,
         rack: field(string.orNull, "0+", null),
+        isFenced: field(bool, "2+"),
       }),
     ),
     clusterAuthorizedOperations: field(int32, "0+", -2147483648),

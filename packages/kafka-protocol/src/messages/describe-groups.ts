@@ -6,7 +6,7 @@ import { array, bool, bytes, int16, int32, string } from "../types.js";
 
 export const describeGroups = api({
   key: 15,
-  versions: { min: 0, max: 5 },
+  versions: { min: 0, max: 6 },
   flexibleFrom: 5,
   request: struct({ groups: array(string), includeAuthorizedOperations: field(bool, "3+") }),
   response: struct({
@@ -14,6 +14,7 @@ export const describeGroups = api({
     groups: array(
       struct({
         errorCode: int16,
+        errorMessage: field(string.orNull, "6+", null),
         groupId: string,
         groupState: string,
         protocolType: string,

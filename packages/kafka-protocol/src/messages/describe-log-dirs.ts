@@ -6,11 +6,12 @@ import { array, bool, int16, int32, int64, string } from "../types.js";
 
 export const describeLogDirs = api({
   key: 35,
-  versions: { min: 1, max: 2 },
+  versions: { min: 1, max: 4 },
   flexibleFrom: 2,
   request: struct({ topics: array(struct({ topic: string, partitions: array(int32) })).orNull }),
   response: struct({
     throttleTimeMs: field(int32, "0+", 0),
+    errorCode: field(int16, "3+"),
     results: array(
       struct({
         errorCode: int16,
@@ -28,6 +29,8 @@ export const describeLogDirs = api({
             ),
           }),
         ),
+        totalBytes: field(int64, "4+", -1),
+        usableBytes: field(int64, "4+", -1),
       }),
     ),
   }),

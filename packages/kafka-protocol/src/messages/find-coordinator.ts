@@ -6,7 +6,7 @@ import { array, int8, int16, int32, string } from "../types.js";
 
 export const findCoordinator = api({
   key: 10,
-  versions: { min: 0, max: 4 },
+  versions: { min: 0, max: 6 },
   flexibleFrom: 3,
   request: struct({
     key: field(string, "0-3"),

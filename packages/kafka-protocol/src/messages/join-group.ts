@@ -2,11 +2,11 @@
 
 import { api } from "../api.js";
 import { field, struct } from "../struct.js";
-import { array, bytes, int16, int32, string } from "../types.js";
+import { array, bool, bytes, int16, int32, string } from "../types.js";
 
 export const joinGroup = api({
   key: 11,
-  versions: { min: 0, max: 6 },
+  versions: { min: 0, max: 9 },
   flexibleFrom: 6,
   request: struct({
     groupId: string,
@@ -16,13 +16,16 @@ export const joinGroup = api({
     groupInstanceId: field(string.orNull, "5+", null),
     protocolType: string,
     protocols: array(struct({ name: string, metadata: bytes })),
+    reason: field(string.orNull, "8+", null),
   }),
   response: struct({
     throttleTimeMs: field(int32, "2+", 0),
     errorCode: int16,
     generationId: field(int32, "0+", -1),
-    protocolName: string,
+    protocolType: field(string.orNull, "7+", null),
+    protocolName: string.orNull,
     leader: string,
+    skipAssignment: field(bool, "9+", false),
     memberId: string,
     members: array(
       struct({

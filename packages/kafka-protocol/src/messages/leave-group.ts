@@ -6,13 +6,19 @@ import { array, int16, int32, string } from "../types.js";
 
 export const leaveGroup = api({
   key: 13,
-  versions: { min: 0, max: 4 },
+  versions: { min: 0, max: 5 },
   flexibleFrom: 4,
   request: struct({
     groupId: string,
     memberId: field(string, "0-2"),
     members: field(
-      array(struct({ memberId: string, groupInstanceId: field(string.orNull, "3+", null) })),
+      array(
+        struct({
+          memberId: string,
+          groupInstanceId: field(string.orNull, "3+", null),
+          reason: field(string.orNull, "5+", null),
+        }),
+      ),
       "3+",
     ),
   }),

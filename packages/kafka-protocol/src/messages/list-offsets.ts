@@ -6,7 +6,7 @@ import { array, int8, int16, int32, int64, string } from "../types.js";
 
 export const listOffsets = api({
   key: 2,
-  versions: { min: 1, max: 7 },
+  versions: { min: 1, max: 11 },
   flexibleFrom: 6,
   request: struct({
     replicaId: int32,
@@ -23,6 +23,7 @@ export const listOffsets = api({
         ),
       }),
     ),
+    timeoutMs: field(int32, "10+"),
   }),
   response: struct({
     throttleTimeMs: field(int32, "2+", 0),

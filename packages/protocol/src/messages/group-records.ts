@@ -2,7 +2,20 @@
 // (Kafka's number where Kafka has the record), encoded as `record-key.ts` says. A value is an `internal-record` with the
 // body below; without a value the record is deleted.
 
-import { array, bytes, integer, map, nullable, optional, text, tuple, uuid } from "../schema.js";
+import {
+  array,
+  bytes,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  optional,
+  type Schema,
+  sparse,
+  text,
+  tuple,
+  uuid,
+} from "../schema.js";
 import { count, int32 } from "./fields.js";
 import {
   groupEpoch,
@@ -88,9 +101,22 @@ export const groupRecord = map({
   ),
 });
 
+/** A regular expression in RE2's syntax, and the topics that the member names beside it. */
+export const memberRegex = map({ source: clientText, named: array(clientText) });
+
 /** A member, and what it asks for. */
 export const memberRecordKey = tuple({ type: integer(5, 5), groupId, memberId });
-export const memberRecord = map({ settings: memberSettings });
+export const memberRecord = map({
+  settings: memberSettings,
+  /**
+   * A Kafka client's subscription by regular expression. `settings.topics` holds the topics that
+   * match it and those in `named`, so a reader that ignores this field assigns the same partitions.
+   */
+  regex: sparse<Infer<typeof memberRegex> | undefined>(memberRegex, undefined),
+}) as Schema<{
+  readonly settings: Infer<typeof memberSettings>;
+  readonly regex?: Infer<typeof memberRegex> | undefined;
+}>;
 
 /** What a member shall have. */
 export const targetRecordKey = tuple({ type: integer(7, 7), groupId, memberId });

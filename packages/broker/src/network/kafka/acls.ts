@@ -1,19 +1,15 @@
 // Access rules for Kafka's own tools. Users who may do everything are no rules to them, as Kafka's super users are not: no tool
 // shows them, and none takes that from them. Rules for single hosts do not exist here.
 
-import {
-  allAcls,
-  areAclsEnforced,
-  isForEverything,
-  type MetadataImage,
-} from "@millrace/controller";
+import { allAcls, isForEverything, type MetadataImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { assertNoToken } from "../../handlers/authenticate.js";
 import { inParts } from "../../handlers/in-parts.js";
-import { problemOf, SECURITY_DISABLED } from "./errors.js";
+import { problemOf } from "./errors.js";
 import type { KafkaHandler, Problem } from "./handler.js";
+import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "./text-limits.js";
 
 /** "Any" in filters, in all of Kafka's enumerations. */
 const ANY = 1;
@@ -71,6 +67,15 @@ export function ruleOf({ principal, resourceName, ...creation }: Creation): AclR
   if (!resourceType || !patternType || !operation || !effect) {
     throw new MillraceError("INVALID_REQUEST", "the rule's type, pattern or operation is unknown");
   }
+  if (
+    resourceName.length > NAME_LENGTH_MAX ||
+    principal.length > USER.length + PRINCIPAL_LENGTH_MAX
+  ) {
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      `a rule names a resource of at most ${NAME_LENGTH_MAX} characters, and a user of at most ${PRINCIPAL_LENGTH_MAX}`,
+    );
+  }
   const name = resourceType === "cluster" ? "" : resourceName;
   return {
     principal: principal.slice(USER.length),
@@ -109,10 +114,6 @@ const noProblem = { errorCode: 0, errorMessage: null };
 export const describeAcls: KafkaHandler<"describeAcls"> = {
   serve(broker, filter) {
     const { image } = broker.controller;
-    if (!areAclsEnforced(image) && allAcls(image).length === 0) {
-      const errorMessage = "there are no access rules, and none are enforced";
-      return { errorCode: SECURITY_DISABLED, errorMessage, resources: [] };
-    }
     const byResource = new Map<string, KafkaRule[]>();
     for (const rule of found(image, filter).map(kafkaRule)) {
       const key = [rule.resourceType, rule.patternType, rule.resourceName].join(" ");

@@ -156,7 +156,7 @@ describe("an operator with Kafka's tools", () => {
       expect(disk.results[0]?.topics).toMatchObject([{ name: "a", partitions: [{}] }]);
       const filter = { resourceTypeFilter: 1, resourceNameFilter: null, principalFilter: null };
       const any = { hostFilter: null, operation: 1, permissionType: 1 };
-      expect((await kafka.request("describeAcls", { ...filter, ...any })).errorCode).toBe(54);
+      expect((await kafka.request("describeAcls", { ...filter, ...any })).errorCode).toBe(0);
     }));
 });
 

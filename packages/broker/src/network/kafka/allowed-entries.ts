@@ -36,7 +36,11 @@ export function serveAllowed<N extends ApiName>(
         refusals.push(undefined);
       } else {
         const alone: Fields = { ...(request as Fields), ...nothing, [list]: [entry] };
-        const answer = handler.refuse(alone as RequestOf<N>, problemOf(problem)) as Lists;
+        const answer = handler.refuse(
+          alone as RequestOf<N>,
+          problemOf(problem),
+          call.version,
+        ) as Lists;
         refusals.push(answer[answers] ?? []);
         isAllowed = false;
       }
@@ -49,7 +53,7 @@ export function serveAllowed<N extends ApiName>(
   const complete = (answer: Answer<N>): Answer<N> => {
     if (answer === undefined) {
       // There is no answer to say it in.
-      call.disconnect("a request without an answer was refused");
+      call.disconnect("a request with acks=0 names a forbidden topic: add an ACL for it");
       return undefined;
     }
     const completed: Record<string, unknown> = { ...(answer as Fields) };

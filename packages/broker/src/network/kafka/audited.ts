@@ -94,6 +94,10 @@ export const audited: { readonly [N in ApiName]?: ChangesOf<RequestOf<N>> } = {
             ops.map(({ key, remove, value }) => ({ key, value: remove ? null : value })),
           );
         }),
+  alterUserScramCredentials: ({ deletions, upsertions }) => [
+    ...deletions.map(({ name }) => `deleteCredential user:${name}`),
+    ...upsertions.map(({ name }) => `setPassword user:${name}`),
+  ],
   createAcls: ({ creations }) => creations.map(added),
   deleteAcls: ({ filters }, image) => filters.flatMap((filter) => removed(image, filter)),
   deleteGroups: ({ groupsNames }) => [...new Set(groupsNames)].map(groupText),

@@ -1,21 +1,20 @@
 // Classic groups: members that a coordinator gathers, and of whom one assigns the partitions. What they tell each other are
 // bytes that the broker does not read.
 
-import type { GroupConnection } from "@millrace/groups";
 import { MillraceError } from "@millrace/protocol";
 import { connectionOf, leaveGroup as leaveNatively } from "../../handlers/groups.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaHandler } from "./handler.js";
 import { ask } from "./native.js";
-
-/** A member of Kafka's is alive as long as its session, whatever becomes of its connection. */
-export const groupConnection = (call: KafkaCall): GroupConnection => ({
-  ...connectionOf(call),
-  keepsSessions: true,
-});
+import { cut } from "./text-limits.js";
 
 /** From this version on a new member is given its id first, and joins with it (KIP-394). */
 const KNOWN_MEMBERS_FROM = 4;
+/** From this version on a response without a protocol names it as null, not as "" (KIP-559). */
+const NULL_PROTOCOL_FROM = 7;
+const SKIPS_ASSIGNMENT_FROM = 9;
+/** A member id is this much of the client id, and a UUID. */
+const MEMBER_PREFIX_MAX = 200;
 /** Ways to assign partitions that one member may know. Clients know one to five; the coordinator compares all members'. */
 const PROTOCOLS_MAX = 100;
 const noBytes = new Uint8Array(0);
@@ -35,7 +34,8 @@ export const joinGroup: KafkaHandler<"joinGroup"> = {
         groupId,
         memberId,
         instanceId: groupInstanceId,
-        clientPrefix: call.connection.clientId || undefined,
+        clientPrefix:
+          cut(groupInstanceId ?? call.connection.clientId ?? "", MEMBER_PREFIX_MAX) || undefined,
         sessionTimeoutMs,
         // Version 0 lacks it, and kafkajs writes 0 when its user says nothing.
         rebalanceTimeoutMs:
@@ -46,12 +46,18 @@ export const joinGroup: KafkaHandler<"joinGroup"> = {
           metadata: kept(metadata),
         })),
         requiresKnownMember: call.version >= KNOWN_MEMBERS_FROM && groupInstanceId === null,
+        canSkipAssignment: call.version >= SKIPS_ASSIGNMENT_FROM,
       },
-      groupConnection(call),
+      connectionOf(call),
     );
+    if (joined.error !== undefined) {
+      return notJoined(MEMBER_ID_REQUIRED, joined.memberId, call.version);
+    }
     return {
-      errorCode: joined.error === undefined ? 0 : MEMBER_ID_REQUIRED,
+      errorCode: 0,
       generationId: joined.generationId,
+      skipAssignment: joined.skipsAssignment === true,
+      protocolType: joined.protocolType,
       protocolName: joined.protocolName,
       leader: joined.leaderId,
       memberId: joined.memberId,
@@ -61,29 +67,31 @@ export const joinGroup: KafkaHandler<"joinGroup"> = {
       })),
     };
   },
-  refuse: ({ memberId }, { errorCode }) => ({
-    errorCode,
-    protocolName: "",
-    leader: "",
-    memberId,
-    members: [],
-  }),
+  refuse: ({ memberId }, { errorCode }, version) => notJoined(errorCode, memberId, version),
 };
+
+const notJoined = (errorCode: number, memberId: string, version: number) => ({
+  errorCode,
+  protocolName: version >= NULL_PROTOCOL_FROM ? null : "",
+  leader: "",
+  memberId,
+  members: [],
+});
 
 const MEMBER_ID_REQUIRED = 79;
 
 export const syncGroup: KafkaHandler<"syncGroup"> = {
   async serve(broker, { assignments, groupId, groupInstanceId, ...request }, call) {
-    const { assignment } = await broker.groups.of(groupId).syncClassic(
+    const synced = await broker.groups.of(groupId).syncClassic(
       {
         ...request,
         groupId,
         instanceId: groupInstanceId,
         assignments: assignments.map((one) => ({ ...one, assignment: kept(one.assignment) })),
       },
-      groupConnection(call),
+      connectionOf(call),
     );
-    return { errorCode: 0, assignment };
+    return { errorCode: 0, ...synced };
   },
   refuse: (_, { errorCode }) => ({ errorCode, assignment: noBytes }),
 };
@@ -92,10 +100,7 @@ export const heartbeat: KafkaHandler<"heartbeat"> = {
   async serve(broker, { groupId, groupInstanceId, ...request }, call) {
     await broker.groups
       .of(groupId)
-      .heartbeatClassic(
-        { ...request, groupId, instanceId: groupInstanceId },
-        groupConnection(call),
-      );
+      .heartbeatClassic({ ...request, groupId, instanceId: groupInstanceId }, connectionOf(call));
     return { errorCode: 0 };
   },
   refuse: (_, { errorCode }) => ({ errorCode }),

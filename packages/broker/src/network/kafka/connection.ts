@@ -3,13 +3,19 @@
 // must wait stops the reading, so at most one read's worth of them is held. There is no hello: the first request in a
 // version that is served lets larger ones in.
 
-import { type ApiName, type RequestHeader, readRequestHeader } from "@millrace/kafka-protocol";
+import {
+  type ApiName,
+  apis,
+  type RequestHeader,
+  readRequestHeader,
+} from "@millrace/kafka-protocol";
 import { apiName } from "@millrace/protocol";
 import {
   type AcceptedConnection,
   type CloseReason,
   type ConnectionEvents,
   type ConnectionSecurity,
+  createTextDecoder,
   type Logger,
   printable,
   type Timer,
@@ -23,12 +29,24 @@ import { ClientFacts } from "../client-facts.js";
 import { OutputGate } from "../output-gate.js";
 import type { Peer } from "../peer.js";
 import type { Turns, Worker } from "../turns.js";
-import { type Answered, isForStrangers, serve, servedApi, unservedReason } from "./dispatch.js";
+import { type Answered, apiOfKey, isForStrangers, serve, servedApi } from "./dispatch.js";
 import type { KafkaCall } from "./handler.js";
+import { loginStep } from "./sasl.js";
+import { cut, NAME_LENGTH_MAX } from "./text-limits.js";
+import { clientIdBytes, unservedReason } from "./unserved.js";
 
 /** Produce requests that are appended and wait for the disk. Kafka's clients have at most five under way. */
 const PRODUCES_MAX = 32;
 const noBytes = new Uint8Array(0);
+const decoder = createTextDecoder();
+/** Room for an API, its versions and a remedy. */
+const REASON_LENGTH_MAX = 400;
+/** Stands in for the header that a SASL token lacks after SaslHandshake 0. */
+const BARE_TOKEN: RequestHeader = {
+  apiKey: apis.saslAuthenticate.key,
+  apiVersion: 0,
+  correlationId: 0,
+};
 
 export interface KafkaConnectionOptions {
   /** As in `CallConnection`. */
@@ -62,6 +80,8 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
   readonly number: number;
   readonly facts: ClientFacts;
   readonly isNode = false;
+  /** A group member stays for its session, whatever becomes of its connection. */
+  readonly keepsSessions = true;
   readonly credentials: Peer;
   readonly responses: ByteBudget;
   clientId: string | null = null;
@@ -76,12 +96,15 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
   readonly #inService: Received[] = [];
   /** Also called when the client sends another request: that waits behind a fetch that waits for records. */
   readonly waits = new Set<() => void>();
+  readonly #closeCallbacks = new Set<() => void>();
   readonly #idleCallbacks: (() => void)[] = [];
   /** Cuts a client that does not log in. */
   readonly #loginTimer: Timer | undefined;
   #leaveBudget: (() => void) | undefined;
   #isClosing = false;
   #isKnown = false;
+  #hasLoggedRefusal = false;
+  #expectsBareTokens = false;
   #lastActivityMs: number;
 
   constructor(options: KafkaConnectionOptions) {
@@ -100,7 +123,9 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
     this.credentials = options.credentials;
     if (this.credentials.mustAuthenticate) {
       const timeoutMs = broker.config["connection.hello.timeout.ms"];
-      this.#loginTimer = clock.setTimer(timeoutMs, () => this.#refuse("no login in time"));
+      this.#loginTimer = clock.setTimer(timeoutMs, () =>
+        this.#refuse("no login in time: give the client SASL credentials"),
+      );
     }
     this.#output = new OutputGate({
       clock,
@@ -139,28 +164,13 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
     const atMs = broker.runtime.clock.monotonicMs();
     this.#lastActivityMs = atMs;
     this.facts.received(message.length);
-    let header: RequestHeader;
-    try {
-      header = readRequestHeader(message);
-    } catch (error) {
-      this.#refuse(wireErrorOf(error).message);
-      return;
-    }
-    const name = servedApi(header);
-    if (name === undefined) {
-      this.#refuse(unservedReason(header));
-      return;
-    }
-    if (this.credentials.mustAuthenticate && !isForStrangers(name)) {
-      this.#refuse(
-        `${name} before a login: give the client SASL, with the mechanism SCRAM-SHA-256`,
-      );
+    const admitted = this.#admit(message);
+    if (admitted === undefined) {
       return;
     }
     budgets.requests.count(message.length);
     this.#waiting.push({
-      name,
-      header,
+      ...admitted,
       message,
       countedBytes: message.length,
       atMs,
@@ -179,6 +189,33 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
     this.#adjustReading();
   }
 
+  /** Returns the request's API and header, or closes the connection. */
+  #admit(message: Uint8Array): Pick<Received, "header" | "name"> | undefined {
+    if (this.#expectsBareTokens) {
+      return { name: "saslAuthenticate", header: BARE_TOKEN };
+    }
+    const refuse = (reason: string, api?: ApiName): undefined => {
+      this.clientId ??= decoder.decode(clientIdBytes(message).subarray(0, NAME_LENGTH_MAX));
+      this.#refuse(reason, api);
+    };
+    let header: RequestHeader;
+    try {
+      header = readRequestHeader(message);
+    } catch (error) {
+      return refuse(`${wireErrorOf(error).message}: check that the client speaks Kafka's protocol`);
+    }
+    const name = servedApi(header);
+    if (name === undefined) {
+      const known = apiOfKey(header.apiKey);
+      return refuse(unservedReason(header, known), known);
+    }
+    if (this.credentials.mustAuthenticate && !isForStrangers(name)) {
+      const remedy = "give the client SASL, with the mechanism SCRAM-SHA-256";
+      return refuse(`${name} before a login: ${remedy}`, name);
+    }
+    return { name, header };
+  }
+
   onDrain(): void {
     this.#output.check();
   }
@@ -192,7 +229,7 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
       this.#letGo(received, 0);
     }
     this.#output.close();
-    for (const interrupt of [...this.waits]) {
+    for (const interrupt of [...this.waits, ...this.#closeCallbacks]) {
       interrupt();
     }
     this.#logger.debug({ code, reason: printable(reason) }, "connection closed");
@@ -227,8 +264,8 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
   }
 
   whenClosed(callback: () => void): () => void {
-    this.waits.add(callback);
-    return () => this.waits.delete(callback);
+    this.#closeCallbacks.add(callback);
+    return () => this.#closeCallbacks.delete(callback);
   }
 
   /** Closes the connection when it has been idle for too long. */
@@ -288,7 +325,10 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
         this.#know(clientId);
         return this.#callOf(received);
       };
-      const answer = serve(this.#options.broker, { name, header, message, createCall });
+      const answer =
+        header === BARE_TOKEN
+          ? this.#serveBareToken(message)
+          : serve(this.#options.broker, { name, header, message, createCall });
       if (answer instanceof Promise) {
         answer.then(finish).catch((error: unknown) => {
           this.#logger.error({ error }, "an answer could not be sent");
@@ -299,12 +339,25 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
       }
     } catch (error) {
       finish({ chunks: undefined });
-      this.#refuse(`malformed request: ${wireErrorOf(error).message}`);
+      const request = `malformed request (${name}, version ${header.apiVersion})`;
+      this.#refuse(`${request}: ${wireErrorOf(error).message}; try a newer client`, name);
+    }
+  }
+
+  /** A bare token has no room for an error: a failed login closes the connection, as in Kafka. */
+  async #serveBareToken(token: Uint8Array): Promise<Answered> {
+    try {
+      const { authBytes, user } = await loginStep(this.credentials, token);
+      this.#expectsBareTokens = user === undefined;
+      return { chunks: [authBytes] };
+    } catch (error) {
+      this.#refuse(wireErrorOf(error).message, "saslAuthenticate");
+      return { chunks: undefined };
     }
   }
 
   #know(clientId: string | null): void {
-    this.clientId = clientId;
+    this.clientId = clientId && cut(clientId, NAME_LENGTH_MAX);
     if (!this.#isKnown) {
       this.#isKnown = true;
       this.raiseFrameLimit();
@@ -324,7 +377,11 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
       whenSent: (release) => {
         received.release = release;
       },
-      disconnect: (reason) => this.#close(reason),
+      disconnect: (reason) => this.#refuse(reason, received.name),
+      logRefusal: (reason) => this.#logRefusal(reason, received.name),
+      expectBareTokens: () => {
+        this.#expectsBareTokens = true;
+      },
     };
   }
 
@@ -383,13 +440,31 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
 
   /** Ends the connection at once. */
   cut(reason: string): void {
-    this.#logger.warn({ reason }, "connection cut");
+    this.#logger.warn(this.#logFields(reason), "connection cut");
     this.#connection.terminate();
   }
 
-  #refuse(reason: string): void {
-    this.#logger.warn({ reason: printable(reason) }, "connection refused");
+  #refuse(reason: string, api?: ApiName): void {
+    this.#logger.warn(this.#logFields(reason, api), "connection refused");
     this.#close(reason);
+  }
+
+  /** Clients repeat a refused request, so only the first of a connection is logged. */
+  #logRefusal(reason: string, api: ApiName): void {
+    if (!this.#hasLoggedRefusal) {
+      this.#hasLoggedRefusal = true;
+      this.#logger.warn(this.#logFields(reason, api), "request refused");
+    }
+  }
+
+  #logFields(reason: string, api?: ApiName): Record<string, string> {
+    const { software } = this.facts;
+    return {
+      ...(this.clientId && { clientId: printable(this.clientId) }),
+      ...(software !== "" && { software }),
+      ...(api && { api }),
+      reason: printable(reason, REASON_LENGTH_MAX),
+    };
   }
 
   #close(reason: string): void {

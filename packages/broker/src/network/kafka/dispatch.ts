@@ -15,13 +15,14 @@ import { kafkaRights } from "../../security/rights.js";
 import { throttled } from "../throttled.js";
 import { createAcls, deleteAcls, describeAcls } from "./acls.js";
 import { serveAllowed } from "./allowed-entries.js";
+import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.js";
 import { apiVersions } from "./api-versions.js";
 import { audited } from "./audited.js";
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./classic-groups.js";
 import { describeCluster, describeLogDirs, describeQuorum } from "./cluster.js";
-import { alterConfigs, describeConfigs, incrementalAlterConfigs } from "./configs.js";
 import { consumerGroupHeartbeat } from "./consumer-groups.js";
 import { findCoordinator } from "./coordinators.js";
+import { describeConfigs } from "./describe-configs.js";
 import { problemOf } from "./errors.js";
 import { fetch } from "./fetch.js";
 import {
@@ -45,9 +46,10 @@ import {
   listPartitionReassignments,
 } from "./replicas.js";
 import { saslAuthenticate, saslHandshake } from "./sasl.js";
+import { identifierProblem } from "./text-limits.js";
 import { createPartitions, createTopics, deleteTopics } from "./topic-admin.js";
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from "./transactions.js";
-import { describeUserScramCredentials } from "./users.js";
+import { alterUserScramCredentials, describeUserScramCredentials } from "./users.js";
 
 const handlers: { readonly [N in ApiName]?: KafkaHandler<N> } = {
   produce,
@@ -98,6 +100,7 @@ const handlers: { readonly [N in ApiName]?: KafkaHandler<N> } = {
   describeClientQuotas,
   alterClientQuotas,
   describeUserScramCredentials,
+  alterUserScramCredentials,
 };
 
 const namesByKey = new Map(
@@ -121,15 +124,8 @@ export function servedApi({ apiKey, apiVersion }: RequestHeader): ApiName | unde
     : undefined;
 }
 
-/** Why a request that is not served in its version gets no answer. */
-export function unservedReason({ apiKey, apiVersion }: RequestHeader): string {
-  const name = namesByKey.get(apiKey);
-  if (name === undefined) {
-    return `the client sent a request with the API key ${apiKey}, which this broker does not serve`;
-  }
-  const { max, min } = apis[name].versions;
-  return `the client sent ${name} in version ${apiVersion}; this broker serves ${min} to ${max}`;
-}
+/** Returns the API of this key, in whatever versions it is served. */
+export const apiOfKey = (apiKey: number): ApiName | undefined => namesByKey.get(apiKey);
 
 const beforeLogin: ReadonlySet<ApiName> = new Set([
   "apiVersions",
@@ -167,9 +163,14 @@ export function serve<N extends ApiName>(
     if (!isMillraceError(error)) {
       broker.runtime.logger.error({ api: name, error }, "a request failed unexpectedly");
     }
-    return encode(handler.refuse(request, problemOf(error)));
+    return encode(handler.refuse(request, problemOf(error), header.apiVersion));
   };
   const begun = createCall(clientId);
+  const tooLong = identifierProblem(request);
+  if (tooLong !== undefined) {
+    begun.logRefusal(tooLong.reason);
+    return refuse(tooLong);
+  }
   const run = (): Answered | Promise<Answered> => {
     try {
       const access = broker.callers.access(begun.connection, kafkaRights[name]);

@@ -1,11 +1,14 @@
 // Errors as Kafka's clients know them.
 
-import { errorCode, errorName, type WireErrorName } from "@millrace/protocol";
+import { errorCode, errorName, MillraceError, type WireErrorName } from "@millrace/protocol";
 import { wireErrorOf } from "../../wire-error.js";
 import type { Problem } from "./handler.js";
+import { cut } from "./text-limits.js";
+
+/** A message may quote the request, and must still fit into a string of Kafka's protocol. */
+const MESSAGE_LENGTH_MAX = 2_000;
 
 /** Codes of Kafka that the native protocol has no use for. */
-export const SECURITY_DISABLED = 54;
 export const GROUP_SUBSCRIBED_TO_TOPIC = 86;
 
 /** Codes that only Millrace has, and the nearest of Kafka's: clients treat it the same way. */
@@ -27,5 +30,16 @@ export function kafkaCode(code: number): number {
 
 export function problemOf(error: unknown): Problem {
   const { error: name, message } = wireErrorOf(error);
-  return { errorCode: kafkaCode(errorCode(name)), errorMessage: message };
+  const code = error instanceof KafkaRefusal ? error.kafkaCode : kafkaCode(errorCode(name));
+  return { errorCode: code, errorMessage: cut(message, MESSAGE_LENGTH_MAX) };
+}
+
+/** An error whose code only Kafka's protocol has. */
+export class KafkaRefusal extends MillraceError {
+  readonly kafkaCode: number;
+
+  constructor(code: number, message: string) {
+    super("INVALID_REQUEST", message);
+    this.kafkaCode = code;
+  }
 }

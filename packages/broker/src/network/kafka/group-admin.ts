@@ -14,11 +14,9 @@ import {
   consumerGroupDescribe as describeNatively,
   shown,
 } from "../../handlers/groups.js";
-import type { Access } from "../../security/access.js";
 import { authorizedOperations } from "./authorized-operations.js";
 import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "./errors.js";
 import type { KafkaCall, KafkaHandler } from "./handler.js";
-import { ask } from "./native.js";
 import { translated, UNKNOWN_TOPIC } from "./topics.js";
 
 const NOT_FOUND = errorCode("GROUP_ID_NOT_FOUND");
@@ -35,20 +33,26 @@ const states: Readonly<Record<string, string>> = {
 };
 const stateOf = (state: string): string => states[state] ?? "Unknown";
 
+/** An empty filter lets everything pass. Case does not matter. */
+function filterOf(wanted: readonly string[]): (value: string) => boolean {
+  const names = new Set(wanted.map((name) => name.trim().toLowerCase()));
+  return (value) => names.size === 0 || names.has(value.toLowerCase());
+}
+
 export const listGroups: KafkaHandler<"listGroups"> = {
-  serve(broker, { statesFilter }, { access }) {
-    const wanted = new Set(statesFilter.map((state) => state.toLowerCase()));
+  serve(broker, { statesFilter, typesFilter }, { access }) {
+    const hasState = filterOf(statesFilter);
+    const hasType = filterOf(typesFilter);
     const all = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
-    const groups = shown(all, access).map(({ groupId, protocolType, state }) => ({
+    const groups = shown(all, access).map(({ groupId, protocolType, state, type }) => ({
       groupId,
       protocolType,
       groupState: stateOf(state),
+      groupType: type,
     }));
     return {
       errorCode: 0,
-      groups: groups.filter(
-        ({ groupState }) => wanted.size === 0 || wanted.has(groupState.toLowerCase()),
-      ),
+      groups: groups.filter((group) => hasState(group.groupState) && hasType(group.groupType)),
     };
   },
   refuse: (_, problem) => ({ errorCode: problem.errorCode, groups: [] }),
@@ -62,9 +66,7 @@ async function describeAll(
   groupIds: readonly string[],
   call: KafkaCall,
 ): Promise<readonly Described[]> {
-  const request = { groupIds: [...new Set(groupIds)] };
-  const by = { name: "consumerGroupDescribe", handler: describeNatively, request } as const;
-  return (await ask(by, { broker, call })).groups;
+  return (await describeNatively(broker, { groupIds: [...new Set(groupIds)] }, call)).body.groups;
 }
 
 /** Partitions with the names of their topics; those of deleted topics are left out. */
@@ -77,12 +79,20 @@ function named(broker: BrokerServices, entries: DescribedMember["partitions"]) {
 
 type OldGroup = ResponseInput<"describeGroups">["groups"][number];
 
-function describeOld(broker: BrokerServices, group: Described, access: Access): OldGroup {
+/** Before this version an unknown group is no error: it is dead (KIP-1043). */
+const UNKNOWN_IS_ERROR_FROM = 6;
+
+function describeOld(
+  broker: BrokerServices,
+  group: Described,
+  { access, version }: KafkaCall,
+): OldGroup {
   const { groupId, members, state, type } = group;
   if (group.errorCode !== 0) {
-    // An unknown group is no error to this request: it is dead.
-    const code = group.errorCode === NOT_FOUND ? 0 : kafkaCode(group.errorCode);
-    return { ...nothing(groupId, code), groupState: code === 0 ? "Dead" : "" };
+    const isUnknown = group.errorCode === NOT_FOUND;
+    const code = isUnknown && version < UNKNOWN_IS_ERROR_FROM ? 0 : kafkaCode(group.errorCode);
+    const { errorMessage } = group;
+    return { ...nothing(groupId, code), errorMessage, groupState: isUnknown ? "Dead" : "" };
   }
   const classic = type === "classic" ? classicOf(group) : undefined;
   // What consumers wrote themselves names topics, also those that the caller may not know of.
@@ -143,7 +153,7 @@ export const describeGroups: KafkaHandler<"describeGroups"> = {
     const described = await describeAll(broker, groups, call);
     return {
       groups: described.map((group) => ({
-        ...describeOld(broker, group, call.access),
+        ...describeOld(broker, group, call),
         authorizedOperations: authorizedOperations(
           call.access,
           { type: "group", name: group.groupId },
@@ -158,6 +168,17 @@ export const describeGroups: KafkaHandler<"describeGroups"> = {
 };
 
 const CONSUMER_MEMBER = 1;
+
+/** Returns the subscription as the member sent it, without the topics that its regex matches. */
+function subscriptionOf(broker: BrokerServices, groupId: string, member: DescribedMember) {
+  const { memberId, settings } = member;
+  const regex = broker.groups.of(groupId).subscriptionOf({ groupId, memberId })?.regex;
+  const named = regex && new Set(regex.named);
+  return {
+    subscribedTopicNames: settings.topics.filter((topic) => named?.has(topic) ?? true),
+    subscribedTopicRegex: regex?.source ?? "",
+  };
+}
 
 export const consumerGroupDescribe: KafkaHandler<"consumerGroupDescribe"> = {
   async serve(broker, { groupIds, includeAuthorizedOperations }, call) {
@@ -183,7 +204,7 @@ export const consumerGroupDescribe: KafkaHandler<"consumerGroupDescribe"> = {
             memberEpoch: member.memberEpoch,
             clientId: member.clientId ?? "",
             clientHost: hostOf(member.clientHost),
-            subscribedTopicNames: member.settings.topics,
+            ...subscriptionOf(broker, groupId, member),
             assignment: { topicPartitions: named(broker, member.partitions) },
             targetAssignment: { topicPartitions: named(broker, member.target) },
             memberType: CONSUMER_MEMBER,
@@ -213,9 +234,8 @@ const unknown = (groupId: string) => ({
 
 export const deleteGroups: KafkaHandler<"deleteGroups"> = {
   async serve(broker, { groupsNames }, call) {
-    const by = { name: "deleteGroups", handler: deleteNatively } as const;
     const request = { groupIds: [...new Set(groupsNames)] };
-    const { groups } = await ask({ ...by, request }, { broker, call });
+    const { groups } = (await deleteNatively(broker, request, call)).body;
     return {
       results: groups.map(({ groupId, errorCode: code }) => ({
         groupId,

@@ -228,7 +228,9 @@ describe("a classic group of Kafka's consumers", () => {
       await one.join();
       await one.sync({ [one.memberId]: [1] });
       const { groups } = await one.client.request("listGroups", {});
-      expect(groups).toEqual([{ groupId: GROUP, protocolType: "consumer", groupState: "Stable" }]);
+      expect(groups).toEqual([
+        { groupId: GROUP, protocolType: "consumer", groupState: "Stable", groupType: "classic" },
+      ]);
       const { groups: described } = await one.client.request("describeGroups", {
         groups: [GROUP, "none"],
       });
@@ -239,7 +241,7 @@ describe("a classic group of Kafka's consumers", () => {
           protocolData: "range",
           members: [{ clientId: "test" }],
         },
-        { errorCode: 0, groupState: "Dead", members: [] },
+        { errorCode: errorCode("GROUP_ID_NOT_FOUND"), groupState: "Dead", members: [] },
       ]);
       const newer = await one.client.request("consumerGroupDescribe", {
         groupIds: [GROUP],

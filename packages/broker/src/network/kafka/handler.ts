@@ -10,8 +10,12 @@ export interface KafkaCall extends Call {
   readonly version: number;
   /** Calls back once when nobody looks at the answer's records any more. */
   whenSent(release: () => void): void;
-  /** Closes the connection once what was answered has left. */
+  /** Closes the connection once what was answered has left, and logs the reason. */
   disconnect(reason: string): void;
+  /** Logs a refusal whose response has no room for its reason. */
+  logRefusal(reason: string): void;
+  /** Until the login ends, the client's messages are SASL tokens without a header. */
+  expectBareTokens(): void;
 }
 
 /** Why a request, or a part of it, is refused. */
@@ -31,5 +35,5 @@ export interface KafkaHandler<N extends ApiName> {
     call: KafkaCall,
   ): MaybePromise<ResponseInput<N> | undefined>;
   /** What is answered when `serve` throws: Kafka has no error of a whole request. */
-  refuse(request: RequestOf<N>, problem: Problem): ResponseInput<N>;
+  refuse(request: RequestOf<N>, problem: Problem, version: number): ResponseInput<N>;
 }

@@ -1,7 +1,12 @@
 // Offsets by timestamp and by leader epoch, and deleting the head of a log.
 
 import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
-import { errorCode, type TopicId, type WireErrorName } from "@millrace/protocol";
+import {
+  EARLIEST_TIMESTAMP,
+  errorCode,
+  type TopicId,
+  type WireErrorName,
+} from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { deleteRecords as deleteNatively } from "../../handlers/delete-records.js";
 import { listAll } from "../../handlers/list-offsets.js";
@@ -14,13 +19,22 @@ import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
 const latest = (partition: Partition, isolation: Isolation): number =>
   partition.readableEnd(isolation);
 
+/** Kafka's queries about tiered storage. All records are local, and none has a later timestamp. */
+const nativeTimestamps: ReadonlyMap<number, number> = new Map([
+  // The earliest local offset (KIP-405).
+  [-4, EARLIEST_TIMESTAMP],
+  // The latest tiered offset (KIP-1005), and the earliest that awaits its upload (KIP-1023): none.
+  [-5, Number.MAX_SAFE_INTEGER],
+  [-6, Number.MAX_SAFE_INTEGER],
+]);
+
 export const listOffsets: KafkaHandler<"listOffsets"> = {
   serve: async (broker, { isolationLevel, topics }, call) => ({
     topics: await translated(broker, topics, {
       ask: (topicId, { partitionIndex, currentLeaderEpoch, timestamp }) => ({
         topicId,
         partition: partitionIndex,
-        timestamp,
+        timestamp: nativeTimestamps.get(timestamp) ?? timestamp,
         currentLeaderEpoch,
       }),
       request: async (partitions) => {

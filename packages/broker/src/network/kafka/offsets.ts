@@ -13,6 +13,7 @@ import { listOffsets } from "../../handlers/list-offsets.js";
 import { kafkaCode, problemOf } from "./errors.js";
 import type { KafkaCall, KafkaHandler, Problem } from "./handler.js";
 import { ask } from "./native.js";
+import { identifierProblem } from "./text-limits.js";
 import { topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
 
 type Committed = RequestOf<"offsetCommit">["topics"][number];
@@ -106,6 +107,10 @@ export async function commitOffsets(
   });
 }
 
+/** Kafka's clients know a commit from outside a group with members as one of an unknown member. */
+const HAS_MEMBERS = errorCode("NON_EMPTY_GROUP");
+const UNKNOWN_MEMBER_ID = errorCode("UNKNOWN_MEMBER_ID");
+
 export const refusedOffsets = (
   { topics }: { readonly topics: readonly Committed[] },
   problem: Problem,
@@ -114,7 +119,7 @@ export const refusedOffsets = (
     name,
     partitions: partitions.map(({ partitionIndex }) => ({
       partitionIndex,
-      errorCode: problem.errorCode,
+      errorCode: problem.errorCode === HAS_MEMBERS ? UNKNOWN_MEMBER_ID : problem.errorCode,
     })),
   })),
 });
@@ -148,6 +153,11 @@ async function committed(
 ): Promise<Group> {
   const { access } = call;
   access.demand([{ type: "group", name: groupId }]);
+  const tooLong = identifierProblem({ groupId });
+  if (tooLong !== undefined) {
+    call.logRefusal(tooLong.reason);
+    throw tooLong;
+  }
   const wanted = topics?.flatMap(({ name, partitionIndexes }) => {
     const isAllowed = access.problem("topic", name) === undefined;
     const topicId = isAllowed ? topicOf(broker, name)?.topicId : undefined;

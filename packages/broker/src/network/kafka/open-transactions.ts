@@ -4,9 +4,9 @@ import { errorCode } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { ListedTransaction } from "@millrace/transactions";
 import type { BrokerServices } from "../../broker-services.js";
-import { transactionsOf } from "../../handlers/transactions.js";
 import { problemOf } from "./errors.js";
 import type { KafkaHandler } from "./handler.js";
+import { compileRegex } from "./regular-expressions.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 const TRANSACTIONAL_ID_NOT_FOUND = 105;
@@ -17,23 +17,42 @@ const states: Readonly<Record<string, string>> = {
   committing: "PrepareCommit",
   aborting: "PrepareAbort",
 };
-const stateOf = ({ state }: Pick<ListedTransaction, "state">): string => states[state] ?? state;
+const stateOf = ({ state, wasCommitted }: ListedTransaction): string =>
+  state === "idle" && wasCommitted ? "CompleteCommit" : (states[state] ?? state);
 
-/** Those that this broker coordinates. Transactional ids that have none open are left out. */
+/** Filters may name these; no transaction is ever in the last three here. */
+const knownStates = [
+  ...Object.values(states),
+  "CompleteCommit",
+  "CompleteAbort",
+  "Dead",
+  "PrepareEpochFence",
+];
+
+/** Lists the transactional ids that this broker coordinates. */
 export const listTransactions: KafkaHandler<"listTransactions"> = {
-  async serve(broker, { durationFilter, producerIdFilters, stateFilters }) {
-    const openedBefore = broker.runtime.clock.nowMs() - Math.max(0, durationFilter);
-    const open = await transactionsOf(broker, producerIdFilters.map(String));
-    const found = open.flatMap((each) => {
-      const { openedAtMs, producerId, transactionalId } = each;
-      const isWanted =
-        openedAtMs <= openedBefore &&
-        (stateFilters.length === 0 || stateFilters.includes(stateOf(each)));
-      return isWanted && transactionalId !== null
-        ? [{ transactionalId, producerId, transactionState: stateOf(each) }]
-        : [];
-    });
-    const unknown = stateFilters.filter((state) => !Object.values(states).includes(state));
+  async serve(broker, request, { connection }) {
+    const { durationFilter, producerIdFilters, stateFilters, transactionalIdPattern } = request;
+    const matches = transactionalIdPattern ? compileRegex(transactionalIdPattern) : () => true;
+    const producerIds = new Set(producerIdFilters);
+    const wantedStates = new Set(stateFilters);
+    const openedBefore = broker.runtime.clock.nowMs() - durationFilter;
+    const steps = connection.steps();
+    const found = [];
+    for (const coordinator of broker.groups.allTransactions()) {
+      for (const each of await coordinator.submit<"list">({ kind: "list", allIds: true })) {
+        const { openedAtMs, producerId, transactionalId } = each;
+        const isWanted =
+          (durationFilter < 0 || (each.state !== "idle" && openedAtMs <= openedBefore)) &&
+          (producerIds.size === 0 || producerIds.has(producerId)) &&
+          (wantedStates.size === 0 || wantedStates.has(stateOf(each)));
+        if (isWanted && transactionalId !== null && matches(transactionalId)) {
+          found.push({ transactionalId, producerId, transactionState: stateOf(each) });
+        }
+        await steps.next();
+      }
+    }
+    const unknown = stateFilters.filter((state) => !knownStates.includes(state));
     return { errorCode: 0, unknownStateFilters: unknown, transactionStates: found };
   },
   refuse: (_, problem) => ({

@@ -1,7 +1,13 @@
 // Producing: Kafka's message around the same record batches.
 
 import { NO_UUID } from "@millrace/kafka-protocol";
-import { errorCode, MillraceError, type ResponseOf, type TopicId } from "@millrace/protocol";
+import {
+  errorCode,
+  errorName,
+  MillraceError,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { Answer } from "../../handlers/handler.js";
 import { produce as produceNatively } from "../../handlers/produce.js";
@@ -121,9 +127,13 @@ export const produce: KafkaHandler<"produce"> = {
       const nodeEndpoints = addresses?.filter(({ nodeId }) => leaders?.has(nodeId));
       return { responses, ...(nodeEndpoints && { nodeEndpoints }) };
     }
-    if (responses.some((one) => one.partitionResponses.some(({ errorCode: code }) => code !== 0))) {
+    const failed = responses.flatMap((one) => one.partitionResponses).find((one) => one.errorCode);
+    if (failed !== undefined) {
       // There is no answer to say it in. A connection that closes makes the client look at the metadata again.
-      call.disconnect("a request with acks=0 failed");
+      const cause = failed.errorMessage ?? errorName(failed.errorCode);
+      call.disconnect(
+        `a request with acks=0 failed (${cause}): with acks=1 the client gets errors`,
+      );
     }
     return undefined;
   },

@@ -7,10 +7,12 @@ import { describeClientQuotas as describeNatively } from "../../handlers/quotas.
 import { problemOf } from "./errors.js";
 import type { KafkaHandler } from "./handler.js";
 import { ask } from "./native.js";
+import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "./text-limits.js";
 
 /** Kafka's types of entities, by what they are called here. */
 const entityTypes = { user: "user", clientId: "client-id" } as const;
 const fields = ["user", "clientId"] as const;
+const lengthsMax = { user: PRINCIPAL_LENGTH_MAX, clientId: NAME_LENGTH_MAX } as const;
 const MATCHES_NAME = 0;
 const MATCHES_DEFAULT = 1;
 
@@ -34,6 +36,10 @@ function entityOf(parts: KafkaEntity): QuotaEntity {
     const field = fields.find((each) => entityTypes[each] === entityType);
     if (field === undefined) {
       throw new MillraceError("INVALID_REQUEST", "quotas are for users and client ids");
+    }
+    if ((entityName?.length ?? 0) > lengthsMax[field]) {
+      const message = `a quota's ${entityType} has at most ${lengthsMax[field]} characters`;
+      throw new MillraceError("INVALID_REQUEST", message);
     }
     entity[field] = entityName ?? EACH;
   }

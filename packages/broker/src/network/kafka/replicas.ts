@@ -1,5 +1,7 @@
 // Where replicas are, and who leads.
 
+import type { PartitionImage } from "@millrace/controller";
+import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
 import {
   alterPartitionReassignments as alterNatively,
@@ -8,7 +10,7 @@ import {
 import { kafkaCode } from "./errors.js";
 import type { KafkaHandler } from "./handler.js";
 import { ask } from "./native.js";
-import { UNKNOWN_TOPIC } from "./topics.js";
+import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 const UNCLEAN = 1;
 const noProblem = { errorCode: errorCode("NONE"), errorMessage: null };
@@ -59,10 +61,39 @@ export const electLeaders: KafkaHandler<"electLeaders"> = {
   }),
 };
 
+type Reassignment =
+  RequestOf<"alterPartitionReassignments">["topics"][number]["partitions"][number];
+
+const OTHER_REPLICATION_FACTOR = {
+  errorCode: errorCode("INVALID_REPLICATION_FACTOR"),
+  errorMessage: "the reassignment changes the replication factor, which the request forbids",
+};
+
+/** `replicas` null cancels a reassignment. Replicas that are being removed do not count. */
+const changesReplicationFactor = (
+  partition: PartitionImage | undefined,
+  replicas: Reassignment["replicas"],
+): boolean =>
+  partition !== undefined &&
+  replicas !== null &&
+  replicas.length !== partition.replicas.length - partition.removingReplicas.length;
+
 export const alterPartitionReassignments: KafkaHandler<"alterPartitionReassignments"> = {
-  async serve(broker, { timeoutMs, topics }, call) {
+  async serve(broker, { allowReplicationFactorChange, timeoutMs, topics }, call) {
+    const isRefused = (name: string, { partitionIndex, replicas }: Reassignment): boolean =>
+      !allowReplicationFactorChange &&
+      changesReplicationFactor(topicOf(broker, name)?.partitions[partitionIndex], replicas);
+    const allowed = topics
+      .map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.filter((one) => !isRefused(name, one)),
+      }))
+      .filter(({ partitions }) => partitions.length > 0);
+    const refused = new Set(
+      topics.flatMap(({ name, partitions }) => partitions.filter((one) => isRefused(name, one))),
+    );
     const request = {
-      topics: topics.map(({ name, partitions }) => ({
+      topics: allowed.map(({ name, partitions }) => ({
         name,
         replicationFactor: -1,
         partitions: partitions.map(({ partitionIndex, replicas }) => ({
@@ -77,9 +108,14 @@ export const alterPartitionReassignments: KafkaHandler<"alterPartitionReassignme
     const results = new Map(altered.map((one) => [`${one.name} ${one.partition}`, one]));
     return {
       ...noProblem,
+      allowReplicationFactorChange,
       responses: topics.map(({ name, partitions }) => ({
         name,
-        partitions: partitions.map(({ partitionIndex }) => {
+        partitions: partitions.map((asked) => {
+          const { partitionIndex } = asked;
+          if (refused.has(asked)) {
+            return { partitionIndex, ...OTHER_REPLICATION_FACTOR };
+          }
           // What is wrong with the whole topic stands at -1.
           const found = results.get(`${name} ${partitionIndex}`) ?? results.get(`${name} -1`);
           return {

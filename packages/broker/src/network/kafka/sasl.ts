@@ -2,41 +2,53 @@
 // clients.
 
 import { errorCode, MillraceError } from "@millrace/protocol";
-import { lifetimeOf } from "../../security/login.js";
+import type { Credentials } from "../../handlers/handler.js";
+import { type LoginStep, lifetimeOf } from "../../security/login.js";
 import { problemOf } from "./errors.js";
 import type { KafkaHandler } from "./handler.js";
 
-/** In version 0 the mechanism's messages would follow without any header; clients older than Kafka 1.0 do that. */
-const FIRST_VERSION = 1;
+/** After version 0 of the handshake the mechanism's messages follow without a header. */
+const WRAPS_TOKENS_FROM = 1;
+
+/** Runs the next step of the connection's login. @throws MillraceError when the login fails */
+export async function loginStep(credentials: Credentials, token: Uint8Array): Promise<LoginStep> {
+  const { login } = credentials;
+  const [mechanism] = login?.mechanisms ?? [];
+  if (login === undefined || mechanism === undefined) {
+    throw new MillraceError("ILLEGAL_SASL_STATE", "choose a mechanism first");
+  }
+  const step = await login.step(mechanism, token);
+  if (step.user !== undefined) {
+    credentials.becomeUser(step.user);
+  }
+  return step;
+}
 
 export const saslHandshake: KafkaHandler<"saslHandshake"> = {
   serve(broker, { mechanism }, call) {
-    const { credentials } = call.connection;
     const mechanisms = broker.logins.mechanismsFor(call.connection);
-    const isKnown = mechanisms.includes(mechanism) && call.version >= FIRST_VERSION;
-    if (isKnown) {
-      credentials.login = broker.logins.begin(call.connection, [mechanism]);
+    if (!mechanisms.includes(mechanism)) {
+      const offered = mechanisms.join(" or ");
+      call.logRefusal(`this connection cannot log in by ${mechanism}: give the client ${offered}`);
+      return { errorCode: errorCode("UNSUPPORTED_SASL_MECHANISM"), mechanisms };
     }
-    return { errorCode: isKnown ? 0 : errorCode("UNSUPPORTED_SASL_MECHANISM"), mechanisms };
+    call.connection.credentials.login = broker.logins.begin(call.connection, [mechanism]);
+    if (call.version < WRAPS_TOKENS_FROM) {
+      call.expectBareTokens();
+    }
+    return { errorCode: 0, mechanisms };
   },
   refuse: (_, problem) => ({ errorCode: problem.errorCode, mechanisms: [] }),
 };
 
 export const saslAuthenticate: KafkaHandler<"saslAuthenticate"> = {
   async serve(broker, { authBytes }, call) {
-    const { credentials } = call.connection;
     try {
-      const { login } = credentials;
-      const [mechanism] = login?.mechanisms ?? [];
-      if (login === undefined || mechanism === undefined) {
-        throw new MillraceError("ILLEGAL_SASL_STATE", "choose a mechanism first");
-      }
-      const step = await login.step(mechanism, authBytes);
+      const step = await loginStep(call.connection.credentials, authBytes);
       const answer = { errorCode: 0, errorMessage: null, authBytes: step.authBytes };
       if (step.user === undefined) {
         return answer;
       }
-      credentials.becomeUser(step.user);
       const nowMs = broker.runtime.clock.nowMs();
       return { ...answer, sessionLifetimeMs: lifetimeOf(step.user, nowMs) };
     } catch (error) {

@@ -6,7 +6,7 @@ import { MillraceError, type TopicId } from "@millrace/protocol";
 import { createPartitions as createPartitionsNatively } from "../../handlers/create-partitions.js";
 import { createTopics as createTopicsNatively } from "../../handlers/create-topics.js";
 import { deleteTopics as deleteTopicsNatively } from "../../handlers/delete-topics.js";
-import { topicConfigEntries } from "./configs.js";
+import { topicConfigEntries } from "./config-entries.js";
 import { kafkaCode } from "./errors.js";
 import type { KafkaHandler } from "./handler.js";
 import { ask } from "./native.js";

@@ -162,14 +162,26 @@ describe("readers", () => {
     }));
 });
 
-it("appends batches in the order sent while the first waits to join its transaction", () =>
+it("appends batches in the order sent while they wait to join, with a slow coordinator disk", () =>
   withClient(async ({ end, init, send, world }) => {
     let producer = await init();
-    for (let round = 1; round <= 50; round++) {
+    world.simulation.setFaults({ disk: { minLatencyMs: 2, maxLatencyMs: 5 } });
+    // Commits to the coordinator's log make each join wait for another write.
+    const other = await KafkaClient.open(world.clientRuntime.network);
+    const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: null }];
+    const commit = {
+      groupId: transactionalId,
+      memberId: "",
+      topics: [{ name: "orders", partitions }],
+    };
+    for (let round = 0; round < 5; round++) {
       const sent: Promise<number | undefined>[] = [];
-      for (let sequence = 0; sequence < 20; sequence++) {
+      for (let sequence = 0; sequence < 25; sequence++) {
         sent.push(send(producer, sequence));
-        await world.simulation.sleep(0.002 * round);
+        if (sequence === 1) {
+          void other.request("offsetCommit", commit);
+        }
+        await world.simulation.sleep(1);
       }
       expect(await Promise.all(sent)).toEqual(sent.map(() => 0));
       producer = await end(producer, true);
@@ -232,7 +244,10 @@ it("Kafka's tools find who holds readers back", () =>
       { producerId, producerEpoch, lastSequence: 0, currentTxnStartOffset: 0 },
     ]);
     await end(producer, true);
-    expect(await described()).toMatchObject([{ transactionState: "Empty", topics: [] }, {}]);
+    expect(await described()).toMatchObject([
+      { transactionState: "CompleteCommit", topics: [] },
+      {},
+    ]);
   }));
 
 describe("offsets in a transaction", () => {
