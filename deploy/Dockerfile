@@ -1,5 +1,6 @@
 FROM node:22-slim
-RUN npm install --global @millrace/server
+COPY millrace.tgz /tmp/millrace.tgz
+RUN npm install --global --ignore-scripts /tmp/millrace.tgz && npm cache clean --force
 RUN install --directory --group=0 --mode=0775 /var/lib/millrace
 ENV MILLRACE_DATA_DIR=/var/lib/millrace MILLRACE_HOST=0.0.0.0 MILLRACE_ALLOW_INSECURE_LISTEN=true
 USER 1000:0

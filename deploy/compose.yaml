@@ -1,5 +1,6 @@
 # Three brokers at your desk. Any one of them may die, and clients go on (docs/deployment.md, "Several brokers"). In this folder:
 #
+#   npm run --prefix .. pack
 #   echo "$(openssl rand -hex 32)" > cluster-secret
 #   docker compose up --detach --build
 #
@@ -7,8 +8,7 @@
 # this file, advertise the brokers' names instead: ws://millrace-1:9092 and so on.
 x-broker: &broker
   build: .
-  image: millrace
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 1m
   secrets: [cluster-secret]
 x-environment: &environment

@@ -1,6 +1,8 @@
 # Three brokers as a stateful set. Any one of them may die, and clients go on (docs/deployment.md, "Several brokers"). First build the
-# image (Dockerfile), name it below, and make the secret:
+# image, push it to your own registry, name it below, and make the secret. In this folder:
 #
+#   npm run --prefix .. pack
+#   docker build --tag REGISTRY/millrace:VERSION .
 #   kubectl create secret generic millrace --from-literal=secret="$(openssl rand -hex 32)"
 #   kubectl apply --filename kubernetes.yaml
 #
@@ -59,7 +61,7 @@ spec:
           labelSelector: { matchLabels: { app: millrace } }
       containers:
         - name: millrace
-          image: millrace
+          image: registry.invalid/millrace:0.1.0 # replace this with your image
           ports: [{ name: ws, containerPort: 9092 }]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

@@ -91,7 +91,7 @@ function tool(name, args, options = {}) {
     : [`${name}: ${(result.stdout + result.stderr).trim().split("\n").slice(-15).join("\n    ")}`];
 }
 
-/** What a user's compiler would not find, or find wrong. The packages are ES modules: nobody can require() them. */
+/** What a user's compiler would not find, or find wrong, in a project of ES modules. */
 async function typeProblems(file) {
   const { problems = [] } = await checkTypes(createPackageFromTarballData(readFileSync(file)));
   return problems

@@ -1,65 +1,86 @@
-// npm run first-five-minutes
+// npm run first-five-minutes [-- git | tarballs]
 //
-// What a newcomer does first, timed: packs the packages as npm would publish them, offers them at a registry of their
-// own, and in an empty folder installs them, starts a broker, sends a record and looks at it in the broker's page. Then reads
-// it in Node, at the command line and in a page of its own. Prints each command as one would type it, with its time. Needs a
-// Chromium (`npm run test:browser` installs one); without one it says so and fails.
+// Installs Millrace as docs/install.md says, each way in an empty folder, and uses what was installed.
+// A broker takes the 200,000 flights of the demo through the SDK, is killed with `kill -9`, and returns
+// them once and in order. Then come the dashboard, a web page, types, Jest and bundles by esbuild.
+// Prints each command with its time. The git URL installs the last commit, not the working tree.
+// Needs a Chromium (`npm run test:browser` installs one).
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { launchChromium } from "../tests/dist/browser/chromium.js";
 import { StaticServer } from "../tests/dist/browser/static-server.js";
 import { freePort, isServing } from "./newcomer/port.js";
-import { startRegistry } from "./newcomer/registry.js";
 import { Shell } from "./newcomer/shell.js";
+import { packInto, root } from "./packing.js";
 
+const FLIGHTS = join(root, "node_modules/vega-datasets/data/flights-200k.json");
+const MILLRACE = "npx --no-install millrace";
 const work = mkdtempSync(join(tmpdir(), "millrace-newcomer-"));
-const [tarballs, project] = [join(work, "tarballs"), join(work, "project")];
-/** A newcomer's would be 9092, which needs no telling; here something may serve there already. */
-const port = await freePort();
-const url = `ws://127.0.0.1:${port}`;
 
-let totalMs = 0;
-
-/** Does `work` and prints how long it took. */
-async function timed(title, work) {
-  const startedAtMs = performance.now();
-  const result = await work();
-  const elapsedMs = performance.now() - startedAtMs;
-  totalMs += elapsedMs;
-  console.log(`${seconds(elapsedMs)}  ${title}`);
-  return result;
-}
-
-const programs = {
-  "send.js": `import { Millrace } from "millrace";
-const client = new Millrace("${url}");
-await client.admin().createTopic("greetings", { ifNotExists: true });
-console.log(await client.producer().send({ topic: "greetings", value: "hello from Node" }));
-await client.close();
-`,
-  "read.js": `import { Millrace } from "millrace";
-const client = new Millrace("${url}");
-for await (const record of client.consumer({ topics: ["greetings"], from: "earliest" })) {
-  console.log(record.offset, record.text());
-  break;
-}
-await client.close();
-`,
-  "index.html": `<!doctype html><title>newcomer</title><link rel="icon" href="data:," /><ol></ol><script type="module" src="./page.js"></script>
-`,
-  "page.js": `import { Millrace } from "millrace";
-const client = new Millrace("${url}");
-await client.producer().send({ topic: "greetings", value: "hello from a page" });
-for await (const record of client.consumer({ topics: ["greetings"], from: "earliest" })) {
-  document.querySelector("ol").append(Object.assign(document.createElement("li"), { textContent: record.text() }));
-}
-`,
+/** @typedef {{ install: string, testing: string, clone: () => string }} Way */
+/** @type {Record<string, Way>} */
+const ways = {
+  git: {
+    install: 'npm install "git+file://$CLONE"',
+    testing: "millrace/testing",
+    clone: () => root,
+  },
+  tarballs: {
+    install: 'npm install "$CLONE"/tarballs/*.tgz',
+    testing: "@millrace/testing",
+    clone: () => {
+      packInto(join(work, "clone"));
+      return join(work, "clone");
+    },
+  },
 };
 
-/** Opens an address, and returns the texts of `selector` when it is there `count` times. */
-async function look(address, { selector, count }) {
+/**
+ * Runs a step, checks its output, and prints how long it took.
+ * @param {string} title @param {() => Promise<string>} step @param {string} [wanted]
+ */
+async function timed(title, step, wanted = "") {
+  const startedAtMs = performance.now();
+  const output = await step();
+  assert(output.includes(wanted), `${title}: expected "${wanted}" in:\n${output}`);
+  const seconds = ((performance.now() - startedAtMs) / 1000).toFixed(1).padStart(6);
+  console.log(`${seconds} s  ${title}${wanted === "" ? "" : `   # ${wanted}`}`);
+}
+
+/** @param {Shell} shell @param {string} command @param {string} [wanted] */
+const type = (shell, command, wanted) => timed(command, () => shell.run(command), wanted);
+
+/** @param {string} folder */
+function assertRealCopies(folder) {
+  const { packages } = JSON.parse(readFileSync(join(folder, "package-lock.json"), "utf8"));
+  const ours = Object.entries(packages).filter(([place]) => /node_modules\/@?millrace/.test(place));
+  assert(ours.length > 0);
+  for (const [place, { link, resolved, hasInstallScript }] of ours) {
+    assert(
+      link !== true && hasInstallScript !== true,
+      `${place} is a link, or has an install script`,
+    );
+    assert.match(resolved ?? "", /^(git\+)?file:/, `${place} came from a registry`);
+  }
+}
+
+/** @param {string} folder @param {Way} way */
+function writePrograms(folder, { testing }) {
+  const programs = join(root, "scripts/newcomer/project");
+  for (const name of readdirSync(programs)) {
+    const text = readFileSync(join(programs, name), "utf8");
+    writeFileSync(join(folder, name), text.replaceAll("@millrace/testing", testing));
+  }
+}
+
+/**
+ * Opens an address, and returns the texts of `selector` when it is there `count` times.
+ * @param {string} address @param {string} selector @param {number} count
+ */
+async function look(address, selector, count) {
   const browser = await launchChromium();
   try {
     const page = await browser.newPage();
@@ -74,71 +95,88 @@ async function look(address, { selector, count }) {
   }
 }
 
-async function readInOwnPage() {
-  const server = await StaticServer.start(join(project, "dist"));
+/** @param {Shell} shell @param {number} port */
+async function useBroker(shell, port) {
+  const command = `${MILLRACE} start --port ${port}`;
+  const start = () => timed(command, () => shell.start(command, () => isServing(port)));
+  await start();
+  await type(shell, 'node flights.mjs send "$FLIGHTS"', "200000 flights acknowledged");
+  await timed("kill -9", () => shell.interruptAll("SIGKILL").then(() => ""));
+  assert(!(await isServing(port)), "the broker survived kill -9");
+  await start();
+  await type(
+    shell,
+    'node flights.mjs check "$FLIGHTS"',
+    "200000 flights read, each once and in order",
+  );
+  await type(shell, `${MILLRACE} topics create greetings`);
+  await type(shell, `echo hello | ${MILLRACE} produce greetings`);
+  const dashboard = `http://127.0.0.1:${port}/#/topics/greetings`;
+  await timed(dashboard, () => look(dashboard, "tbody .cell", 1), "hello");
+}
+
+/** @param {Shell} shell @param {string} url the broker's */
+async function useTools(shell, url) {
+  await type(shell, "npm install --save-dev jest@30 esbuild@0 vite@8");
+  await type(shell, "npx --no-install jest --runInBand", "5 passed");
+
+  const tsc = `node "${join(root, "node_modules/typescript/bin/tsc")}" --noEmit --strict --skipLibCheck --target es2022`;
+  await shell.run("cp bundled.mts commonjs.cts");
+  await timed("tsc, as an ES module and as CommonJS", () =>
+    shell.run(`${tsc} --module nodenext bundled.mts commonjs.cts`),
+  );
+
+  for (const [format, ending] of [
+    ["esm", "mjs"],
+    ["cjs", "cjs"],
+  ]) {
+    // Outside of the project, where no node_modules can be found.
+    const bundle = `../bundle.${ending}`;
+    const options = `--bundle --platform=node --format=${format} --outfile=${bundle}`;
+    await type(
+      shell,
+      `npx --no-install esbuild bundled.mts ${options} && node ${bundle}`,
+      "stored at 0: paid",
+    );
+  }
+
+  await type(shell, "npx --no-install vite build");
+  const server = await StaticServer.start(join(shell.folder, "dist"));
   server.connectTo = url;
   try {
-    return await look(`http://127.0.0.1:${server.port}/`, { selector: "li", count: 2 });
+    const address = `http://127.0.0.1:${server.port}/?broker=${url}`;
+    await timed("the page, in a browser", () => look(address, "li", 2), "hello,hello from a page");
   } finally {
     await server[Symbol.asyncDispose]();
   }
 }
 
-function expectText(what, text, wanted) {
-  if (!text.includes(wanted)) {
-    throw new Error(`${what}: expected ${JSON.stringify(wanted)} in ${JSON.stringify(text)}`);
-  }
-}
-
-const seconds = (ms) => `${(ms / 1000).toFixed(2).padStart(7)} s`;
-
-async function follow(shell) {
-  const run = (command) => timed(command, () => shell.run(command));
-  await run("npm install millrace @millrace/cli");
-  const start = `npx millrace start --port ${port}`;
-  await timed(`${start}   # in another terminal`, () => shell.start(start, () => isServing(port)));
-  expectText("send.js", await run("node send.js"), "offset: 0");
-  const address = `http://127.0.0.1:${port}/#/topics/greetings`;
-  const seen = await timed(`${address}   # in a browser`, () =>
-    look(address, { selector: "tbody .cell", count: 1 }),
-  );
-  expectText("the broker's page", seen, "hello from Node");
-  console.log(`${seconds(totalMs)}  from an empty folder to a record seen in the broker's page\n`);
-  expectText("read.js", await run("node read.js"), "0 hello from Node");
-  const consume = `npx millrace consume greetings --from earliest --max 1 --bootstrap ${url}`;
-  expectText("millrace consume", await run(consume), "hello from Node");
-  await run("npm install --save-dev vite");
-  await run("npx vite build");
-  const texts = await timed("a page of one's own, in a browser", () => readInOwnPage());
-  expectText("the page", texts, "hello from Node,hello from a page");
-}
-
-async function main() {
-  mkdirSync(tarballs);
-  mkdirSync(project);
-  writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');
-  for (const [name, text] of Object.entries(programs)) {
-    writeFileSync(join(project, name), text);
-  }
-  const registry = await startRegistry(tarballs);
-  const shell = new Shell(project, { npm_config_registry: registry.url });
-  console.log("\n  the newcomer, in an empty folder:");
+/** @param {string} name */
+async function follow(name) {
+  const way = ways[name];
+  assert(way !== undefined, `cannot install from "${name}": name git or tarballs`);
+  console.log(`\nFrom ${name}, in an empty folder:`);
+  const folder = join(work, name);
+  mkdirSync(folder);
+  writePrograms(folder, way);
+  const port = await freePort();
+  const url = `ws://127.0.0.1:${port}`;
+  const shell = new Shell(folder, { CLONE: way.clone(), FLIGHTS, MILLRACE_BOOTSTRAP: url });
   try {
-    await follow(shell);
+    await type(shell, way.install);
+    assertRealCopies(folder);
+    await useBroker(shell, port);
+    await useTools(shell, url);
   } finally {
     await shell.interruptAll();
-    registry.stop();
   }
-  console.log(`${seconds(totalMs)}  all of it`);
-  const size = await shell.run("du -sk node_modules");
-  const lock = JSON.parse(readFileSync(join(project, "package-lock.json"), "utf8"));
-  const count = Object.keys(lock.packages).length - 1;
-  const megabytes = Math.round(Number.parseInt(size, 10) / 1024);
-  console.log(`           ${count} packages, ${megabytes} MB in node_modules (vite included)`);
 }
 
 try {
-  await main();
+  for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(ways)) {
+    await follow(name);
+  }
+  console.log("\nEvery step worked.");
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -1,8 +1,10 @@
 // npm run docs:run
 //
-// Does what the documents say, to the letter and in their order: packs the packages, offers them at a registry of their
-// own, and for each document types its commands, writes its files and runs its programs in an empty folder. Only the
-// port differs, because something may serve at 9092 already. Exit code 1 when a step fails.
+// Does what the documents say, to the letter and in their order: packs the packages, and for each document types its
+// commands, writes its files and runs its programs in an empty folder. Exit code 1 when a step fails.
+//
+// Three things differ. The port is a free one. `npm run pack` runs once for all documents. The git URL is replaced by the
+// tarball of the same package, which needs no build; `npm run first-five-minutes` installs from git itself.
 
 import {
   chmodSync,
@@ -14,32 +16,36 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { basename, join } from "node:path";
 import ts from "typescript";
 import { followDockerfile } from "./newcomer/dockerfile.js";
 import { stepsOf } from "./newcomer/document.js";
 import { freePort, isServing } from "./newcomer/port.js";
-import { startRegistry } from "./newcomer/registry.js";
 import { Shell } from "./newcomer/shell.js";
-
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
+import { packInto, root } from "./packing.js";
 
 /** What a reader reads, one page after the other, in the same folder. */
 const readers = [
+  ["README.md"],
   [
-    "README.md",
+    "apps/broker/README.md",
     "packages/client-producer/README.md",
     "packages/client-consumer/README.md",
     "packages/client-admin/README.md",
   ],
   ["packages/cli/README.md"],
-  ["apps/broker/README.md"],
   ["docs/deployment.md"],
 ];
 
 /** Sections for a clone, for several machines or for a damaged disk, and those that take minutes. */
-const withoutSections = ["Contribute", "Several brokers", "Move", "Repairing", "Measuring"];
+const withoutSections = [
+  "Start",
+  "Contribute",
+  "Several brokers",
+  "Move",
+  "Repairing",
+  "Measuring",
+];
 
 /** A program as one saves it: TypeScript without its types. */
 function javaScriptOf(text) {
@@ -53,10 +59,10 @@ class Reader {
   #port;
   #programs = 0;
 
-  constructor(folder, port, registryUrl) {
+  constructor(folder, port, clone) {
     this.#port = port;
     this.#shell = new Shell(folder, {
-      npm_config_registry: registryUrl,
+      CLONE: clone,
       MILLRACE_PORT: String(port),
       MILLRACE_BOOTSTRAP: `ws://127.0.0.1:${port}`,
     });
@@ -66,6 +72,8 @@ class Reader {
     // The broker of the page, and hosts that stand for any broker.
     const local = text
       .replace(/\b[\w.-]+\.example\b/g, "127.0.0.1")
+      .replace('npm run --prefix "$CLONE" pack', "true")
+      .replace("git+file://$CLONE", "$CLONE/deploy/millrace.tgz")
       .replace(/\b9092\b/g, this.#port);
     if (kind === "file") {
       await this.#write(basename(name), local);
@@ -147,10 +155,10 @@ async function readPage(reader, path, log) {
 }
 
 /** @returns whether everything is as written; prints it all at once, because several read at the same time */
-async function read(pages, folder, registryUrl) {
+async function read(pages, folder, clone) {
   const lines = [];
   const log = (line) => lines.push(line);
-  const reader = new Reader(folder, await freePort(), registryUrl);
+  const reader = new Reader(folder, await freePort(), clone);
   try {
     for (const page of pages) {
       await readPage(reader, page, log);
@@ -172,15 +180,15 @@ const folderOf = (name) => {
   mkdirSync(join(work, name));
   return join(work, name);
 };
-const registry = await startRegistry(folderOf("tarballs"));
 try {
+  const clone = folderOf("clone");
+  packInto(clone);
   const results = await Promise.all(
-    readers.map((pages, index) => read(pages, folderOf(String(index)), registry.url)),
+    readers.map((pages, index) => read(pages, folderOf(String(index)), clone)),
   );
   const good = results.filter((isGood) => isGood).length;
   console.log(`\n${good} of ${readers.length} readers found everything as written`);
   process.exitCode = good === readers.length ? 0 : 1;
 } finally {
-  registry.stop();
   rmSync(work, { recursive: true, force: true });
 }

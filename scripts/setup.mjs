@@ -3,11 +3,12 @@
 
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const turbo = join(root, "node_modules", "turbo", "bin", "turbo");
 const nodeWanted = [20, 19];
 
 function fail(message) {
@@ -50,14 +51,17 @@ function installDependencies() {
   if (existsSync(stamp) && readFileSync(stamp, "utf8") === wanted) {
     return;
   }
-  run("npm", ["ci", "--no-audit", "--no-fund"], "installing dependencies (about half a minute)");
+  run(
+    "npm",
+    ["ci", "--include=dev", "--no-audit", "--no-fund"],
+    "installing dependencies (about half a minute)",
+  );
   mkdirSync(dirname(stamp), { recursive: true });
   writeFileSync(stamp, wanted);
 }
 
 /** turbo knows what changed; asking it costs a fraction of a second. */
 function build() {
-  const turbo = join(root, "node_modules", "turbo", "bin", "turbo");
   const quick = spawnSync(
     process.execPath,
     [turbo, "run", "build", "--output-logs=errors-only", "--dry-run=json"],
@@ -114,6 +118,27 @@ function linkCommands() {
 }
 
 checkNode();
-installDependencies();
-build();
-linkCommands();
+// Copies left by packing the root would hide the workspaces from the commands in bundle/.
+rmSync(join(root, "bundle", "node_modules"), { recursive: true, force: true });
+if (process.argv.includes("--packages-only")) {
+  // For a git URL, npm has usually installed the dependencies already.
+  if (!existsSync(turbo)) {
+    installDependencies();
+  }
+  run(
+    process.execPath,
+    [
+      turbo,
+      "run",
+      "build",
+      "--output-logs=errors-only",
+      "--filter=./packages/*",
+      "--filter=./apps/*",
+    ],
+    "building the packages",
+  );
+} else {
+  installDependencies();
+  build();
+  linkCommands();
+}

@@ -1,7 +1,9 @@
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 
 interface LockedPackage {
+  readonly version?: string;
   readonly link?: boolean;
   readonly resolved?: string;
   readonly hasInstallScript?: boolean;
@@ -48,6 +50,49 @@ describe("installing Millrace", () => {
     expect(ours).toContain("packages/cli");
     expect(all).toContain("node_modules/ws");
     expect(all.filter((place) => packages[place]?.hasInstallScript === true)).toEqual([]);
+  });
+
+  it("from a git URL brings every third-party package that a package needs", () => {
+    const namesOf = (place: string) =>
+      Object.keys({ ...packages[place]?.dependencies, ...packages[place]?.optionalDependencies });
+    const needed = Object.keys(packages)
+      .filter((place) => /^(packages|apps)\/[^/]+$/.test(place))
+      .flatMap((folder) => namesOf(folder).map((name) => placeOf(name, folder)))
+      .filter((place) => place?.includes("node_modules/"));
+    const ofRoot = namesOf("").map((name) => placeOf(name, ""));
+    expect(needed).toContain("node_modules/ws");
+    // Add what is missing to the dependencies of the root's package.json.
+    expect(needed.filter((place) => !ofRoot.includes(place))).toEqual([]);
+    expect(packages[""]?.version).toBe(packages["apps/sdk"]?.version);
+  });
+
+  it("is never described by a command that fetches one of its names from a registry", () => {
+    const fetches = `(npm (install|i|add)( --[a-z-]+)*|npx( --yes| -y)?) (@millrace/|millrace)`;
+    const dependsOn = `"(@millrace/[a-z-]+|millrace)": "[^f]`;
+    const grep = (pattern: string, ...paths: string[]) =>
+      spawnSync("git", ["grep", "-nE", pattern, "--", ...paths], {
+        cwd: new URL("..", import.meta.url),
+        encoding: "utf8",
+      }).stdout;
+    // That page says what changes once the packages are published.
+    expect(grep(fetches, ".", ":!docs/install.md")).toBe("");
+    expect(grep(dependsOn, "examples")).toBe("");
+  });
+
+  it("offers every entry to Jest as CommonJS, unless it needs top-level await or a terminal", () => {
+    const lacking = Object.keys(packages)
+      .filter((place) => /^(packages|apps)\/[^/]+$/.test(place))
+      .map((folder) => JSON.parse(readFileSync(new URL(`${folder}/package.json`, lock), "utf8")))
+      .flatMap(({ name, exports }) =>
+        Object.entries(exports)
+          .filter(
+            ([, target]) => typeof target !== "string" && !JSON.stringify(target).includes(".cjs"),
+          )
+          .map(([path]) => name + path.slice(1)),
+      );
+    expect(
+      lacking.filter((entry) => !/\/(cli|sim|simulation)\b|\w\/\w+\/testing$/.test(entry)),
+    ).toEqual([]);
   });
 
   it("brings no native code with the SDK", () => {

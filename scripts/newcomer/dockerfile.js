@@ -1,4 +1,4 @@
-// Does what a Dockerfile says, without Docker: its `RUN`, `CMD` and `HEALTHCHECK` in a folder that stands for the root of
+// Does what a Dockerfile says, without Docker: its `COPY`, `RUN`, `CMD` and `HEALTHCHECK` in a folder that stands for the root of
 // the container. What it cannot show: that the base image exists and holds the same.
 
 import { mkdirSync } from "node:fs";
@@ -23,10 +23,16 @@ function typed(text) {
 export async function followDockerfile(text, shell, isReady) {
   const root = join(shell.folder, "container");
   mkdirSync(join(root, "var", "lib"), { recursive: true });
-  const instructions = instructionsOf(text.replaceAll("/var/lib/", `${root}/var/lib/`));
+  mkdirSync(join(root, "tmp"));
+  const instructions = instructionsOf(text.replace(/\/(var\/lib|tmp)\//g, (path) => root + path));
+  // The image has its own global packages. The machine's npm cache is not the image's to clean.
+  shell.environment.npm_config_prefix = root;
+  shell.environment.PATH = `${root}/bin:${shell.environment.PATH}`;
   for (const { name, rest } of instructions) {
-    if (name === "RUN") {
-      await shell.run(rest);
+    if (name === "COPY") {
+      await shell.run(`cp ${rest}`);
+    } else if (name === "RUN") {
+      await shell.run(rest.replace(" && npm cache clean --force", ""));
     } else if (name === "ENV") {
       for (const [, key, value] of rest.matchAll(/(\w+)=(\S+)/g)) {
         shell.environment[key] = value;
@@ -36,4 +42,5 @@ export async function followDockerfile(text, shell, isReady) {
   const user = process.getuid?.() === 0 ? ANY_USER : {};
   await shell.start(typed(only(instructions, "CMD")), isReady, user);
   await shell.run(typed(only(instructions, "HEALTHCHECK")), user);
+  await shell.run(`${root}/bin/millrace topics list`, user);
 }

@@ -25,6 +25,7 @@ export class Shell {
       XDG_CONFIG_HOME: join(folder, ".config"),
       npm_config_prefix: prefix,
       npm_config_audit: "false",
+      npm_config_prefer_offline: "true",
       npm_config_fund: "false",
       npm_config_update_notifier: "false",
       PATH: `${join(prefix, "bin")}:${outside.PATH}`,
@@ -60,10 +61,12 @@ export class Shell {
     return started.output();
   }
 
-  /** Ctrl-C for all that runs, the last first. */
-  async interruptAll() {
+  /** Ctrl-C, or another signal, for all that runs, the last first. */
+  async interruptAll(signal = "SIGINT") {
     for (const { child, ended } of this.#running.splice(0).reverse()) {
-      process.kill(-child.pid, "SIGINT");
+      if (child.exitCode === null && child.signalCode === null) {
+        process.kill(-child.pid, signal);
+      }
       await ended;
     }
   }

@@ -7,7 +7,8 @@ groups:
   - name: millrace
     rules:
       - alert: MillraceNodeGone
-        expr: up{job="millrace"} == 0 or millrace_ready == 0
+        # A broker is a target of the job "millrace", or any target that reported millrace_ready within a day.
+        expr: up{job="millrace"} == 0 or (up == 0 and on (job, instance) last_over_time(millrace_ready[1d])) or millrace_ready == 0
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -2,8 +2,14 @@
 
 import { createRequire } from "node:module";
 
-/** What brokers and `--version` report. */
+/** What brokers and `--version` report. Returns "unknown" in a bundle, which has no such package. */
 export function softwareVersion(): string {
-  const manifest = createRequire(import.meta.url)("../package.json") as { version: string };
-  return manifest.version;
+  try {
+    const manifest: { name?: string; version: string } = createRequire(import.meta.url)(
+      "../package.json",
+    );
+    return manifest.name === "@millrace/server" ? manifest.version : "unknown";
+  } catch {
+    return "unknown";
+  }
 }

@@ -8,9 +8,13 @@ import { expect, it } from "vitest";
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 
 it.each(["millrace", "millrace-server"])("npx runs the checkout's own %s", async (name) => {
-  const { stdout } = await promisify(execFile)("npx", ["--offline", name, "--help"], {
-    cwd: root,
-    shell: process.platform === "win32",
-  });
+  const { stdout } = await promisify(execFile)(
+    "npx",
+    ["--offline", "--no-install", name, "--help"],
+    {
+      cwd: root,
+      shell: process.platform === "win32",
+    },
+  );
   expect(stdout).toContain(name);
 });

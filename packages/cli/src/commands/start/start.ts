@@ -38,7 +38,7 @@ function printBanner(context: CommandContext, server: RunningServer): void {
   const { colors } = terminal;
   const isDefault = server.url === DEFAULT_BOOTSTRAP;
   // Installed in a folder, the command has no name of its own.
-  const program = context.env["npm_command"] === "exec" ? "npx millrace" : "millrace";
+  const program = context.env["npm_command"] === "exec" ? "npx --no-install millrace" : "millrace";
   const steps = [
     ...(isDefault ? [] : [[`export MILLRACE_BOOTSTRAP=${server.url}`, "where it is"] as const]),
     ...accessSteps(server),

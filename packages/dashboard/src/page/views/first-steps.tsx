@@ -16,8 +16,8 @@ await client.close();`;
 
 const shell = (url: string): string => {
   const option = url === "ws://127.0.0.1:9092" ? "" : ` --bootstrap ${url}`;
-  return `npx @millrace/cli topics create orders${option}
-echo "42:paid" | npx @millrace/cli produce orders --key-separator :${option}`;
+  return `npx --no-install millrace topics create orders${option}
+echo "42:paid" | npx --no-install millrace produce orders --key-separator :${option}`;
 };
 
 const cities = ["Lisbon", "Oslo", "Kyoto", "Quito", "Accra", "Turin"];

@@ -1,0 +1,123 @@
+// Turns the built packages into what users install: one tarball for each package, and the
+// all-in-one package (see bundle/README.md).
+
+import { execFileSync } from "node:child_process";
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+
+/** @typedef {{ name: string, filename: string, files: { path: string }[] }} Packed */
+
+/**
+ * The environment without the settings that an outer npm command passes on, such as `--global`.
+ * The settings of the registry and the cache stay.
+ */
+export const environment = Object.fromEntries(
+  Object.entries(process.env).filter(
+    ([name]) =>
+      !/^npm_config_(global|location|(local_)?prefix|dry_run|omit|workspaces?|json)$/i.test(name),
+  ),
+);
+
+/** @param {string} folder */
+const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+
+/** @returns {Map<string, string>} the folder of each publishable package, by name */
+function packageFolders() {
+  const folders = ["packages", "apps"].flatMap((parent) =>
+    readdirSync(join(root, parent)).map((name) => join(root, parent, name)),
+  );
+  return new Map(folders.map((folder) => [manifestOf(folder).name, folder]));
+}
+
+/** @param {string} cwd @param {string[]} options @returns {Packed[]} */
+function npmPack(cwd, options) {
+  const output = execFileSync("npm", ["pack", "--json", "--ignore-scripts", ...options], {
+    cwd,
+    env: environment,
+    encoding: "utf8",
+    shell: process.platform === "win32",
+    maxBuffer: 64 * 1024 * 1024,
+  });
+  return Object.values(JSON.parse(output));
+}
+
+/** @param {string[]} options of `npm pack` @returns {Packed[]} */
+function packWorkspaces(options) {
+  for (const folder of packageFolders().values()) {
+    copyFileSync(join(root, "LICENSE"), join(folder, "LICENSE"));
+  }
+  return npmPack(root, ["--workspace", "packages", "--workspace", "apps", ...options]);
+}
+
+/**
+ * Writes the tarballs that `npm publish` would upload.
+ * @param {string} folder an existing one
+ * @returns {Packed[]}
+ */
+function packSeparately(folder) {
+  return packWorkspaces(["--pack-destination", folder]);
+}
+
+/**
+ * Copies the published files of every package into `bundle/node_modules`.
+ * @param {string} bundle the path of a `bundle` folder
+ * @param {Packed[]} packages
+ */
+export function fillBundle(bundle, packages = packWorkspaces(["--dry-run"])) {
+  const folders = packageFolders();
+  rmSync(join(bundle, "node_modules"), { recursive: true, force: true });
+  for (const { name, files } of packages) {
+    for (const { path } of files) {
+      cpSync(join(folders.get(name), path), join(bundle, "node_modules", name, path));
+    }
+  }
+}
+
+/**
+ * Writes the all-in-one package, with the same files as a git URL installs.
+ * @param {string} tarball the path to write
+ * @param {Packed[]} packages the result of `packSeparately`
+ */
+function packAllInOne(tarball, packages) {
+  const staging = mkdtempSync(join(tmpdir(), "millrace-pack-"));
+  try {
+    for (const name of ["bundle", "LICENSE", "README.md"]) {
+      cpSync(join(root, name), join(staging, name), { recursive: true });
+    }
+    const { scripts: _, workspaces: __, devDependencies: ___, ...manifest } = manifestOf(root);
+    writeFileSync(join(staging, "package.json"), JSON.stringify(manifest, null, 2));
+    fillBundle(join(staging, "bundle"), packages);
+    const [{ filename }] = npmPack(staging, []);
+    mkdirSync(dirname(tarball), { recursive: true });
+    copyFileSync(join(staging, filename), tarball);
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Writes `tarballs/*.tgz` and `deploy/millrace.tgz` below a folder, and removes older tarballs.
+ * @param {string} folder
+ * @returns {number} the number of separate packages
+ */
+export function packInto(folder) {
+  const tarballs = join(folder, "tarballs");
+  rmSync(tarballs, { recursive: true, force: true });
+  mkdirSync(tarballs, { recursive: true });
+  const packages = packSeparately(tarballs);
+  packAllInOne(join(folder, "deploy", "millrace.tgz"), packages);
+  return packages.length;
+}
