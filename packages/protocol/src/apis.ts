@@ -1,5 +1,6 @@
 // The table of APIs: key, versions, and the schemas of both directions. Kafka's keys where Kafka has the API.
 
+import { direct } from "./cbor/direct.js";
 import * as acls from "./messages/acls.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
@@ -56,11 +57,16 @@ const forNodes = apiFor("node");
 export const apis = {
   produce: forClients(
     0,
-    produceMessages.produceRequest,
-    produceMessages.produceResponse,
+    direct(produceMessages.produceRequest),
+    direct(produceMessages.produceResponse),
     "request",
   ),
-  fetch: forClients(1, fetchMessages.fetchRequest, fetchMessages.fetchResponse, "response"),
+  fetch: forClients(
+    1,
+    direct(fetchMessages.fetchRequest),
+    direct(fetchMessages.fetchResponse),
+    "response",
+  ),
   listOffsets: forClients(2, fetchMessages.listOffsetsRequest, fetchMessages.listOffsetsResponse),
   metadata: forClients(3, topics.metadataRequest, topics.metadataResponse),
   offsetCommit: forClients(8, groups.offsetCommitRequest, groups.offsetCommitResponse),

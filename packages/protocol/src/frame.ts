@@ -4,9 +4,12 @@
 
 import { type ApiName, apis, type RequestOf, type ResponseOf } from "./apis.js";
 import { CborChecker, type CborLimits } from "./cbor/check.js";
-import { beginMessage, type CborCodec, plain } from "./cbor/codec.js";
+import { beginMessage, encodeCbor, plain } from "./cbor/codec.js";
 import { CborItem } from "./cbor/reader.js";
+import { integerToWire, writeWire } from "./cbor/wire-value.js";
+import type { CborWriter } from "./cbor/writer.js";
 import { errorCode as codeOf, type WireErrorName } from "./errors.js";
+import type { Schema } from "./schema.js";
 
 export interface RequestFrame {
   readonly apiKey: number;
@@ -45,7 +48,7 @@ export function encodeRequest<N extends ApiName>(
   const definition = apis[api];
   return encodeEnvelope(
     [definition.key, version, correlationId],
-    { body, codec: definition.request as unknown as CborCodec<RequestOf<N>> },
+    { body, schema: definition.request as Schema<unknown> },
     definition.records === "request" ? (records ?? []) : records,
   );
 }
@@ -60,7 +63,7 @@ export function encodeResponse<N extends ApiName>(
   const definition = apis[api];
   return encodeEnvelope(
     [correlationId, 0],
-    { body, codec: definition.response as unknown as CborCodec<ResponseOf<N>> },
+    { body, schema: definition.response as Schema<unknown> },
     definition.records === "response" ? (records ?? []) : records,
   );
 }
@@ -75,12 +78,10 @@ export function encodeResponseWithItems<N extends ApiName>(
   body: ResponseOf<N>,
   items: readonly Uint8Array[],
 ): Uint8Array[] {
-  const { response } = apis[api] as unknown as { response: CborCodec<ResponseOf<N>> };
-  const write: typeof response.write = (writer, value) => {
-    response.write(writer, value);
-    writer.fillList(items);
-  };
-  return encodeEnvelope([correlationId, 0], { body, codec: { write } }, undefined);
+  const schema = apis[api].response as Schema<unknown>;
+  const writer = writeEnvelope([correlationId, 0], { body, schema }, false);
+  writer.fillList(items);
+  return [writer.finish()];
 }
 
 /** A request that failed as a whole. `message` is for people. */
@@ -89,21 +90,43 @@ export function encodeErrorResponse(
   error: WireErrorName,
   message: string | null,
 ): Uint8Array[] {
-  const body = { body: { message }, codec: plain };
-  return encodeEnvelope([correlationId, codeOf(error)], body, undefined);
+  return [encodeCbor([correlationId, codeOf(error), { message }])];
 }
 
-function encodeEnvelope<T>(
+interface Body {
+  readonly body: unknown;
+  readonly schema: Schema<unknown>;
+}
+
+/** Begins a message. With records it ends in an empty byte string, which stands for them. */
+function writeEnvelope(
   head: readonly number[],
-  { body, codec }: { readonly body: T; readonly codec: Pick<CborCodec<T>, "write"> },
-  records: readonly Uint8Array[] | undefined,
-): Uint8Array[] {
+  { body, schema }: Body,
+  hasRecords: boolean,
+): CborWriter {
   const writer = beginMessage();
-  writer.array(head.length + (records === undefined ? 1 : 2));
+  if (schema.isDirect !== true) {
+    const items = [...head.map(integerToWire), schema.toWire(body)];
+    writeWire(writer, hasRecords ? [...items, noRecords] : items);
+    return writer;
+  }
+  writer.array(head.length + (hasRecords ? 2 : 1));
   for (const number of head) {
     writer.integer(number);
   }
-  codec.write(writer, body);
+  schema.write(writer, body);
+  if (hasRecords) {
+    writer.bytesHead(0);
+  }
+  return writer;
+}
+
+function encodeEnvelope(
+  head: readonly number[],
+  body: Body,
+  records: readonly Uint8Array[] | undefined,
+): Uint8Array[] {
+  const writer = writeEnvelope(head, body, records !== undefined);
   if (records === undefined) {
     return [writer.finish()];
   }
@@ -111,7 +134,7 @@ function encodeEnvelope<T>(
   for (const chunk of records) {
     length += chunk.length;
   }
-  writer.bytesHead(length);
+  writer.fillBytesHead(length);
   return length === 0 ? [writer.finish()] : [writer.finish(), ...records];
 }
 

@@ -20,6 +20,7 @@ export { type CborLimits, checkCbor } from "./cbor/check.js";
 export { type CborCodec, checkedItem, decodeCbor, encodeCbor } from "./cbor/codec.js";
 export { CborItem, type CborReader } from "./cbor/reader.js";
 export type { CborWriter } from "./cbor/writer.js";
+export { validateDecompressed } from "./deprecated.js";
 // Errors
 export {
   type ClientErrorName,
@@ -178,6 +179,7 @@ export {
   tuple,
   uuid,
 } from "./schema.js";
+export { textMap } from "./text-map.js";
 export { isTokenId, parseToken, TOKEN_BYTES, tokenFrom } from "./token.js";
 export { topicNameProblem } from "./topic-name.js";
 // Transactions

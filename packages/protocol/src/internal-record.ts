@@ -4,6 +4,7 @@
 import { checkCbor } from "./cbor/check.js";
 import { decodeCbor, encodeCbor } from "./cbor/codec.js";
 import { CborItem, CborReader } from "./cbor/reader.js";
+import { writeWire } from "./cbor/wire-value.js";
 import { ProtocolError } from "./errors.js";
 import type { Infer, Schema } from "./schema.js";
 
@@ -21,12 +22,7 @@ export function encodeRecordValue<Body>(
   value: Body,
 ): Uint8Array {
   return encodeCbor(value, {
-    write(writer) {
-      writer.array(3);
-      writer.integer(type);
-      writer.integer(version);
-      body.write(writer, value);
-    },
+    write: (writer) => writeWire(writer, [type, version, body.toWire(value)]),
   });
 }
 

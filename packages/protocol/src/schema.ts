@@ -1,13 +1,14 @@
-// Schemas of message bodies: each writes a typed value as CBOR, and reads it back from CBOR that was checked, with the path of the
-// first thing that does not fit. Unknown keys and trailing elements are ignored, so an optional field needs no new version. The same
-// schemas print the CDDL.
+// Schemas of message bodies and internal records. Each converts a typed value to the wire value that
+// cbor-x encodes, and back, and names the path of the first field that does not fit. Unknown keys and
+// trailing elements are ignored, so an optional field needs no new version. The same schemas print
+// the CDDL.
 
-import type { CborCodec } from "./cbor/codec.js";
-import { NULL } from "./cbor/head.js";
-import { CborReader } from "./cbor/reader.js";
-import { readUuid, writeUuid } from "./cbor/uuid-item.js";
+import { type CborCodec, plain } from "./cbor/codec.js";
+import { CborItem } from "./cbor/reader.js";
+import { integerToWire, isWireMap, readWire, writeWire } from "./cbor/wire-value.js";
 import type { TopicId } from "./ids.js";
 import { below, mismatch, unwritable } from "./schema-mismatch.js";
+import { uuidFromBytes, uuidToBytes } from "./uuid.js";
 
 /** What a schema is made of: for printing the CDDL and for walking schemas. */
 export type SchemaNode =
@@ -24,6 +25,18 @@ export type SchemaNode =
     };
 
 export interface Schema<T> extends CborCodec<T> {
+  /**
+   * Converts a value to what cbor-x encodes.
+   * @throws MillraceError `INVALID_ARGUMENT` naming the field that cannot be written.
+   */
+  toWire(value: T): unknown;
+  /**
+   * Converts what cbor-x decoded to a typed value.
+   * @throws ProtocolError `INVALID_REQUEST` naming the field that does not fit, from `path` on.
+   */
+  fromWire(wire: unknown, path: string): T;
+  /** Whether `write` and `read` bypass cbor-x, as those of produce and fetch do. */
+  readonly isDirect?: boolean;
   /** The type in CDDL (RFC 8610). */
   readonly cddl: string;
   readonly isOptional: boolean;
@@ -39,28 +52,66 @@ export const usualLengths = { text: 32_767, bytes: 65_536, array: 100_000 } as c
 
 export type Infer<S> = S extends Schema<infer T> ? T : never;
 
+type Conversion<T> = Pick<Schema<T>, "toWire" | "fromWire" | "cddl" | "node">;
+
+/** Completes a conversion to a required schema whose bytes cbor-x writes and reads. */
+export function schemaOf<T>(conversion: Conversion<T>): Schema<T> {
+  return {
+    ...conversion,
+    isOptional: false,
+    write: (writer, value) => writeWire(writer, conversion.toWire(value)),
+    read: (reader) => conversion.fromWire(readWire(reader), ""),
+  };
+}
+
 /** An integer within `min` and `max`, inclusive (default: all safe integers). */
 export function integer(
   min: number = Number.MIN_SAFE_INTEGER,
   max: number = Number.MAX_SAFE_INTEGER,
 ): Schema<number> {
-  return {
-    write(writer, value) {
-      writer.integer(value);
+  return schemaOf({
+    toWire(value: number) {
+      const wire = integerToWire(value);
       if (value < min || value > max) {
         throw unwritable("", `an integer from ${min} to ${max}, got ${value}`);
       }
+      return wire;
     },
-    read(reader) {
-      const value = reader.integer();
-      if (value === undefined || value < min || value > max) {
-        throw mismatch("", value === undefined ? "an integer" : `an integer from ${min} to ${max}`);
+    fromWire(wire, path) {
+      const value = typeof wire === "bigint" ? Number(wire) : wire;
+      if (typeof value !== "number" || !Number.isSafeInteger(value)) {
+        throw mismatch(path, "an integer");
+      }
+      if (value < min || value > max) {
+        throw mismatch(path, `an integer from ${min} to ${max}`);
       }
       return value;
     },
     cddl: `${min}..${max}`,
-    isOptional: false,
     node: { kind: "integer", min, max },
+  });
+}
+
+/** A schema whose values are their own wire values. */
+function verbatim<T>(
+  isValid: (value: unknown) => value is T,
+  { expected, cddl, node }: { readonly expected: string } & Pick<Schema<T>, "cddl" | "node">,
+): Conversion<T> {
+  return {
+    toWire(value) {
+      if (!isValid(value)) {
+        throw unwritable("", expected);
+      }
+      return value;
+    },
+    fromWire(wire, path) {
+      if (!isValid(wire)) {
+        throw mismatch(path, expected);
+      }
+      return wire;
+    },
+    cddl,
+    node,
   };
 }
 
@@ -69,133 +120,88 @@ const loneSurrogate = /\p{Surrogate}/u;
 
 /** UTF-8 text of at most `maxLength` UTF-16 units. */
 export function text(maxLength: number = usualLengths.text): Schema<string> {
-  return {
-    write(writer, value) {
-      if (typeof value !== "string" || value.length > maxLength) {
-        throw unwritable("", `text of at most ${maxLength} characters`);
-      }
+  const conversion = verbatim(
+    (value): value is string => typeof value === "string" && value.length <= maxLength,
+    {
+      expected: `text of at most ${maxLength} characters`,
+      cddl: "tstr",
+      node: { kind: "text", maxLength },
+    },
+  );
+  return schemaOf({
+    ...conversion,
+    toWire(value: string) {
+      conversion.toWire(value);
       if (loneSurrogate.test(value)) {
         throw unwritable("", "text without lone surrogates");
       }
-      writer.text(value);
-    },
-    read(reader) {
-      const value = reader.text();
-      if (value === undefined || value.length > maxLength) {
-        throw mismatch("", `text of at most ${maxLength} characters`);
-      }
       return value;
     },
-    cddl: "tstr",
-    isOptional: false,
-    node: { kind: "text", maxLength },
-  };
+  });
 }
 
-export const boolean: Schema<boolean> = {
-  write(writer, value) {
-    if (typeof value !== "boolean") {
-      throw unwritable("", "true or false");
-    }
-    writer.simple(value);
-  },
-  read(reader) {
-    const value = reader.boolean();
-    if (value === undefined) {
-      throw mismatch("", "true or false");
-    }
-    return value;
-  },
-  cddl: "bool",
-  isOptional: false,
-  node: { kind: "boolean" },
-};
+export const boolean: Schema<boolean> = schemaOf(
+  verbatim((value) => typeof value === "boolean", {
+    expected: "true or false",
+    cddl: "bool",
+    node: { kind: "boolean" },
+  }),
+);
 
 /** What is read is a view of the message. */
 export function bytes(maxLength: number = usualLengths.bytes): Schema<Uint8Array> {
-  return {
-    write(writer, value) {
-      if (!(value instanceof Uint8Array) || value.length > maxLength) {
-        throw unwritable("", `at most ${maxLength} bytes`);
-      }
-      writer.bytes(value);
-    },
-    read(reader) {
-      const value = reader.byteString();
-      if (value === undefined || value.length > maxLength) {
-        throw mismatch("", `at most ${maxLength} bytes`);
-      }
-      return value;
-    },
-    cddl: "bstr",
-    isOptional: false,
-    node: { kind: "bytes", maxLength },
-  };
+  const isValid = (value: unknown): value is Uint8Array =>
+    value instanceof Uint8Array && value.length <= maxLength;
+  const expected = `at most ${maxLength} bytes`;
+  return schemaOf(
+    verbatim(isValid, { expected, cddl: "bstr", node: { kind: "bytes", maxLength } }),
+  );
 }
 
 /** One of a closed set of texts. */
 export function oneOf<const T extends string>(...values: readonly T[]): Schema<T> {
-  return {
-    write(writer, value) {
-      if (!values.includes(value)) {
-        throw unwritable("", `one of ${values.join(", ")}`);
-      }
-      writer.text(value);
-    },
-    read(reader) {
-      const value = reader.text() as T;
-      if (!values.includes(value)) {
-        throw mismatch("", `one of ${values.join(", ")}`);
-      }
-      return value;
-    },
-    cddl: values.map((value) => `"${value}"`).join(" / "),
-    isOptional: false,
-    node: { kind: "oneOf", values },
-  };
+  return schemaOf(
+    verbatim((value): value is T => values.includes(value as T), {
+      expected: `one of ${values.join(", ")}`,
+      cddl: values.map((value) => `"${value}"`).join(" / "),
+      node: { kind: "oneOf", values },
+    }),
+  );
 }
 
 /** A UUID: 16 bytes on the wire, canonical text in memory. */
-export const uuid: Schema<TopicId> = {
-  write: writeUuid,
-  read(reader) {
-    const value = readUuid(reader);
-    if (value === undefined) {
-      throw mismatch("", "a UUID (16 bytes)");
+export const uuid: Schema<TopicId> = schemaOf({
+  toWire: uuidToBytes,
+  fromWire(wire, path) {
+    if (!(wire instanceof Uint8Array) || wire.length !== 16) {
+      throw mismatch(path, "a UUID (16 bytes)");
     }
-    return value;
+    return uuidFromBytes(wire);
   },
   cddl: "uuid",
-  isOptional: false,
   node: { kind: "uuid" },
-};
+});
 
 export function nullable<T>(inner: Schema<T>): Schema<T | null> {
-  return {
-    write(writer, value) {
-      if (value === null || value === undefined) {
-        writer.simple(null);
-      } else {
-        inner.write(writer, value);
-      }
-    },
-    read: (reader) => (reader.null() ? null : inner.read(reader)),
+  return schemaOf<T | null>({
+    toWire: (value) => (value === null || value === undefined ? null : inner.toWire(value)),
+    fromWire: (wire, path) =>
+      wire === null || wire === undefined ? null : inner.fromWire(wire, path),
     cddl: `(${inner.cddl}) / null`,
-    isOptional: false,
     node: { kind: "nullable", inner: inner as Schema<unknown> },
-  };
+  });
 }
 
 /** A field that may be missing, and then reads as `absent`. Always written. */
 export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
-  return {
-    write: (writer, value) => inner.write(writer, value === undefined ? absent : value),
-    read: inner.read,
-    cddl: inner.cddl,
-    isOptional: true,
-    absent,
-    node: inner.node,
-  };
+  const { cddl, node } = inner;
+  const required = schemaOf<T>({
+    toWire: (value) => inner.toWire(value === undefined ? absent : value),
+    fromWire: (wire, path) => (wire === undefined ? absent : inner.fromWire(wire, path)),
+    cddl,
+    node,
+  });
+  return { ...required, isOptional: true, absent };
 }
 
 /** As `optional`, for a field of a map that mostly has this value: it is then left out. */
@@ -212,41 +218,41 @@ export function array<T>(
   element: Schema<T>,
   maxLength: number = usualLengths.array,
 ): Schema<readonly T[]> {
-  return {
-    write(writer, value) {
+  const expected = `a list of at most ${maxLength}`;
+  return schemaOf({
+    toWire(value: readonly T[]) {
       if (!Array.isArray(value) || value.length > maxLength) {
-        throw unwritable("", `a list of at most ${maxLength}`);
+        throw unwritable("", expected);
       }
-      writer.array(value.length);
-      let index = 0;
-      try {
-        for (; index < value.length; index++) {
-          element.write(writer, value[index] as T);
-        }
-      } catch (error) {
-        throw below(error, String(index));
-      }
+      return convertEach(value, "", (item: T) => element.toWire(item));
     },
-    read(reader) {
-      const length = reader.array();
-      if (length === undefined || length > maxLength) {
-        throw mismatch("", `a list of at most ${maxLength}`);
+    fromWire(wire, path) {
+      if (!Array.isArray(wire) || wire.length > maxLength) {
+        throw mismatch(path, expected);
       }
-      const value = new Array<T>(length);
-      let index = 0;
-      try {
-        for (; index < length; index++) {
-          value[index] = element.read(reader);
-        }
-      } catch (error) {
-        throw below(error, String(index));
-      }
-      return value;
+      return convertEach(wire, path, (item) => element.fromWire(item, ""));
     },
     cddl: `[* ${element.cddl}]`,
-    isOptional: false,
     node: { kind: "array", element: element as Schema<unknown>, maxLength },
-  };
+  });
+}
+
+/** Like `map`, but an error names the index, and holes count as `undefined`. */
+function convertEach<From, To>(
+  items: readonly From[],
+  path: string,
+  convert: (item: From) => To,
+): To[] {
+  const converted = new Array<To>(items.length);
+  let index = 0;
+  try {
+    for (; index < items.length; index++) {
+      converted[index] = convert(items[index] as From);
+    }
+  } catch (error) {
+    throw below(below(error, String(index)), path);
+  }
+  return converted;
 }
 
 type ShapeOf<S> = { readonly [K in keyof S]: S[K] extends Schema<infer T> ? T : never };
@@ -254,110 +260,56 @@ type ShapeOf<S> = { readonly [K in keyof S]: S[K] extends Schema<infer T> ? T : 
 // biome-ignore lint/suspicious/noExplicitAny: a shape holds schemas of every type; Infer restores them.
 type AnyShape = Readonly<Record<string, Schema<any>>>;
 
-/** An object, not a pair: to take pairs apart is slow in code that has not run often. */
-interface Field {
-  readonly name: string;
-  readonly schema: Schema<unknown>;
-}
-
-type Values = Record<string, unknown>;
-
-const nothing = Uint8Array.of(NULL);
-
-/** The value of a field that is not there: `null` if it may be that. */
-const absentValue = ({ schema }: Field): unknown =>
-  schema.isOptional ? schema.absent : schema.read(new CborReader(nothing));
-
-function readTuple(reader: CborReader, fields: readonly Field[]): Values {
-  const length = reader.array();
-  if (length === undefined) {
-    throw mismatch("", "a list");
-  }
-  const value: Values = {};
-  let name = "";
-  try {
-    for (let index = 0; index < fields.length; index++) {
-      const field = fields[index] as Field;
-      name = field.name;
-      value[name] = index < length ? field.schema.read(reader) : absentValue(field);
-    }
-  } catch (error) {
-    throw below(error, name);
-  }
-  reader.skip(length - fields.length);
-  return value;
-}
-
-function readMap(reader: CborReader, fields: readonly Field[]): Values {
-  const size = reader.map();
-  if (size === undefined) {
-    throw mismatch("", "a map");
-  }
-  const value: Values = {};
-  let found = 0;
-  let name = "";
-  try {
-    for (let index = 0, next = 0; index < size; index++, next++) {
-      // Most senders write the fields in this order.
-      if (next >= fields.length || !reader.isText((fields[next] as Field).name)) {
-        next = fields.findIndex((field) => reader.isText(field.name));
-      }
-      const field = fields[next];
-      if (field === undefined) {
-        reader.skip(2);
-      } else {
-        name = field.name;
-        value[name] = field.schema.read(reader);
-        found++;
-      }
-    }
-    const missing = found < fields.length ? fields : [];
-    for (const field of missing.filter((each) => !Object.hasOwn(value, each.name))) {
-      name = field.name;
-      value[name] = absentValue(field);
-    }
-  } catch (error) {
-    throw below(error, name);
-  }
-  return value;
-}
+type Values = Record<string | number, unknown>;
 
 function composite<S extends AnyShape>(kind: "map" | "tuple", shape: S): Schema<ShapeOf<S>> {
   const entries = Object.entries(shape);
-  const fields: readonly Field[] = entries.map(([name, schema]) => ({ name, schema }));
   const isMap = kind === "map";
-  const isSparse = isMap && fields.some(({ schema }) => schema.isLeftOut !== undefined);
+  // The key of a field in the wire value is its name in a map, and its index in a tuple.
+  const fields = entries.map(([name, schema], index) => ({
+    name,
+    schema,
+    key: isMap ? name : index,
+  }));
   const cddl = entries
     .map(([name, field]) => `${field.isOptional ? "? " : ""}${name}: ${field.cddl}`)
     .join(", ");
-  return {
-    write(writer, value: Values) {
+  return schemaOf<ShapeOf<S>>({
+    toWire(value: Values) {
       if (typeof value !== "object" || value === null) {
         throw unwritable("", "an object");
       }
-      const written = isSparse
-        ? fields.filter(({ name, schema }) => schema.isLeftOut?.(value[name]) !== true)
-        : fields;
-      writer[isMap ? "map" : "array"](written.length);
-      let name = "";
-      try {
-        for (let index = 0; index < written.length; index++) {
-          const field = written[index] as Field;
-          name = field.name;
-          if (isMap) {
-            writer.text(name);
+      const wire = (isMap ? {} : []) as Values;
+      for (const { name, schema, key } of fields) {
+        try {
+          if (!isMap || schema.isLeftOut?.(value[name]) !== true) {
+            wire[key] = schema.toWire(value[name]);
           }
-          field.schema.write(writer, value[name]);
+        } catch (error) {
+          throw below(error, name);
+        }
+      }
+      return wire;
+    },
+    fromWire(item, path) {
+      // The body of a frame is accepted as it is.
+      const wire = item instanceof CborItem ? item.as(plain, path) : item;
+      if (isMap ? !isWireMap(wire) : !Array.isArray(wire)) {
+        throw mismatch(path, isMap ? "a map" : "a list");
+      }
+      const value: Values = {};
+      try {
+        for (const { name, schema, key } of fields) {
+          value[name] = schema.fromWire((wire as Values)[key], name);
         }
       } catch (error) {
-        throw below(error, name);
+        throw below(error, path);
       }
+      return value as ShapeOf<S>;
     },
-    read: (reader) => (isMap ? readMap : readTuple)(reader, fields) as ShapeOf<S>,
     cddl: isMap ? `{ ${cddl}, * tstr => any }` : `[ ${cddl}, * any ]`,
-    isOptional: false,
     node: { kind, fields: entries },
-  };
+  });
 }
 
 /** A map with text keys, which are ASCII. */

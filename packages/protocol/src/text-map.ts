@@ -1,45 +1,42 @@
 // The one map on the wire whose keys the user chooses.
 
 import { isKey } from "./cbor/check.js";
-import { type Schema, text } from "./schema.js";
+import { isWireMap } from "./cbor/wire-value.js";
+import { type Schema, schemaOf, text } from "./schema.js";
 import { below, mismatch, unwritable } from "./schema-mismatch.js";
+
+type TextMap = Readonly<Record<string, string>>;
 
 const anyText = text();
 
 /** A map from text to text: configurations. */
-export const textMap: Schema<Readonly<Record<string, string>>> = {
-  write(writer, value) {
-    const entries = Object.entries(value);
-    writer.map(entries.length);
-    for (const [key, item] of entries) {
+export const textMap: Schema<TextMap> = schemaOf({
+  toWire(value: TextMap) {
+    const wire: Record<string, unknown> = {};
+    for (const [key, item] of Object.entries(value)) {
       try {
         if (!isKey(key)) {
           throw unwritable("", "another name");
         }
-        anyText.write(writer, key);
-        anyText.write(writer, item);
+        anyText.toWire(key);
+        wire[key] = anyText.toWire(item);
       } catch (error) {
         throw below(error, key);
       }
     }
+    return wire;
   },
-  read(reader) {
-    const size = reader.map();
-    if (size === undefined) {
-      throw mismatch("", "a map");
+  fromWire(wire, path) {
+    if (!isWireMap(wire)) {
+      throw mismatch(path, "a map");
     }
-    const value: Record<string, string> = {};
-    for (let index = 0; index < size; index++) {
-      const key = reader.text() as string;
-      const item = reader.text();
-      if (item === undefined) {
-        throw mismatch(key, "text");
+    for (const [key, item] of Object.entries(wire)) {
+      if (typeof item !== "string") {
+        throw below(mismatch(key, "text"), path);
       }
-      value[key] = item;
     }
-    return value;
+    return wire as TextMap;
   },
   cddl: "{ * tstr => tstr }",
-  isOptional: false,
   node: { kind: "textMap" },
-};
+});

@@ -2,10 +2,11 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type ApiName, apis } from "../apis.js";
 import { ProtocolError } from "../errors.js";
-import type { Schema } from "../schema.js";
+import { integer, type Schema } from "../schema.js";
 import { fromHex, toHex } from "../test-support/fixtures.js";
 import { anyValueOf, referenceDecode, referenceEncode } from "../test-support/reference.js";
 import { checkedItem, decodeCbor, encodeCbor } from "./codec.js";
+import { direct } from "./direct.js";
 
 const schemas = (Object.keys(apis) as ApiName[]).flatMap((api) =>
   (["request", "response"] as const).map(
@@ -26,7 +27,7 @@ function verdict(read: () => unknown): unknown {
   }
 }
 
-describe("schemas write and read the same CBOR as cbor-x", () => {
+describe("schemas, and the direct path derived from them, agree with a plain model on cbor-x", () => {
   it.each(schemas)("%s: any value, and bytes that are nearly right", (_, schema) => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
     fc.assert(
@@ -34,12 +35,16 @@ describe("schemas write and read the same CBOR as cbor-x", () => {
         const bytes = encodeCbor(value, schema);
         expect(toHex(bytes)).toBe(toHex(referenceEncode(schema, value)));
         expect(decode(schema, bytes)).toEqual(value);
+        expect(toHex(encodeCbor(value, direct(schema)))).toBe(toHex(bytes));
         const other = bytes.slice();
         for (const [at, byte] of changed) {
           other[at % other.length] = byte;
         }
         expect(verdict(() => decode(schema, other))).toEqual(
           verdict(() => referenceDecode(schema, other)),
+        );
+        expect(verdict(() => decode(direct(schema), other))).toEqual(
+          verdict(() => schema.fromWire(decodeCbor(other), "body")),
         );
       }),
       { numRuns: 30 },
@@ -63,6 +68,38 @@ describe("lists of numbers, texts and bytes, as keys of compacted topics are", (
     expect(toHex(encodeCbor(items))).toBe(hex);
     expect(decodeCbor(fromHex(hex))).toEqual(items);
   });
+});
+
+it("only produce and fetch bypass cbor-x", () => {
+  expect(schemas.filter(([, schema]) => schema.isDirect).map(([name]) => name)).toEqual([
+    "produce request",
+    "produce response",
+    "fetch request",
+    "fetch response",
+  ]);
+});
+
+it.each([1, 64, 1000])("a text of %i characters keeps a leading U+FEFF", (length) => {
+  const value = { list: [2 ** 40, `\ufeff${"x".repeat(length)}`], flag: true, none: null };
+  expect(decodeCbor(encodeCbor(value))).toEqual(value);
+});
+
+it.each([-(2 ** 31) - 1, -(2 ** 32), -(2 ** 32) - 1, Number.MIN_SAFE_INTEGER])(
+  "%i is written as the shortest integer",
+  (value) => {
+    expect(encodeCbor(value)).toEqual(encodeCbor(value, direct(integer())));
+    expect(decodeCbor(encodeCbor(value))).toBe(value);
+  },
+);
+
+it("a lone surrogate in a plain value becomes U+FFFD", () => {
+  expect(decodeCbor(encodeCbor({ "a\ud800": "b\udc00" }))).toEqual({ "a\ufffd": "b\ufffd" });
+});
+
+it("texts are written rightly after a message that made cbor-x's buffer grow", () => {
+  const large = encodeCbor(["ü".repeat(300_000)]);
+  expect(decodeCbor(encodeCbor("ü".repeat(100)))).toBe("ü".repeat(100));
+  expect(decodeCbor(large)).toEqual(["ü".repeat(300_000)]);
 });
 
 it("a message that could not be written leaves nothing in the next one", () => {

@@ -1,8 +1,8 @@
 // CBOR of whole messages: written by a schema, or as the plain value that it is; read back only after `check.ts` has accepted it.
 
-import { unwritable } from "../schema-mismatch.js";
 import { type CborLimits, checkCbor } from "./check.js";
 import { CborItem, type CborReader } from "./reader.js";
+import { plainFromWire, plainToWire, readWire, writeWire } from "./wire-value.js";
 import { CborWriter } from "./writer.js";
 
 /** Writes values of one kind, each as one item, and reads them. */
@@ -20,52 +20,9 @@ export const beginMessage = (): CborWriter => writer.begin();
 
 /** Maps, lists, texts, safe integers, byte strings, `true`, `false` and `null`, each as what it is. */
 export const plain: CborCodec<unknown> = {
-  write(to, value) {
-    if (typeof value === "number") {
-      to.integer(value);
-    } else if (typeof value === "string") {
-      to.text(value);
-    } else if (typeof value === "boolean" || value === null) {
-      to.simple(value);
-    } else if (value instanceof Uint8Array) {
-      to.bytes(value);
-    } else if (Array.isArray(value)) {
-      to.array(value.length);
-      for (const item of value) {
-        plain.write(to, item);
-      }
-    } else if (typeof value === "object") {
-      const entries = Object.entries(value).filter(([, item]) => item !== undefined);
-      to.map(entries.length);
-      for (const [key, item] of entries) {
-        to.text(key);
-        plain.write(to, item);
-      }
-    } else {
-      throw unwritable("", `a plain value, got ${typeof value}`);
-    }
-  },
-  read(from) {
-    const readScalar = (): unknown =>
-      from.integer() ?? from.text() ?? from.boolean() ?? from.byteString();
-    return from.null() ? null : (readScalar() ?? readList(from) ?? readMap(from));
-  },
+  write: (to, value) => writeWire(to, plainToWire(value)),
+  read: (from) => plainFromWire(readWire(from)),
 };
-
-function readList(from: CborReader): unknown[] | undefined {
-  const length = from.array();
-  return length === undefined ? undefined : Array.from({ length }, () => plain.read(from));
-}
-
-function readMap(from: CborReader): Record<string, unknown> {
-  const size = from.map() as number;
-  const value: Record<string, unknown> = {};
-  for (let index = 0; index < size; index++) {
-    const key = from.text() as string;
-    value[key] = plain.read(from);
-  }
-  return value;
-}
 
 /**
  * One item, for CBOR outside frames. Without a codec a plain value, whose `undefined` fields are left out.

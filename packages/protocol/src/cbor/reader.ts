@@ -119,12 +119,32 @@ export class CborReader {
     return true;
   }
 
-  /** Steps over `count` items of any kind, with all that is in them. */
-  skip(count: number): void {
+  /** Reads the next item of any kind as a plain value. */
+  value(): unknown {
+    const length = this.array();
+    if (length !== undefined) {
+      return Array.from({ length }, () => this.value());
+    }
+    const size = this.map();
+    if (size !== undefined) {
+      return Object.fromEntries(Array.from({ length: size }, () => [this.text(), this.value()]));
+    }
+    return this.null()
+      ? null
+      : (this.integer() ?? this.text() ?? this.boolean() ?? this.byteString());
+  }
+
+  /**
+   * Steps over `count` items of any kind, with all that is in them. Returns whether a text among
+   * them begins with U+FEFF.
+   */
+  skip(count: number): boolean {
+    let hasByteOrderMark = false;
     for (let left = count; left > 0; left--) {
       const type = typeOf(this);
       const argument = argumentOf(this);
       if (type === BYTES || type === TEXT) {
+        hasByteOrderMark ||= type === TEXT && argument >= 3 && this.#isAtByteOrderMark();
         this.position += argument;
       } else if (type === ARRAY) {
         left += argument;
@@ -132,6 +152,12 @@ export class CborReader {
         left += argument * 2;
       }
     }
+    return hasByteOrderMark;
+  }
+
+  #isAtByteOrderMark(): boolean {
+    const { bytes, position } = this;
+    return bytes[position] === 0xef && bytes[position + 1] === 0xbb && bytes[position + 2] === 0xbf;
   }
 }
 

@@ -83,6 +83,12 @@ export class CborWriter {
     this.#head(BYTES, length);
   }
 
+  /** Makes the empty byte string that was written last the head of one with this length. */
+  fillBytesHead(length: number): void {
+    this.#position--;
+    this.bytesHead(length);
+  }
+
   /** The head of a list. Its items come next. */
   array(length: number): void {
     this.#head(ARRAY, length);

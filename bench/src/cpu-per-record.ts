@@ -1,0 +1,99 @@
+// node bench/dist/cpu-per-record.js --against CHECKOUT [--rounds N] [--compression CODEC]
+//
+// Compares the CPU time per record of this checkout with that of another built one. Each has its own
+// broker process and SDK; they take turns in short slices, so that a noisy machine affects both alike.
+// Prints the medians, and the median of the rounds' ratios. Linux only.
+
+import { readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+import type * as Sdk from "millrace";
+import { BrokerProcess } from "./broker-process.js";
+
+const { values } = parseArgs({
+  options: {
+    against: { type: "string" },
+    rounds: { type: "string", default: "40" },
+    compression: { type: "string", default: "none" },
+  },
+});
+const WARM_UP_ROUNDS = 10;
+const VALUE = "v".repeat(100);
+
+/** Records per send, and sends per slice. */
+const workloads = { awaited: [1, 1_000], batched: [1_000, 50] } as const;
+
+interface Side {
+  readonly broker: BrokerProcess;
+  readonly client: Sdk.Millrace;
+  readonly producer: Sdk.Producer;
+}
+
+/** Microseconds per record. */
+interface Cost {
+  readonly broker: number;
+  readonly client: number;
+  readonly both: number;
+}
+
+async function open(checkout: string): Promise<Side> {
+  const broker = await BrokerProcess.start({ cli: join(checkout, "packages/cli/dist/main.cjs") });
+  const entry = pathToFileURL(join(checkout, "apps/sdk/dist/index.js"));
+  const { Millrace } = (await import(entry.href)) as typeof Sdk;
+  const client = new Millrace(broker.url);
+  await client.admin().createTopic("bench", { config: { flush: "os" } });
+  const compression = values.compression as Sdk.ProducerOptions["compression"];
+  return { broker, client, producer: client.producer({ compression }) };
+}
+
+/** The scheduler's count has nanoseconds; that of `/proc/PID/stat` has only ticks. */
+function cpuMicroseconds(pid: number): number {
+  const tasks = readdirSync(`/proc/${pid}/task`);
+  const times = tasks.map((task) => readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8"));
+  return times.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1_000, 0);
+}
+
+async function slice(side: Side, [perSend, sends]: readonly [number, number]): Promise<Cost> {
+  const record = { topic: "bench", value: VALUE };
+  const records = Array.from({ length: perSend }, () => record);
+  const pids = [side.broker.pid, process.pid];
+  const before = pids.map(cpuMicroseconds);
+  for (let count = 0; count < sends; count++) {
+    await (perSend === 1 ? side.producer.send(record) : side.producer.send(records));
+  }
+  const [broker = 0, client = 0] = pids.map(
+    (pid, index) => (cpuMicroseconds(pid) - (before[index] ?? 0)) / (perSend * sends),
+  );
+  return { broker, client, both: broker + client };
+}
+
+const median = (numbers: readonly number[]): number =>
+  numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? Number.NaN;
+
+if (values.against === undefined) {
+  throw new Error("name a built checkout to compare with: --against CHECKOUT");
+}
+const own = await open(fileURLToPath(new URL("../..", import.meta.url)));
+const other = await open(resolve(values.against));
+for (const [name, workload] of Object.entries(workloads)) {
+  const rounds: { readonly own: Cost; readonly other: Cost }[] = [];
+  for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
+    const isOwnFirst = round % 2 === 0;
+    const first = await slice(isOwnFirst ? own : other, workload);
+    const second = await slice(isOwnFirst ? other : own, workload);
+    if (round >= 0) {
+      rounds.push(isOwnFirst ? { own: first, other: second } : { own: second, other: first });
+    }
+  }
+  for (const part of ["broker", "client", "both"] as const) {
+    const here = median(rounds.map((round) => round.own[part])).toFixed(2);
+    const there = median(rounds.map((round) => round.other[part])).toFixed(2);
+    const ratio = median(rounds.map((round) => round.own[part] / round.other[part])).toFixed(3);
+    console.log(`${name}, ${part}: ${here} µs per record here, ${there} there; ratio ${ratio}`);
+  }
+}
+for (const { broker, client } of [own, other]) {
+  await client.close();
+  await broker[Symbol.asyncDispose]();
+}
