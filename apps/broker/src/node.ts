@@ -11,6 +11,7 @@ import {
   type Health,
   type ProcessFigures,
 } from "@millrace/broker";
+import { effectiveBrokerConfig } from "@millrace/broker/internal";
 import { Controller, METADATA_TOPIC, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ListenTls, ServerRuntime } from "@millrace/runtime";
@@ -262,8 +263,9 @@ function openLogs(
 /** Three replicas where three brokers are to come, though the first topics may be created before the last of them has joined. */
 function withDefaults(config: NodeConfig): NodeConfig {
   const key = "default.replication.factor";
-  const isOpen = config.broker[key] === -1 && (config.join?.length ?? 0) >= 3;
-  return isOpen ? { ...config, broker: { ...config.broker, [key]: 3 } } : config;
+  const broker = effectiveBrokerConfig(config.broker);
+  const isOpen = broker[key] === -1 && (config.join?.length ?? 0) >= 3;
+  return { ...config, broker: isOpen ? { ...broker, [key]: 3 } : broker };
 }
 
 function topicPolicy(config: NodeConfig) {

@@ -16,6 +16,11 @@ import {
   parseLogConfig,
 } from "@millrace/storage";
 import { type TransactionsConfig, transactionsConfigDefaults } from "@millrace/transactions";
+import {
+  applyDeprecatedFields,
+  type DeprecatedBrokerFields,
+  deprecatedFieldsOf,
+} from "./deprecated.js";
 import { brokerKeyHint, topicDefaultKeys } from "./topic-default-keys.js";
 
 export interface BrokerConfigKey extends ConfigKeyMeaning {
@@ -263,7 +268,9 @@ export const developmentConfig: Readonly<Partial<Record<BrokerConfigKeyName, str
 };
 
 /** Each key of the table with its value, and what is not a number. */
-export interface BrokerConfig extends Readonly<Record<BrokerConfigKeyName, number>> {
+export interface BrokerConfig
+  extends Readonly<Record<BrokerConfigKeyName, number>>,
+    DeprecatedBrokerFields {
   readonly groups: GroupsConfig;
   readonly transactions: TransactionsConfig;
   /** Topic entries that apply where a topic sets nothing itself. */
@@ -297,6 +304,7 @@ export function parseBrokerConfig(entries: Readonly<Record<string, string>> = {}
   ) as Record<BrokerConfigKeyName, number>;
   const config: BrokerConfig = {
     ...values,
+    ...deprecatedFieldsOf(values),
     groups: {
       ...groupsConfigDefaults,
       sessionTimeoutMs: values["group.consumer.session.timeout.ms"],
@@ -318,6 +326,11 @@ export function parseBrokerConfig(entries: Readonly<Record<string, string>> = {}
   };
   checkRelations(config);
   return Object.freeze(config);
+}
+
+/** Returns the configuration in effect, with the deprecated fields that a program has set. */
+export function effectiveBrokerConfig(config: BrokerConfig): BrokerConfig {
+  return applyDeprecatedFields(config, () => parseBrokerConfig(config.entries));
 }
 
 function invalid(key: string, problem: string): MillraceError {

@@ -7,7 +7,7 @@ import { FRAME_OVERHEAD_BYTES } from "@millrace/protocol";
 import { type Logger, randomUuid, type ServerRuntime } from "@millrace/runtime";
 import { type StallMonitor, withStallMonitor } from "@millrace/runtime/internal";
 import type { Log, LogManager } from "@millrace/storage";
-import type { BrokerConfig } from "./broker-config.js";
+import { type BrokerConfig, effectiveBrokerConfig } from "./broker-config.js";
 import type { BrokerServices } from "./broker-services.js";
 import { GroupAges } from "./coordinators/group-ages.js";
 import { GroupCoordinators } from "./coordinators/group-coordinators.js";
@@ -163,7 +163,8 @@ export class Broker {
   }
 
   /** Registers, gives every partition its log, and serves. */
-  static async start(options: BrokerOptions): Promise<Broker> {
+  static async start(given: BrokerOptions): Promise<Broker> {
+    const options = { ...given, config: effectiveBrokerConfig(given.config) };
     const { logs, controller, config, nodes } = options;
     const runtime = withStallMonitor(options.runtime);
     const incarnationId = randomUuid(runtime.random);

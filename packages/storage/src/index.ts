@@ -9,6 +9,19 @@ export {
   type TruncatedLog,
 } from "./append/epoch-truncation.js";
 export { type FlushWaiter, FlushWaiters } from "./append/flush-waiters.js";
+export {
+  type DumpedItem,
+  type DumpedRest,
+  dumpSegment,
+  type JournaledTail,
+  JournalOverlay,
+  type LogState,
+  type SizedFile,
+  type SnapshotProblem,
+  type VerifySummary,
+  verifyDirectory,
+  verifySnapshots,
+} from "./deprecated.js";
 export type { NewIdentity } from "./directory/data-directory.js";
 export {
   type CleanerTotals,
@@ -35,7 +48,6 @@ export {
   dumpKafkaProducerSnapshot,
   dumpOffsetIndex,
   dumpProducerSnapshot,
-  dumpSegment,
   dumpTimeIndex,
 } from "./inspect/dump-segment.js";
 export {
@@ -44,11 +56,7 @@ export {
   type RepairReport,
   repairLog,
 } from "./inspect/repair-log.js";
-export {
-  type VerifyItem,
-  type VerifyOptions,
-  verifyDirectory,
-} from "./inspect/verify-directory.js";
+export type { VerifyItem, VerifyOptions } from "./inspect/verify-directory.js";
 export type { Finding, VerifiedLog } from "./inspect/verify-log.js";
 export { Log } from "./log/log.js";
 export type { ScrubPlace, ScrubStep } from "./log/segment-scrub.js";

@@ -4,6 +4,7 @@
 import { MillraceError } from "@millrace/protocol";
 import { BufferPool, randomUuid } from "@millrace/runtime";
 import { CommitScheduler } from "./append/commit-scheduler.js";
+import { storageConfigOf } from "./deprecated.js";
 import { DataDirectory } from "./directory/data-directory.js";
 import { assertLogIsThere, recoverFoundLog } from "./directory/found-log.js";
 import { IndexCache } from "./directory/index-cache.js";
@@ -36,12 +37,7 @@ import { ProducerState } from "./state/producer-state.js";
 import { Removals } from "./state/removals.js";
 import { SmallCopies } from "./state/small-copies.js";
 import { TailCache } from "./state/tail-cache.js";
-import {
-  type LogManagerOptions,
-  type StorageConfig,
-  type StorageRuntime,
-  storageConfigDefaults,
-} from "./storage-config.js";
+import type { LogManagerOptions, StorageConfig, StorageRuntime } from "./storage-config.js";
 
 /** Logs closed at the same time. */
 const LOGS_AT_ONCE_MAX = 16;
@@ -78,7 +74,7 @@ export class LogManager {
   ) {
     const { onCommit: onRound, path, runtime } = options;
     const { clock } = runtime;
-    const storage = { ...storageConfigDefaults, ...options.config };
+    const storage = storageConfigOf(options.config);
     this.wasCleanShutdown = wasCleanShutdown;
     this.isController = directory.isController;
     this.#runtime = runtime;
@@ -142,6 +138,11 @@ export class LogManager {
   /** Resolves at the first fault after which nothing can be promised. The broker must stop: nothing more is acknowledged. */
   get failed(): Promise<StorageFailure> {
     return this.#firstFailure.happened;
+  }
+
+  /** @deprecated Use `readBuffers`. */
+  get reading(): { readonly readBuffers: BufferPool } {
+    return { readBuffers: this.readBuffers };
   }
 
   get path(): string {

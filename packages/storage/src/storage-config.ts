@@ -29,6 +29,10 @@ export interface StorageConfig {
    * blocked. Default 32 KiB.
    */
   readonly synchronousBytesMax: number;
+  /** @deprecated Use `synchronousBytesMax`. */
+  readonly synchronousWriteBytesMax?: number;
+  /** @deprecated It has no effect: the operating system reads ahead. */
+  readonly readAheadBytes?: number;
   /**
    * What the commit journal may take on the disk: two files of half of it, each emptied in turn. It is used while more
    * logs wait than may sync at once. 0: none, each log syncs for itself. Default 128 MiB.
@@ -74,11 +78,13 @@ export interface StorageConfig {
   readonly recoveriesAtOnceMax: number;
 }
 
-export const storageConfigDefaults: StorageConfig = Object.freeze({
+export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   syncsAtOnceMax: 3,
   queuedBytesMax: 256 * 1024 * 1024,
   roundBytesMax: 32 * 1024 * 1024,
   synchronousBytesMax: 32 * 1024,
+  synchronousWriteBytesMax: 32 * 1024,
+  readAheadBytes: 8 * 1024 * 1024,
   journalBytes: 128 * 1024 * 1024,
   journalRoundBytesMax: 64 * 1024,
   tailCacheBytes: 64 * 1024 * 1024,

@@ -15,13 +15,11 @@ import type { BrokerServices } from "../broker-services.js";
 import { COMMITTED, type Isolation, type Partition } from "../partitions/partition.js";
 import { wireErrorOf } from "../wire-error.js";
 import type { Call, Handler } from "./handler.js";
-import { refuseRepeats } from "./repeats.js";
 
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
 
 export const listOffsets: Handler<"listOffsets"> = async (broker, request, call) => {
-  refuseRepeats(request.partitions);
   const lookups = request.partitions.filter(isLookup).length;
   if (lookups > OFFSET_LOOKUPS_MAX) {
     throw new MillraceError(

@@ -26,7 +26,7 @@ describe("a request that names a partition twice", () => {
       expect((await client.request("fetch", request)).error).toBe("INVALID_REQUEST");
     }));
 
-  it("is refused by listOffsets, whatever the timestamps, and by deleteRecords", () =>
+  it("is answered by listOffsets, and refused by deleteRecords", () =>
     World.run(async ({ client, world }) => {
       const topicId = await createTopic(client, "t");
       await produce(client, topicId, batchOf(world.clientRuntime, ["a"]));
@@ -38,7 +38,7 @@ describe("a request that names a partition twice", () => {
           { ...entry, timestamp: -2 },
         ],
       });
-      expect(listed.error).toBe("INVALID_REQUEST");
+      expect(listed.body.partitions.map(({ offset }) => offset)).toEqual([1, 0]);
       const deleted = await client.request("deleteRecords", {
         partitions: [
           { topicId, partition: 0, beforeOffset: 1 },

@@ -14,7 +14,7 @@ import {
   type ServerRuntime,
   type UpgradeRefusal,
 } from "@millrace/runtime";
-import type { BrokerConfig } from "../broker-config.js";
+import { type BrokerConfig, effectiveBrokerConfig } from "../broker-config.js";
 import { NODE_QUERY, RUNNING_QUERY } from "../nodes/node-url.js";
 import type { BrokerFigures, RefusalCause } from "../operations/broker-figures.js";
 import type { Health } from "../operations/health.js";
@@ -105,7 +105,10 @@ export class BrokerListener {
 
   /** @throws ListenError */
   static async open(options: BrokerListenerOptions): Promise<BrokerListener> {
-    const opened = new BrokerListener(options);
+    const opened = new BrokerListener({
+      ...options,
+      config: effectiveBrokerConfig(options.config),
+    });
     opened.#listener = await opened.#listen();
     return opened;
   }

@@ -152,6 +152,22 @@ export class Log {
     return this.#parts.producers;
   }
 
+  /** @deprecated Use `producers.size`. */
+  get producerCount(): number {
+    return this.producers.size;
+  }
+
+  /** @deprecated Use `producers.expire`. */
+  expireProducers(beforeMs: number): void {
+    this.producers.expire(beforeMs);
+  }
+
+  /** @deprecated Compare `syncedOffset` with `flushedOffset`. */
+  get hasUnsynced(): boolean {
+    const { config, marks } = this.#parts;
+    return config.flush === "os" && marks.synced < marks.written;
+  }
+
   /** Everything below was covered by a cleaning pass. */
   get cleanedTo(): number {
     return this.#parts.compaction.cleanedTo;
