@@ -15,6 +15,7 @@ import {
   DEDUPE_BUFFER_BYTES_DEFAULT,
   parseLogConfig,
 } from "@millrace/storage";
+import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { type TransactionsConfig, transactionsConfigDefaults } from "@millrace/transactions";
 import {
   applyDeprecatedFields,
@@ -292,7 +293,8 @@ export function parseBrokerConfig(entries: Readonly<Record<string, string>> = {}
   const topicDefaults: Record<string, string> = {};
   for (const [name, value] of Object.entries(entries)) {
     if (Object.hasOwn(topicDefaultKeys, name)) {
-      topicDefaults[topicDefaultKeys[name as keyof typeof topicDefaultKeys]] = value;
+      const key = topicDefaultKeys[name as keyof typeof topicDefaultKeys];
+      topicDefaults[key] = canonicalTopicConfigValue(key, value);
     } else if (!Object.hasOwn(brokerConfigKeys, name)) {
       const hint = brokerKeyHint(name, Object.keys(brokerConfigKeys));
       throw invalid(name, `unknown broker configuration key${hint}`);

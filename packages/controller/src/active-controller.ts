@@ -48,6 +48,7 @@ export class ActiveController {
         controllerId,
         controllerDirectoryId: directoryId,
         formerController,
+        logger: runtime.logger,
       }),
     );
     await shard.load(log.endOffset);

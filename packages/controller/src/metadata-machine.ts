@@ -3,7 +3,7 @@
 
 import type { StateMachine, Store, TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset } from "@millrace/protocol";
-import { randomUuid } from "@millrace/runtime";
+import { type Logger, randomUuid } from "@millrace/runtime";
 import { applyRecord, type NewConfigs } from "./apply.js";
 import { sessionTimeoutMs, sessionTimer } from "./commands/broker-session.js";
 import type { CommandHandler, MetadataCommand, TopicPolicy } from "./commands/command.js";
@@ -16,6 +16,8 @@ import {
   type MetadataRecord,
 } from "./metadata-record.js";
 import { foundingRecords, METADATA_VERSION_FEATURE } from "./metadata-version.js";
+import { uncleanElections } from "./partition-state.js";
+import { withRequiredVersion } from "./required-version.js";
 
 export interface WorkingState {
   readonly image: MutableMetadataImage;
@@ -42,6 +44,8 @@ export interface MetadataMachineOptions {
   readonly controllerDirectoryId: string;
   /** It decided before this node. Default: none did, or it is not known. */
   readonly formerController?: FormerController | undefined;
+  /** Receives a warning for each unclean election. */
+  readonly logger?: Logger | undefined;
 }
 
 export interface FormerController {
@@ -56,6 +60,7 @@ export function metadataMachine({
   controllerId,
   controllerDirectoryId,
   formerController,
+  logger,
 }: MetadataMachineOptions): StateMachine<WorkingState, MetadataCommand, unknown, MetadataRecord> {
   return {
     notLeader: "NOT_CONTROLLER",
@@ -90,7 +95,17 @@ export function metadataMachine({
       if (!outcome.ok) {
         return { error: outcome.error, message: outcome.message };
       }
-      const { records, response, isDivisible, timers } = outcome;
+      const { response, isDivisible, timers } = outcome;
+      const records = withRequiredVersion(image, outcome.records);
+      if ("error" in records) {
+        return records;
+      }
+      for (const election of uncleanElections(image, records)) {
+        logger?.warn(
+          election,
+          "unclean leader election: records that the new leader lacks are lost",
+        );
+      }
       const mayUseReserve = !NEEDS_ROOM.has(name);
       return { answer: response, records, isDivisible, timers, mayUseReserve };
     },

@@ -19,7 +19,7 @@ import type { MetadataImage } from "./metadata-image.js";
 import { openMetadataLog, SNAPSHOT_INTERVAL_BYTES_DEFAULT } from "./metadata-log.js";
 import { decodeMetadataRecord, type MetadataRecord } from "./metadata-record.js";
 import { MetadataSnapshots } from "./metadata-snapshots.js";
-import { metadataVersion, VOTERS_VERSION } from "./metadata-version.js";
+import { hasVoters } from "./metadata-version.js";
 import { MetadataView } from "./metadata-view.js";
 import { VoteFile } from "./quorum/vote-file.js";
 import { readAll } from "./read-log.js";
@@ -131,11 +131,7 @@ export class MetadataStore {
    * Votes are not stored then.
    */
   get isAlone(): boolean {
-    return (
-      this.votes.state === undefined &&
-      this.nodes.isVoter &&
-      metadataVersion(this.view.image) < VOTERS_VERSION
-    );
+    return this.votes.state === undefined && this.nodes.isVoter && !hasVoters(this.view.image);
   }
 
   /** The node has voted, and a log that has all it had names the voters. */

@@ -14,9 +14,11 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * New optional fields need no new version: releases that do not know them skip them.
  *
  * 1: one node. 2: several brokers, which may be fenced, drained and removed. 3: several nodes vote on the metadata log, and
- * any of them may decide.
+ * any of them may decide. 4: topics may have every setting of Kafka 4.
+ *
+ * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 3;
+export const NEWEST_KNOWN = 4;
 /** Of a broker that does not say what it knows: releases that knew 3 were the first to say it. */
 export const UNSAID_VERSION = 2;
 /** From here on the log names its voters, and each term begins with a record. */
@@ -26,6 +28,16 @@ const WRITTEN = 1;
 
 export const metadataVersion = ({ features }: Pick<MetadataImage, "features">): number =>
   features.get(METADATA_VERSION_FEATURE) ?? WRITTEN;
+
+/** Whether the log names its voters. Without them the first broker is the only controller. */
+export const hasVoters = (image: Pick<MetadataImage, "features" | "voters">): boolean =>
+  metadataVersion(image) >= VOTERS_VERSION && image.voters.length > 0;
+
+/** The record that sets the version. */
+export const versionRecord = (level: number): MetadataRecord => ({
+  kind: "featureLevel",
+  body: { name: METADATA_VERSION_FEATURE, level },
+});
 
 /** What every broker of the cluster understands, and this release. */
 export function commonVersion(brokers: Iterable<Pick<BrokerImage, "maxMetadataVersion">>): number {
@@ -38,12 +50,9 @@ export function versionRecords(
   level: number,
   controller: Voter,
 ): readonly MetadataRecord[] {
-  const before = metadataVersion(image);
   return [
-    ...(level > before
-      ? [{ kind: "featureLevel", body: { name: METADATA_VERSION_FEATURE, level } } as const]
-      : []),
-    ...(level >= VOTERS_VERSION && before < VOTERS_VERSION
+    ...(level > metadataVersion(image) ? [versionRecord(level)] : []),
+    ...(level >= VOTERS_VERSION && !hasVoters(image)
       ? [{ kind: "voters", body: { voters: [controller] } } as const]
       : []),
   ];
@@ -66,7 +75,7 @@ export function assertKnownVersion(level: number): void {
 export function foundingRecords(random: Random): readonly MetadataRecord[] {
   const firstProducerId = (1 + random.below(2 ** 21 - 1)) * 2 ** 32;
   return [
-    { kind: "featureLevel", body: { name: METADATA_VERSION_FEATURE, level: WRITTEN } },
+    versionRecord(WRITTEN),
     {
       kind: "producerIds",
       body: { nodeId: -1, nextProducerId: firstProducerId, firstProducerId },

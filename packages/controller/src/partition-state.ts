@@ -7,6 +7,7 @@ import {
   type MetadataImage,
   minInsyncReplicas,
   type PartitionImage,
+  topicConfig,
 } from "./metadata-image.js";
 import type { MetadataRecord } from "./metadata-record.js";
 
@@ -36,6 +37,8 @@ export interface ReplicationRules {
   /** Whether its disk has room for records. One without leads only what no other can. */
   readonly hasRoom: (nodeId: NodeId) => boolean;
   readonly minInsyncReplicas: (partition: PartitionImage) => number;
+  /** Whether the topic allows unclean elections. Default: none does. */
+  readonly allowsUnclean?: (partition: PartitionImage) => boolean;
 }
 
 /** It is there, and is going to stay. */
@@ -56,7 +59,33 @@ export function replicationRules(image: MetadataImage, changed?: BrokerImage): R
     mayLead: (nodeId) => isActive(broker(nodeId)),
     hasRoom: (nodeId) => broker(nodeId)?.isDiskFull !== true,
     minInsyncReplicas: (partition) => minInsyncReplicas(image, partition),
+    allowsUnclean: ({ topicId }) =>
+      allowsUnclean(topicConfig(image, image.topicsById.get(topicId)?.name ?? "")),
   };
+}
+
+/** Whether a topic with these entries elects an out-of-sync replica when no other can lead. */
+export const allowsUnclean = (config: ReadonlyMap<string, string>): boolean =>
+  config.get("unclean.leader.election.enable") === "true";
+
+/** Lists the changes among `records` that make a replica lead which may lack committed records. */
+export function* uncleanElections(
+  image: MetadataImage,
+  records: readonly MetadataRecord[],
+): Iterable<{ readonly topic: string; readonly partition: number; readonly leader: NodeId }> {
+  for (const { kind, body } of records) {
+    if (kind === "partitionChange" && body.leader >= 0) {
+      const { leader, partition } = body;
+      const topic = image.topicsById.get(body.topicId);
+      const before = topic?.partitions[partition];
+      const complete = [...(before?.isr ?? []), ...(before?.eligibleLeaderReplicas ?? [])];
+      // A reassignment may hand over to a replica in the same change that adds it to the ISR.
+      const hasCaughtUp = body.isr.length > 1 || body.replicas !== null;
+      if (topic !== undefined && !complete.includes(leader) && !hasCaughtUp) {
+        yield { topic: topic.name, partition, leader };
+      }
+    }
+  }
 }
 
 export const without = (nodes: readonly NodeId[], gone: readonly NodeId[]): readonly NodeId[] =>
@@ -201,7 +230,9 @@ function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void 
   }
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
-    (wish.isUnclean === true ? first(replicas, mayLead) : undefined);
+    (wish.isUnclean === true || rules.allowsUnclean?.(next) === true
+      ? first(replicas, mayLead)
+      : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {
     next.isr = [other];

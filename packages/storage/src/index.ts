@@ -61,20 +61,10 @@ export type { Finding, VerifiedLog } from "./inspect/verify-log.js";
 export { Log } from "./log/log.js";
 export type { ScrubPlace, ScrubStep } from "./log/segment-scrub.js";
 export {
-  type BooleanKey,
-  type ChoiceKey,
   type CleanupPolicy,
-  type ConfigKeyMeaning,
-  type ConfigUnit,
-  type IntegerKey,
   isCompacted,
-  isTopicConfigKey,
   type LogConfig,
-  type NumberKey,
   parseLogConfig,
-  type TopicConfigKey,
-  type TopicConfigKeyName,
-  topicConfigKeys,
   topicConfigProblem,
 } from "./log-config.js";
 export { LogManager } from "./log-manager.js";
@@ -114,3 +104,16 @@ export {
   type StorageRuntime,
   storageConfigDefaults,
 } from "./storage-config.js";
+export {
+  type BooleanKey,
+  type ChoiceKey,
+  type ConfigKeyMeaning,
+  type ConfigUnit,
+  type IntegerKey,
+  isTopicConfigKey,
+  type ListKey,
+  type NumberKey,
+  type TopicConfigKey,
+  type TopicConfigKeyName,
+  topicConfigKeys,
+} from "./topic-config-keys.js";

@@ -1,7 +1,15 @@
-// A log's configuration: Kafka's dotted topic keys as data (type, default, range, documentation), and the
-// one parser that turns them into a `LogConfig`. Does not know where the entries come from.
+// A log's configuration, and the one parser that makes it from a topic's entries. Does not know where
+// the entries come from.
 
-import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError } from "@millrace/protocol";
+import { MillraceError } from "@millrace/protocol";
+import {
+  isTopicConfigKey,
+  type ListKey,
+  type TopicConfigKeyName,
+  topicConfigKeys,
+  UNLIMITED,
+} from "./topic-config-keys.js";
+import { listItems, type ParsedValue, parseValue } from "./topic-config-value.js";
 
 /** `compact,delete` is also written the other way round. */
 export type CleanupPolicy = "delete" | "compact" | "compact,delete";
@@ -37,188 +45,25 @@ export interface LogConfig {
   readonly isUrgent?: boolean;
 }
 
-/** What a value counts. A key without a unit is a plain number or a word. */
-export type ConfigUnit = "ms" | "bytes" | "bytes/s";
+/** One entry of the time index. */
+const INDEX_BYTES_MIN = 12;
 
-/** What people are told about a configuration key, of a topic or of a broker. */
-export interface ConfigKeyMeaning {
-  /** What the key does, in a sentence or two. */
-  readonly documentation: string;
-  readonly unit?: ConfigUnit | undefined;
-  /** A value that makes sense and is not the default, as it is written in a configuration. */
-  readonly example: string;
-  /** What "no limit" means here, for people: "never", "for ever". A value of -1 or the largest number says it. */
-  readonly unlimited?: string | undefined;
-}
+/** The table offers the usual policies as choices; Kafka takes any list of the two words. */
+const cleanupPolicies: ListKey = {
+  ...topicConfigKeys["cleanup.policy"],
+  type: "list",
+  pattern: /^(compact|delete)$/,
+  expected: "one of delete, compact, compact,delete, delete,compact",
+};
 
-interface KeyBase extends ConfigKeyMeaning {
-  /** As text, the way it is written in a configuration. */
-  readonly default: string;
-}
-
-export interface IntegerKey extends KeyBase {
-  readonly type: "integer";
-  readonly min: number;
-  readonly max: number;
-}
-
-export interface NumberKey extends KeyBase {
-  readonly type: "number";
-  readonly min: number;
-  readonly max: number;
-}
-
-export interface BooleanKey extends KeyBase {
-  readonly type: "boolean";
-}
-
-export interface ChoiceKey extends KeyBase {
-  readonly type: "choice";
-  readonly choices: readonly string[];
-}
-
-export type TopicConfigKey = IntegerKey | NumberKey | BooleanKey | ChoiceKey;
-
-const INT32_MAX = 2 ** 31 - 1;
-/** "For ever", where Kafka uses the largest 64-bit number. */
-const UNLIMITED = Number.MAX_SAFE_INTEGER;
-
-interface IntegerDefinition {
-  readonly default: number;
-  readonly min: number;
-  readonly max?: number;
-  readonly example: number;
-  readonly unit?: ConfigUnit;
-  readonly unlimited?: string;
-}
-
-const integer = (definition: IntegerDefinition, documentation: string): IntegerKey => ({
-  type: "integer",
-  max: UNLIMITED,
-  ...definition,
-  default: String(definition.default),
-  example: String(definition.example),
-  documentation,
-});
-
-/** The first choice is the default, the last one the example. */
-const choice = (choices: readonly [string, ...string[]], documentation: string): ChoiceKey => ({
-  type: "choice",
-  default: choices[0],
-  example: choices.at(-1) ?? choices[0],
-  choices,
-  documentation,
-});
-
-/** Every topic configuration key Millrace knows, by its dotted name (Kafka's where Kafka has it). */
-export const topicConfigKeys = {
-  "cleanup.policy": {
-    ...choice(
-      ["delete", "compact", "compact,delete", "delete,compact"],
-      "What happens to old records. delete: segments go by retention.ms and retention.bytes. compact: only the newest record of each key stays. compact,delete: both.",
-    ),
-    example: "compact",
-  },
-  "compression.type": choice(["producer"], "Batches are stored as the producer compressed them."),
-  "delete.retention.ms": integer(
-    { default: 86_400_000, min: 0, unit: "ms", example: 3_600_000 },
-    "How long a compacted log keeps a tombstone after the first cleaning that finds it.",
-  ),
-  "file.delete.delay.ms": integer(
-    { default: 60_000, min: 0, max: INT32_MAX, unit: "ms", example: 10_000 },
-    "How long a removed segment's file stays on disk, renamed to .deleted, for readers that still use it.",
-  ),
-  flush: choice(
-    ["sync", "os"],
-    "sync: an acknowledgement waits for fdatasync. os: it waits for the write only, and the sync follows within about 5 seconds. A power cut may lose what was acknowledged in that time; a broker that is killed loses nothing. For one second instead of five set flush.ms=1000.",
-  ),
-  "flush.messages": integer(
-    { default: UNLIMITED, min: 1, example: 10_000 },
-    "With flush=os: sync in the background after this many records, if flush.ms does not come first. 1 is flush=sync, as in Kafka: every acknowledgement waits.",
-  ),
-  "flush.ms": integer(
-    { default: UNLIMITED, min: 0, unit: "ms", example: 1000 },
-    "With flush=os: sync in the background this long after a write. More than 5 seconds, or no limit, means about 5 seconds.",
-  ),
-  "index.interval.bytes": integer(
-    { default: 4096, min: 0, max: INT32_MAX, unit: "bytes", example: 16_384 },
-    "Bytes of log between two index entries.",
-  ),
-  "max.compaction.lag.ms": integer(
-    { default: UNLIMITED, min: 1, unit: "ms", example: 86_400_000, unlimited: "no limit" },
-    "How long a record may stay uncompacted. A segment whose first record is older is cleaned, whatever min.cleanable.dirty.ratio says.",
-  ),
-  "max.message.bytes": integer(
-    {
-      default: MAX_MESSAGE_BYTES_DEFAULT,
-      min: 0,
-      max: INT32_MAX,
-      unit: "bytes",
-      example: 4_194_304,
-    },
-    "The largest record batch that the topic takes, measured after compression. Decompressed it may take 64 MiB.",
-  ),
-  "message.timestamp.after.max.ms": integer(
-    { default: 3_600_000, min: 0, unit: "ms", example: 60_000 },
-    "With message.timestamp.type=CreateTime: how far a timestamp may lie after the broker's clock.",
-  ),
-  "message.timestamp.before.max.ms": integer(
-    { default: UNLIMITED, min: 0, unit: "ms", example: 86_400_000, unlimited: "no limit" },
-    "With message.timestamp.type=CreateTime: how far a timestamp may lie before the broker's clock.",
-  ),
-  "message.timestamp.type": choice(
-    ["CreateTime", "LogAppendTime"],
-    "Whose clock a record's timestamp is: the producer's (CreateTime) or the broker's (LogAppendTime).",
-  ),
-  "min.cleanable.dirty.ratio": {
-    type: "number",
-    default: "0.5",
-    min: 0,
-    max: 1,
-    example: "0.2",
-    documentation: "The share of uncompacted bytes from which a compacted log is cleaned.",
-  },
-  "min.compaction.lag.ms": integer(
-    { default: 0, min: 0, unit: "ms", example: 3_600_000 },
-    "How long a record stays uncompacted at least.",
-  ),
-  "min.insync.replicas": integer(
-    { default: 1, min: 1, max: INT32_MAX, example: 2 },
-    "How many replicas must have a batch before acks=all is answered.",
-  ),
-  "retention.bytes": integer(
-    { default: -1, min: -1, unit: "bytes", example: 10_737_418_240, unlimited: "no limit" },
-    "The size up to which a partition keeps old segments. -1: no limit.",
-  ),
-  "retention.ms": integer(
-    { default: 604_800_000, min: -1, unit: "ms", example: 86_400_000, unlimited: "for ever" },
-    "How long a partition keeps segments. -1: for ever.",
-  ),
-  "segment.bytes": integer(
-    { default: 1_073_741_824, min: 14, max: INT32_MAX, unit: "bytes", example: 268_435_456 },
-    "The size at which a log starts a new segment file. Retention deletes whole segments.",
-  ),
-  "segment.index.bytes": integer(
-    { default: 10_485_760, min: 12, max: INT32_MAX, unit: "bytes", example: 1_048_576 },
-    "The size of an index at which a log starts a new segment file.",
-  ),
-  "segment.ms": integer(
-    { default: 604_800_000, min: 1, unit: "ms", example: 3_600_000 },
-    "The age at which a log starts a new segment file, even if the present one is not full.",
-  ),
-  "unclean.leader.election.enable": {
-    type: "boolean",
-    default: "false",
-    example: "true",
-    documentation:
-      "Whether a replica that is not in sync may become the leader, which loses acknowledged records.",
-  },
-} as const satisfies Readonly<Record<string, TopicConfigKey>>;
-
-export type TopicConfigKeyName = keyof typeof topicConfigKeys;
-
-export function isTopicConfigKey(name: string): name is TopicConfigKeyName {
-  return Object.hasOwn(topicConfigKeys, name);
+function parseEntry(name: TopicConfigKeyName, text: string): ParsedValue {
+  const parsed = parseValue(
+    name === "cleanup.policy" ? cleanupPolicies : topicConfigKeys[name],
+    text,
+  );
+  const asksForRemoteStorage =
+    name === "remote.storage.enable" && "value" in parsed && parsed.value === "true";
+  return asksForRemoteStorage ? { expected: "false, because there is no remote storage" } : parsed;
 }
 
 /**
@@ -229,42 +74,14 @@ export function topicConfigProblem(name: string, value: string): string | undefi
   if (!isTopicConfigKey(name)) {
     return `unknown topic configuration key "${name}"`;
   }
-  const key: TopicConfigKey = topicConfigKeys[name];
-  switch (key.type) {
-    case "boolean":
-      return value === "true" || value === "false"
-        ? undefined
-        : `${name} must be true or false, not "${value}"`;
-    case "choice":
-      return choiceProblem({ name, value, key });
-    case "integer":
-    case "number":
-      return numberProblem({ name, value, key });
-  }
+  const parsed = parseEntry(name, value);
+  return "value" in parsed ? undefined : `${name} must be ${parsed.expected}, not "${value}"`;
 }
 
-function choiceProblem(entry: { name: string; value: string; key: ChoiceKey }): string | undefined {
-  const { name, value, key } = entry;
-  return key.choices.includes(value)
-    ? undefined
-    : `${name} must be one of ${key.choices.join(", ")}, not "${value}"`;
-}
-
-function numberProblem(entry: {
-  name: string;
-  value: string;
-  key: IntegerKey | NumberKey;
-}): string | undefined {
-  const { name, value, key } = entry;
-  const shape = key.type === "integer" ? /^-?\d{1,19}$/ : /^\d{1,9}(\.\d{1,9})?$/;
-  if (!shape.test(value)) {
-    return `${name} must be ${key.type === "integer" ? "a whole number" : "a number"}, not "${value}"`;
-  }
-  // Kafka's "for ever" (2^63-1) is larger than a safe integer and means the same here.
-  const number = Math.min(Number(value), UNLIMITED);
-  return number < key.min || number > key.max
-    ? `${name} must be ${key.min} to ${key.max}, not ${value}`
-    : undefined;
+/** Returns the spelling in which a value is stored and shown. An invalid value stays as it is. */
+export function canonicalTopicConfigValue(name: string, value: string): string {
+  const parsed = isTopicConfigKey(name) ? parseEntry(name, value) : { value };
+  return "value" in parsed ? parsed.value : value;
 }
 
 /** Whether old records of a key go: producers must give every record one. */
@@ -290,7 +107,8 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
       throw new MillraceError("INVALID_CONFIG", problem, { details: { key: name } });
     }
   }
-  const text = (name: TopicConfigKeyName): string => entries[name] ?? topicConfigKeys[name].default;
+  const text = (name: TopicConfigKeyName): string =>
+    canonicalTopicConfigValue(name, entries[name] ?? topicConfigKeys[name].default);
   const number = (name: TopicConfigKeyName): number => Math.min(Number(text(name)), UNLIMITED);
   if (number("min.compaction.lag.ms") > number("max.compaction.lag.ms")) {
     const problem = "min.compaction.lag.ms must not be larger than max.compaction.lag.ms";
@@ -298,13 +116,14 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
       details: { key: "min.compaction.lag.ms" },
     });
   }
+  const keepsAll = listItems(text("cleanup.policy")).length === 0;
   return Object.freeze({
     segmentBytes: number("segment.bytes"),
     segmentMs: number("segment.ms"),
-    segmentIndexBytes: number("segment.index.bytes"),
+    segmentIndexBytes: Math.max(INDEX_BYTES_MIN, number("segment.index.bytes")),
     indexIntervalBytes: number("index.interval.bytes"),
-    retentionMs: number("retention.ms"),
-    retentionBytes: number("retention.bytes"),
+    retentionMs: keepsAll ? -1 : number("retention.ms"),
+    retentionBytes: keepsAll ? -1 : Math.max(-1, number("retention.bytes")),
     maxMessageBytes: number("max.message.bytes"),
     cleanupPolicy: cleanupPolicy(text("cleanup.policy")),
     deleteRetentionMs: number("delete.retention.ms"),

@@ -15,7 +15,7 @@ import type { Work } from "@millrace/runtime/internal";
 import { TransactionCoordinator } from "@millrace/transactions";
 import type { BrokerConfig } from "../broker-config.js";
 import type { NodeRequests } from "../nodes/node-requests.js";
-import { createInternalTopic } from "../partitions/internal-topic.js";
+import { createInternalTopic, takenByUser } from "../partitions/internal-topic.js";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import { PartitionLog } from "./partition-log.js";
@@ -62,6 +62,8 @@ export class GroupCoordinators {
   readonly #led = new Map<Partition, Led>();
   readonly #unsubscribe: () => void;
   #creation: Promise<void> | undefined;
+  /** The id of a user's topic that has the name of ours, and holds the user's records. */
+  #takenTopicId: TopicId | undefined;
 
   private constructor(options: GroupCoordinatorsOptions) {
     const { controller, runtime } = options;
@@ -176,6 +178,7 @@ export class GroupCoordinators {
     if (leader === this.#options.controller.nodeId) {
       await this.#ledFor(choose).loaded;
     }
+    this.#assertOurs();
     return leader;
   }
 
@@ -195,6 +198,7 @@ export class GroupCoordinators {
     if (topic === undefined) {
       throw new MillraceError("NOT_COORDINATOR", "no group exists yet; ask findCoordinator");
     }
+    this.#assertOurs();
     const number = choose(topic.partitions.length);
     const lookup = this.#options.partitions.find(topic.topicId, number);
     if (!lookup.ok) {
@@ -206,6 +210,12 @@ export class GroupCoordinators {
           );
     }
     return this.#lead(lookup.partition);
+  }
+
+  #assertOurs(): void {
+    if (this.#takenTopicId !== undefined && this.#takenTopicId === this.#topic()?.topicId) {
+      throw takenByUser(CONSUMER_OFFSETS_TOPIC);
+    }
   }
 
   #topic(): TopicImage | undefined {
@@ -230,11 +240,17 @@ export class GroupCoordinators {
   #followLeaders(records: readonly MetadataRecord[]): void {
     const topicId = this.#topic()?.topicId;
     const hasMoved = records.some(
-      ({ kind, body }) => kind === "partitionChange" && body.topicId === topicId,
+      ({ kind, body }) =>
+        (kind === "partitionChange" && body.topicId === topicId) ||
+        (kind === "removeTopic" && body.topicId === this.#takenTopicId),
     );
     if (hasMoved) {
       for (const [partition, led] of this.#led) {
-        if (!partition.isLeading || partition.leaderEpoch !== led.log.epoch) {
+        if (
+          !partition.isLeading ||
+          partition.topicId !== topicId ||
+          partition.leaderEpoch !== led.log.epoch
+        ) {
           this.#resign(partition, led);
         }
       }
@@ -313,11 +329,14 @@ export class GroupCoordinators {
       void transactions.run();
       const isGone = (topicId: TopicId): boolean => this.#topics.get(topicId) === undefined;
       await groups.topicsRemoved([...groups.topicsWithOffsets()].filter(isGone));
-    } catch (error) {
+    } catch (cause) {
       groups.stop();
       transactions.stop();
-      const isOver = isMillraceError(error) && error.code === "NOT_COORDINATOR";
+      const isOver = isMillraceError(cause) && cause.code === "NOT_COORDINATOR";
       if (!isOver && this.#led.get(partition)?.log === log) {
+        const isTaken = this.#topic()?.isInternal === false;
+        this.#takenTopicId = isTaken ? partition.topicId : undefined;
+        const error = isTaken ? takenByUser(CONSUMER_OFFSETS_TOPIC) : cause;
         this.#options.runtime.stalls?.blocked(loadingOf(partition), error);
         this.#logger.error(
           { topic: CONSUMER_OFFSETS_TOPIC, partition: partition.partition, error },

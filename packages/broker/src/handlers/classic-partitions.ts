@@ -20,7 +20,9 @@ export function withClassicPartitions<Described extends GroupDescription>(
   const members = group.members.map((member) => {
     const partitions = read(assignments.get(member.memberId)).flatMap(({ partitions, topic }) => {
       const topicId = controller.image.topicsByName.get(topic)?.topicId;
-      return topicId === undefined ? [] : [{ topicId, partitions }];
+      return topicId === undefined
+        ? []
+        : [{ topicId, partitions: partitions.filter((partition) => partition >= 0) }];
     }) as Partitions;
     return { ...member, partitions, target: partitions };
   });

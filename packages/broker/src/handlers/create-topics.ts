@@ -56,6 +56,12 @@ async function ready(
   if (topic.topicId === null) {
     return topic;
   }
+  if (topic.name.startsWith("__")) {
+    broker.runtime.logger.warn(
+      { topic: topic.name },
+      "topic names that begin with __ are reserved for internal topics; prefer another name",
+    );
+  }
   const problem = await logsReady(broker, topic.topicId, patience);
   if (problem === undefined) {
     return topic;

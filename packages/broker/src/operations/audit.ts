@@ -14,7 +14,7 @@ import {
 } from "@millrace/protocol";
 import { createTextEncoder, type Logger, type ServerRuntime, type Timer } from "@millrace/runtime";
 import type { NodeRequests } from "../nodes/node-requests.js";
-import { createInternalTopic } from "../partitions/internal-topic.js";
+import { createInternalTopic, takenByUser } from "../partitions/internal-topic.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import { Sender } from "../partitions/sender.js";
 import { hostOf } from "../security/host.js";
@@ -260,9 +260,12 @@ export class Audit implements LoginWatch {
   /** Resolves when every replica in sync has it. A try that timed out may have worked: then events are there twice. */
   async #send(events: readonly AuditEvent[]): Promise<void> {
     const { controller, nodeId, nodes, runtime } = this.#options;
-    const { partitions, topicId }: TopicImage =
+    const { isInternal, partitions, topicId }: TopicImage =
       controller.image.topicsByName.get(topic.name) ??
       (await createInternalTopic(topic, this.#options));
+    if (!isInternal) {
+      throw takenByUser(topic.name);
+    }
     const leader = partitions[0]?.leader ?? -1;
     const builder = new RecordBatchBuilder();
     for (const event of events) {

@@ -40,3 +40,10 @@ export async function createInternalTopic(
   }
   return image;
 }
+
+/** The error for a user's topic that has the name of an internal one, which the first release allowed. */
+export const takenByUser = (name: string): MillraceError =>
+  new MillraceError(
+    "INVALID_TOPIC_EXCEPTION",
+    `the broker needs the topic name ${name}, and a user's topic has it: copy its records to another topic, then delete it (millrace topics delete ${name})`,
+  );

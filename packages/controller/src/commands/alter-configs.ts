@@ -2,7 +2,8 @@
 // resource changes completely or not at all. Only topics can be changed while the cluster runs; a node's own
 // configuration comes from its file, environment and flags.
 
-import { isTopicConfigKey, topicConfigKeys } from "@millrace/storage";
+import { isTopicConfigKey, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
+import { canonicalTopicConfigValue, listItems } from "@millrace/storage/internal";
 import {
   type MetadataImage,
   minInsyncOf,
@@ -11,6 +12,7 @@ import {
 } from "../metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../metadata-record.js";
 import {
+  allowsUnclean,
   changedPartition,
   goalOf,
   partitionChanges,
@@ -92,7 +94,7 @@ export function alterConfigs(
     });
     if (invalid === undefined && !request.validateOnly) {
       records.push(...configChanges(name, before, after));
-      if (before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY)) {
+      if (before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after)) {
         records.push(...eligibilityChanges(image, name, after));
       }
     }
@@ -101,7 +103,10 @@ export function alterConfigs(
   return { ok: true, records, response };
 }
 
-/** With fewer that must be in sync the high watermark moves on, and those that are not fall behind it. */
+/**
+ * With fewer that must be in sync the high watermark moves on, and those that are not fall behind it.
+ * A partition without a leader gets one if unclean elections are allowed now.
+ */
 function* eligibilityChanges(
   image: MetadataImage,
   name: string,
@@ -110,6 +115,7 @@ function* eligibilityChanges(
   const rules = {
     ...replicationRules(image),
     minInsyncReplicas: (partition: PartitionImage) => minInsyncOf(config, partition),
+    allowsUnclean: () => allowsUnclean(config),
   };
   for (const partition of image.topicsByName.get(name)?.partitions ?? []) {
     yield* partitionChanges(partition, changedPartition(rules, partition, {}));
@@ -143,7 +149,7 @@ function resourceProblem(
     : failure("INVALID_REQUEST", `${repeated.key} is changed more than once`);
 }
 
-const listOf = (value: string): string[] => value.split(",").filter((item) => item !== "");
+const listOf = (value: string): string[] => listItems(value).filter((item) => item !== "");
 
 /** The topic's own entries after the operations, or why they cannot be done. */
 function changedConfig(
@@ -161,7 +167,7 @@ function changedConfig(
     } else if (value === null) {
       return failure("INVALID_CONFIG", `${key}: ${operation} needs a value`);
     } else if (operation === "set") {
-      after.set(key, value);
+      after.set(key, canonicalTopicConfigValue(key, value));
     } else {
       const problem = changeList(after, { operation, key, value }, defaults);
       if (problem !== undefined) {
@@ -172,8 +178,8 @@ function changedConfig(
   return after;
 }
 
-/** The key whose value is a comma-separated list. */
-const LIST_KEY = "cleanup.policy";
+const isListKey = (key: string): key is TopicConfigKeyName =>
+  key === "cleanup.policy" || (isTopicConfigKey(key) && topicConfigKeys[key].type === "list");
 
 function changeList(
   config: Map<string, string>,
@@ -181,7 +187,7 @@ function changeList(
   defaults: Readonly<Record<string, string>>,
 ): ItemResult | undefined {
   const { operation, key, value } = change;
-  if (key !== LIST_KEY) {
+  if (!isListKey(key)) {
     return failure("INVALID_CONFIG", `${key} is not a list: ${operation} does not apply`);
   }
   const current = listOf(config.get(key) ?? defaults[key] ?? topicConfigKeys[key].default);

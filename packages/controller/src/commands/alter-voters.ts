@@ -4,9 +4,9 @@ import type { Voter } from "@millrace/raft";
 import type { MetadataImage } from "../metadata-image.js";
 import {
   commonVersion,
+  hasVoters,
   metadataVersion,
   NEWEST_KNOWN,
-  VOTERS_VERSION,
   versionRecords,
 } from "../metadata-version.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
@@ -20,7 +20,7 @@ export function alterVoters(
   image: MetadataImage,
   { voters }: AlterVotersRequest,
 ): CommandOutcome<null> {
-  if (metadataVersion(image) < VOTERS_VERSION) {
+  if (!hasVoters(image)) {
     return refusal(
       "UNSUPPORTED_VERSION",
       "the cluster's metadata are of a version with one voter: start the new release on all brokers, then run millrace cluster upgrade",
@@ -62,7 +62,10 @@ export function upgradeMetadata(
     .map((broker) => broker.nodeId);
   return {
     ok: true,
-    records: validateOnly ? [] : versionRecords(image, to, { nodeId, directoryId }),
+    records:
+      validateOnly || brokers.length === 1
+        ? []
+        : versionRecords(image, to, { nodeId, directoryId }),
     response: { from, to, olderBrokers },
   };
 }

@@ -440,7 +440,7 @@ describe("alterConfigs", () => {
     },
   );
 
-  it("changes the topic's own list where it has one, and leaves no empty one", () => {
+  it("changes the topic's own list where it has one, down to the empty one as in Kafka", () => {
     const image = cluster();
     create(image, topic("t", { config: { "cleanup.policy": "compact" } }));
     const change = (operation: "append" | "subtract", value: string) =>
@@ -448,7 +448,8 @@ describe("alterConfigs", () => {
     expect(change("append", "delete")).toBe("NONE");
     expect(change("subtract", "compact")).toBe("NONE");
     expect(topicConfig(image, "t").get("cleanup.policy")).toBe("delete");
-    expect(change("subtract", "delete")).toBe("INVALID_CONFIG");
+    expect(change("subtract", "delete")).toBe("NONE");
+    expect(topicConfig(image, "t").get("cleanup.policy")).toBe("");
   });
 
   it("refuses unknown topics, and resources that are configured at start", () => {

@@ -9,6 +9,7 @@ import {
   topicNameProblem,
 } from "@millrace/protocol";
 import { parseLogConfig } from "@millrace/storage";
+import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { type MetadataImage, metricName } from "../metadata-image.js";
 import type { MetadataRecord } from "../metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../metadata-topic.js";
@@ -149,6 +150,12 @@ function topicProblem(
   );
 }
 
+/**
+ * The prefix of future internal topics. Other names with two underscores stay allowed, as in Kafka:
+ * Debezium's heartbeat topics have them.
+ */
+const INTERNAL_PREFIX = "__millrace";
+
 function nameProblem(
   image: MetadataImage,
   batch: Batch,
@@ -164,6 +171,12 @@ function nameProblem(
   }
   if (image.topicsByName.has(name)) {
     return failure("TOPIC_ALREADY_EXISTS", `topic ${name} exists already`);
+  }
+  if (name.startsWith(INTERNAL_PREFIX) && !isInternal) {
+    return failure(
+      "INVALID_TOPIC_EXCEPTION",
+      `topic names that begin with ${INTERNAL_PREFIX} are reserved for internal topics`,
+    );
   }
   const key = metricName(name);
   const other = image.topicNamesByMetricName.get(key) ?? batch.nameByMetricName.get(key);
@@ -262,7 +275,12 @@ function topicRecords(
     ...Object.entries(config).map(
       ([key, value]): MetadataRecord => ({
         kind: "config",
-        body: { resourceType: "topic", resourceName: name, key, value },
+        body: {
+          resourceType: "topic",
+          resourceName: name,
+          key,
+          value: canonicalTopicConfigValue(key, value),
+        },
       }),
     ),
     ...partitionRecords(image, placement, {

@@ -1,5 +1,5 @@
 // Elections that someone asks for: of preferred leaders, by an operator or by the timer that balances them, and of
-// replicas that may lack records, by an operator's explicit word only.
+// replicas that may lack records, by an operator. `unclean.leader.election.enable` is part of the rules.
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";

@@ -16,6 +16,7 @@ import {
   commonVersion,
   metadataVersion,
   UNSAID_VERSION,
+  VOTERS_VERSION,
   versionRecords,
 } from "../metadata-version.js";
 import {
@@ -25,6 +26,7 @@ import {
   replicationRules,
   without,
 } from "../partition-state.js";
+import { missingVersionRecords } from "../required-version.js";
 import { sessionTimer } from "./broker-session.js";
 import {
   type CommandContext,
@@ -88,7 +90,9 @@ export function registerBroker(
   }
   const joins = image.brokers.size > (known === undefined ? 0 : 1);
   const maxMetadataVersion = request.maxMetadataVersion ?? UNSAID_VERSION;
-  const versions = joins ? joinedVersion(image, maxMetadataVersion, context) : [];
+  const versions = joins
+    ? joinedVersion(image, maxMetadataVersion, context)
+    : missingVersionRecords(image);
   const brokerEpoch = context.offset + versions.length;
   const broker: BrokerImage = {
     nodeId,
@@ -193,8 +197,10 @@ function joinedVersion(
   maxMetadataVersion: number,
   { controllerId: nodeId, controllerDirectoryId: directoryId }: CommandContext,
 ): readonly MetadataRecord[] {
-  const level = commonVersion([...image.brokers.values(), { maxMetadataVersion }]);
-  return metadataVersion(image) === 1 ? versionRecords(image, level, { nodeId, directoryId }) : [];
+  const common = commonVersion([...image.brokers.values(), { maxMetadataVersion }]);
+  const level = Math.min(common, VOTERS_VERSION);
+  const wasAlone = metadataVersion(image) === 1 || image.brokers.size === 1;
+  return wasAlone ? versionRecords(image, level, { nodeId, directoryId }) : [];
 }
 
 /** What the new incarnation leads, and where it is in sync no more. */

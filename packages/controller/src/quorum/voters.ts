@@ -4,7 +4,7 @@
 import type { NodeId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
 import type { BrokerImage, MetadataImage } from "../metadata-image.js";
-import { metadataVersion, VOTERS_VERSION } from "../metadata-version.js";
+import { hasVoters, VOTERS_VERSION } from "../metadata-version.js";
 
 const VOTERS_WANTED = 3;
 
@@ -20,7 +20,7 @@ export function nextVoters(
   heard: ReadonlySet<NodeId>,
 ): readonly Voter[] | undefined {
   const { voters } = image;
-  if (metadataVersion(image) < VOTERS_VERSION || voters.length === 0) {
+  if (!hasVoters(image)) {
     return undefined;
   }
   const candidates = candidatesFor(image, controllerId, heard);

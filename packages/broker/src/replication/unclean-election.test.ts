@@ -1,0 +1,58 @@
+import { expect, it } from "vitest";
+import { batchOf, produce } from "../testing/simulated-broker.js";
+import { SimulatedCluster } from "../testing/simulated-cluster.js";
+
+const KEY = "unclean.leader.election.enable";
+
+const partitionOf = (cluster: SimulatedCluster) =>
+  cluster.controller.image.topicsByName.get("t")?.partitions[0];
+
+/** Broker 1 leads and has two records; broker 2 has one, and is down. */
+async function leaveFollowerBehind(cluster: SimulatedCluster, config: Record<string, string>) {
+  const topic = { name: "t", partitions: 1, replicationFactor: 2, replicas: [[1, 2]], config };
+  const [created] = await cluster.controller.submit("createTopics", {
+    topics: [topic],
+    validateOnly: false,
+  });
+  await cluster.simulation.sleep(500);
+  const send = async (nodeId: number, value: string) => {
+    const batch = batchOf(cluster.simulation.node("client").runtime(), [value]);
+    return await produce(await cluster.client(nodeId), created?.topicId ?? "", batch);
+  };
+  await send(1, "both");
+  await cluster.kill(2);
+  await send(1, "leader only");
+  return send;
+}
+
+it.each([
+  ["true", 2],
+  [" True ", 2],
+  ["false", -1],
+])(`with ${KEY}="%s" a returning out-of-sync replica makes the leader %i`, (value, leader) =>
+  SimulatedCluster.run(async (cluster) => {
+    await leaveFollowerBehind(cluster, { [KEY]: value });
+    await cluster.kill(1);
+    await cluster.start(2);
+    expect(partitionOf(cluster)?.leader).toBe(leader);
+  }),
+);
+
+it("setting the key elects a leader, and the former leader truncates its log to follow it", () =>
+  SimulatedCluster.run(async (cluster) => {
+    const send = await leaveFollowerBehind(cluster, {});
+    await cluster.kill(1);
+    await cluster.start(2);
+    const operations = [{ operation: "set", key: KEY, value: "true" }] as const;
+    await cluster.controller.submit("alterConfigs", {
+      resources: [{ type: "topic", name: "t", operations }],
+      validateOnly: false,
+    });
+    expect(partitionOf(cluster)).toMatchObject({ leader: 2, isr: [2] });
+    expect(await send(2, "after")).toMatchObject({ errorCode: 0, baseOffset: 1 });
+
+    const { logs } = await cluster.start(1);
+    await cluster.simulation.sleep(2000);
+    expect(partitionOf(cluster)?.isr.toSorted()).toEqual([1, 2]);
+    expect(logs.getLog("t", 0)).toMatchObject({ logEndOffset: 2 });
+  }));
