@@ -1,19 +1,26 @@
-// Options that programs pass: a name that does not exist is told with the one that was probably meant.
+// Options that programs pass. A near miss of a known name throws; another unknown name warns once.
 
-import { mismatch, nearestOf } from "@millrace/client-core";
+import { mismatch } from "@millrace/client-core";
+import { checkUnknown, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
+import type { Logger } from "@millrace/runtime";
 
-/** @throws MillraceError `INVALID_CONFIG_VALUE` when it is no object, or has an option that does not exist */
-export function refuseUnknown(options: object, known: readonly string[]): void {
+/**
+ * Checks the names of `options`. Warnings go to `options.logger`, else to the console. An item of a
+ * list (`isItem`) may carry further fields without a warning.
+ * @throws MillraceError `INVALID_CONFIG_VALUE` when it is no object, or has a near miss of a name
+ */
+export function refuseUnknown(
+  options: object,
+  known: readonly string[],
+  { isItem = false }: { readonly isItem?: boolean } = {},
+): void {
   if (typeof options !== "object" || options === null) {
     throw new MillraceError("INVALID_CONFIG_VALUE", mismatch("options", "an object", options));
   }
-  for (const [name, value] of Object.entries(options)) {
-    if (!known.includes(name) && value !== undefined) {
-      const nearest = nearestOf(name, known);
-      const hint =
-        nearest === undefined ? `there are ${known.join(", ")}` : `did you mean ${nearest}?`;
-      throw new MillraceError("INVALID_CONFIG_VALUE", `${name}: unknown option; ${hint}`);
-    }
+  const { logger } = options as { readonly logger?: Logger | undefined };
+  const warn = warnerOf(typeof logger?.warn === "function" ? logger : undefined);
+  for (const warning of checkUnknown(options, { names: known, isItem })) {
+    warn(warning);
   }
 }

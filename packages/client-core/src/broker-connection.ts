@@ -71,6 +71,7 @@ export class BrokerConnection implements RequestHolder {
   #isIdleClose = false;
   #lastMessageAtMs: number;
   #lastUseAtMs: number;
+  #limitsAtMs: number;
   #idleTimer: Timer | undefined;
   #silenceTimer: Timer | undefined;
   #login: ConnectionLogin | undefined;
@@ -83,6 +84,7 @@ export class BrokerConnection implements RequestHolder {
     this.#openedAtMs = settings.runtime.clock.monotonicMs();
     this.#lastMessageAtMs = this.#openedAtMs;
     this.#lastUseAtMs = this.#openedAtMs;
+    this.#limitsAtMs = this.#openedAtMs;
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
     });
@@ -103,7 +105,9 @@ export class BrokerConnection implements RequestHolder {
     const deadlineMs = clock.monotonicMs() + connectTimeoutMs;
     let node: BrokerConnection | undefined;
     try {
-      const options = { maxFrameBytes, connectTimeoutMs, signal, takesAnyCertificate };
+      // A user's own runtime may read the limit under its deprecated name.
+      const limits = { maxFrameBytes, maxMessageBytes: maxFrameBytes };
+      const options = { ...limits, connectTimeoutMs, signal, takesAnyCertificate };
       await network.dial(url, options, (connection) => {
         const attached = new BrokerConnection(settings, url, connection);
         node = attached;
@@ -145,8 +149,25 @@ export class BrokerConnection implements RequestHolder {
     this.#events = events;
   }
 
+  /** The monotonic time of the node's last message. */
+  get lastMessageAtMs(): number {
+    return this.#lastMessageAtMs;
+  }
+
+  /** The monotonic time at which the limits in `hello` were asked for. */
+  get limitsAtMs(): number {
+    return this.#limitsAtMs;
+  }
+
+  /** Takes the frame limit from a newer connection. A node changes it for all its connections. */
+  takeFrameLimit(newer: BrokerConnection): void {
+    const { maxFrameBytes } = newer.hello.limits;
+    this.#hello = { ...this.hello, limits: { ...this.hello.limits, maxFrameBytes } };
+    this.#limitsAtMs = newer.limitsAtMs;
+  }
+
   /** Whether the node offered this request in a version that this client speaks. */
-  supports(request: PendingRequest): boolean {
+  supports(request: Pick<PendingRequest, "api">): boolean {
     return this.#versions.has(apis[request.api].key);
   }
 

@@ -25,7 +25,6 @@ describe("parseClusterClientOptions", () => {
   });
 
   it.each([
-    [{ brokers: ["a:9092"] }, 'brokers: unknown option; write bootstrap: "127.0.0.1:9092"'],
     [{ bootstrap: undefined }, 'bootstrap: expected an address such as "ws://127.0.0.1:9092"'],
     [{ bootstrap: ["a", 9092] }, "bootstrap[1]: expected an address"],
     [{ runtime: {} }, "runtime: expected a runtime, as createNodeRuntime() makes it"],

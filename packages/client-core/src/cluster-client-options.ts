@@ -16,6 +16,7 @@ import {
 import { type ConfigOf, type Habits, type OptionTable, objectOf, readOptions } from "./options.js";
 import { type Credentials, passwordProblem } from "./scram.js";
 import { type TokenAuth, tokenProblem } from "./token-login.js";
+import { warnerOf } from "./unknown-options.js";
 import { mismatch } from "./wording.js";
 
 export type Auth = Credentials | TokenAuth;
@@ -48,11 +49,15 @@ export interface ClusterClientOptions {
   readonly connectionMaxIdleMs?: number | undefined;
   /** Largest message accepted from a broker. Default 64 MiB. */
   readonly maxFrameBytes?: number | undefined;
+  /** @deprecated Another name of `maxFrameBytes`. It wins when both are given. */
+  readonly maxMessageBytes?: number | undefined;
 }
 
 /** Timers take 31 bits in browsers and in Node: longer delays fire at once. */
 const DELAY_MS_MAX = 0x7fffffff;
 const delay = numberFrom(1, DELAY_MS_MAX);
+
+const frameBytes = numberFrom(64 * 1024, DELAY_MS_MAX);
 
 const address = rule<string>(
   'an address such as "ws://127.0.0.1:9092", or a list of them',
@@ -102,10 +107,10 @@ export const clusterClientOptions = {
       (value) => typeof value === "string" && value.length <= CLIENT_ID_LENGTH_MAX,
     ),
   ),
-  auth: optional<Auth>((value, name) =>
+  auth: optional<Auth>((value, name, warn) =>
     typeof value === "object" && value !== null && "token" in value
-      ? tokenAuth(value, name)
-      : passwordAuth(value, name),
+      ? tokenAuth(value, name, warn)
+      : passwordAuth(value, name, warn),
   ),
   connectTimeoutMs: withDefault(delay, 10_000),
   requestTimeoutMs: withDefault(delay, 30_000),
@@ -113,7 +118,8 @@ export const clusterClientOptions = {
   retryBackoffMaxMs: withDefault(delay, 1_000),
   metadataMaxAgeMs: withDefault(numberFrom(0, DELAY_MS_MAX), 300_000),
   connectionMaxIdleMs: withDefault(delay, 540_000),
-  maxFrameBytes: withDefault(numberFrom(64 * 1024, DELAY_MS_MAX), 64 * 1024 * 1024),
+  maxFrameBytes: withDefault(frameBytes, 64 * 1024 * 1024),
+  maxMessageBytes: optional(frameBytes),
 } satisfies OptionTable<ClusterClientOptions>;
 
 /** The options with every default filled in. */
@@ -131,10 +137,14 @@ export const clusterClientHabits: Habits = {
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` naming the option. */
 export function parseClusterClientOptions(options: ClusterClientOptions): ClusterClientConfig {
-  const config = readOptions(options, clusterClientOptions, clusterClientHabits);
+  const warnings: string[] = [];
+  const config = readOptions(options, clusterClientOptions, clusterClientHabits, (message) =>
+    warnings.push(message),
+  );
+  warnings.forEach(warnerOf(config.runtime.logger));
   const { retryBackoffMs, retryBackoffMaxMs } = config;
   if (retryBackoffMaxMs < retryBackoffMs) {
     throw refusal(mismatch("retryBackoffMaxMs", "at least retryBackoffMs", retryBackoffMaxMs));
   }
-  return config;
+  return { ...config, maxFrameBytes: config.maxMessageBytes ?? config.maxFrameBytes };
 }

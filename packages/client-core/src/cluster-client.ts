@@ -30,6 +30,7 @@ import { openRequest } from "./open-request.js";
 import type { PendingRequest } from "./pending-request.js";
 import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
+import { logRetry } from "./retry-log.js";
 import { ScramLogin } from "./scram.js";
 import { TokenLogin } from "./token-login.js";
 
@@ -78,6 +79,7 @@ export class ClusterClient {
         ...this.#config,
       },
       backoff: this.#backoff,
+      pingIds: this.#correlationIds,
       closing: this.#closing.signal,
       bootstrapUrls: () => this.#knownUrls(),
       resolveUrl: (nodeId) => this.#resolveUrl(nodeId),
@@ -140,7 +142,8 @@ export class ClusterClient {
     options: RetryOptions = {},
   ): Promise<T> {
     const { clock } = this.runtime;
-    const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const startMs = clock.monotonicMs();
+    const deadlineMs = startMs + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
     for (let attempt = 0; ; attempt++) {
       throwIfAborted(this.#closing.signal);
       throwIfAborted(options.signal);
@@ -151,6 +154,8 @@ export class ClusterClient {
         if (!isWorthRetrying(error) || clock.monotonicMs() + delayMs >= deadlineMs) {
           throw error;
         }
+        const work = { operation: options.operation ?? "a request" };
+        logRetry(this.runtime, work, { error, forMs: clock.monotonicMs() - startMs });
         await this.#pause(delayMs, options.signal);
         await this.#refreshAfter(error, options.signal);
         if (clock.monotonicMs() >= deadlineMs) {

@@ -8,6 +8,7 @@ import type { BrokerConnection } from "./broker-connection.js";
 import { unsentError } from "./connection-errors.js";
 import { ConnectionLog } from "./connection-log.js";
 import type { ConnectionSettings } from "./connection-settings.js";
+import type { CorrelationIds } from "./correlation.js";
 import { NodeChannel } from "./node-channel.js";
 import { NodeSearch } from "./node-search.js";
 import type { PendingRequest } from "./pending-request.js";
@@ -22,6 +23,8 @@ export interface ConnectionPoolOptions {
   onUnreachable(nodeId: NodeId, error: MillraceError): void;
   /** As in `NodeChannelOptions`. */
   readonly mendsItself?: boolean | undefined;
+  /** As in `NodeChannelOptions`. */
+  readonly pingIds?: CorrelationIds | undefined;
   /** An answer of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;
 }

@@ -6,9 +6,11 @@ import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol"
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Backoff } from "./backoff.js";
 import { BrokerConnection } from "./broker-connection.js";
+import { ConnectionCheck } from "./connection-check.js";
 import { connectError, unsentError } from "./connection-errors.js";
 import type { ConnectionLog } from "./connection-log.js";
 import type { ConnectionSettings } from "./connection-settings.js";
+import type { CorrelationIds } from "./correlation.js";
 import { CreditQueue } from "./credits.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";
 
@@ -29,6 +31,8 @@ export interface NodeChannelOptions {
   onUnreachable(nodeId: NodeId, error: MillraceError): void;
   /** A connection that broke is made again at once, though nothing waits for it. Default: when it is needed. */
   readonly mendsItself?: boolean | undefined;
+  /** Correlation ids for pings. With them a dead connection to a living node is replaced. */
+  readonly pingIds?: CorrelationIds | undefined;
   /** An answer of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;
 }
@@ -43,9 +47,24 @@ export class NodeChannel implements RequestHolder {
   #dialNotBeforeMs = Number.NEGATIVE_INFINITY;
   /** The connection broke and is to be made again, needed or not. */
   #isToMend = false;
+  readonly #check: ConnectionCheck | undefined;
+  /** The first request in line exceeds the known frame limit, and the node is being asked again. */
+  #isAskingLimit = false;
+  /** Requests for which the node was asked, with or without success. */
+  readonly #askedFor = new WeakSet<PendingRequest>();
 
   constructor(options: NodeChannelOptions) {
     this.#options = options;
+    const { closing, pingIds, settings } = options;
+    this.#check =
+      pingIds &&
+      new ConnectionCheck({
+        clock: settings.runtime.clock,
+        correlationIds: pingIds,
+        closing,
+        send: (request) => this.enqueue(request),
+        probe: (connection) => this.#probe(connection),
+      });
   }
 
   get nodeId(): NodeId {
@@ -107,7 +126,10 @@ export class NodeChannel implements RequestHolder {
     });
     connection.listen({
       onAnswered: (sizeBytes) => this.#onAnswered(connection, sizeBytes),
-      onSilent: () => this.#options.onSilent(this.#options.nodeId),
+      onSilent: () => {
+        void this.#check?.run(connection, this.#queue.outstandingBytes);
+        this.#options.onSilent(this.#options.nodeId);
+      },
       onClosed: (error, cause) => this.#onClosed(connection, error, cause),
     });
     this.#options.log.opened({
@@ -132,10 +154,15 @@ export class NodeChannel implements RequestHolder {
       this.#startConnecting();
       return;
     }
-    while (connection.isOpen) {
+    while (connection.isOpen && !this.#isAskingLimit) {
       const first = this.#queue.peek();
       const refusal = first === undefined ? undefined : refusalOf(first, connection);
       if (first !== undefined && refusal !== undefined) {
+        const mayBeStale = first.startedAtMs >= connection.limitsAtMs && !this.#askedFor.has(first);
+        if (refusal.code === "RECORD_LIST_TOO_LARGE" && mayBeStale) {
+          void this.#askLimit(connection, first);
+          return;
+        }
         this.#queue.remove(first);
         first.fail(refusal);
         continue;
@@ -146,6 +173,29 @@ export class NodeChannel implements RequestHolder {
       }
       connection.send(next);
     }
+  }
+
+  /** The frame limit follows the topics' `max.message.bytes`. The line waits, to keep its order. */
+  async #askLimit(connection: BrokerConnection, request: PendingRequest): Promise<void> {
+    this.#askedFor.add(request);
+    this.#isAskingLimit = true;
+    await this.#probe(connection);
+    this.#isAskingLimit = false;
+    this.#flush();
+  }
+
+  /** Says hello on a second connection. Resolves to whether the same node responded. */
+  async #probe(connection: BrokerConnection): Promise<boolean> {
+    const { closing, nodeId, settings } = this.#options;
+    const second = await BrokerConnection.open(settings, connection.url, closing).catch(
+      () => undefined,
+    );
+    second?.close(unsentError(second.url));
+    if (second?.hello.nodeId !== nodeId) {
+      return false;
+    }
+    connection.takeFrameLimit(second);
+    return true;
   }
 
   #startConnecting(): void {
@@ -254,11 +304,14 @@ function refusalOf(
   connection: BrokerConnection,
 ): MillraceError | undefined {
   const { maxFrameBytes } = connection.hello.limits;
-  if (!connection.supports(request)) {
+  const { api, followedBy } = request;
+  const lacksFollower = followedBy !== undefined && !connection.supports({ api: followedBy });
+  if (lacksFollower || !connection.supports(request)) {
+    const lacking = lacksFollower ? followedBy : api;
     return new MillraceError(
       "UNSUPPORTED_VERSION",
-      `${connection.url} does not support ${request.api} as this client speaks it`,
-      { details: { api: request.api } },
+      `${connection.url} does not support ${lacking} as this client speaks it`,
+      { details: { api: lacking } },
     );
   }
   if (request.sizeBytes > maxFrameBytes) {

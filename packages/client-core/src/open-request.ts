@@ -23,7 +23,7 @@ export interface RequestContext {
 export function openRequest<Name extends ApiName>(
   api: Name,
   body: RequestOf<Name>,
-  { channel = "default", onWaiting, records, signal }: RequestOptions,
+  { channel = "default", followedBy, onWaiting, records, signal }: RequestOptions,
   { clock, closing, correlationIds, onSettled, send, timeoutMs }: RequestContext,
 ): Promise<Answer<Name>> {
   return new Promise((resolve, reject) => {
@@ -39,6 +39,7 @@ export function openRequest<Name extends ApiName>(
       timeoutMs,
       signal,
       onWaiting,
+      followedBy,
       // The connection has read the body by the schema of this very API.
       onAnswer: resolve as (answer: RawAnswer) => void,
       onError: reject,

@@ -7,9 +7,13 @@ import { mismatch } from "./wording.js";
 /**
  * Returns an option's value, or throws an error that names the option, what it takes, and what came. `Missing` is what
  * holds when the option is not given; a plain rule insists on it. `T` is exact: in an `OptionTable`, a rule that takes
- * more or less than the interface says does not compile.
+ * more or less than the interface says does not compile. `warn` receives warnings about unknown members.
  */
-export type Rule<in out T, out Missing = never> = (value: unknown, name: string) => T | Missing;
+export type Rule<in out T, out Missing = never> = (
+  value: unknown,
+  name: string,
+  warn?: (message: string) => void,
+) => T | Missing;
 
 /** Of what a user passed. Nothing has begun, so that whoever asks whether something was sent gets a clear no. */
 export function refusal(message: string, cause?: unknown): MillraceError {
@@ -28,12 +32,12 @@ export function rule<T>(expected: string, fits: (value: unknown) => boolean): Ru
 
 /** The same rule; `value` holds when the option is not given. */
 export function withDefault<T>(read: Rule<T>, value: T): Rule<T, T> {
-  return (given, name) => (given === undefined ? value : read(given, name));
+  return (given, name, warn) => (given === undefined ? value : read(given, name, warn));
 }
 
 /** The same rule; the option may stay `undefined`. */
 export function optional<T>(read: Rule<T>): Rule<T, undefined> {
-  return (given, name) => (given === undefined ? undefined : read(given, name));
+  return (given, name, warn) => (given === undefined ? undefined : read(given, name, warn));
 }
 
 export const trueOrFalse = rule<boolean>("true or false", (value) => typeof value === "boolean");
@@ -60,11 +64,11 @@ export function oneOf<const T extends readonly (string | number)[]>(
 
 /** A list; each element as `read` says. Returns a copy. */
 export function listOf<T>(read: Rule<T>): Rule<readonly T[]> {
-  return (value, name) => {
+  return (value, name, warn) => {
     if (!Array.isArray(value)) {
       throw refusal(mismatch(name, "a list", value));
     }
-    return Array.from(value, (element, index) => read(element, `${name}[${index}]`));
+    return Array.from(value, (element, index) => read(element, `${name}[${index}]`, warn));
   };
 }
 

@@ -9,6 +9,7 @@ import {
 } from "./cluster-client-options.js";
 import { objectWith } from "./option-rules.js";
 import { type AnyTable, type ConfigOf, copyOptions, type Habits, readOptions } from "./options.js";
+import { warnerOf } from "./unknown-options.js";
 
 export interface OptionsAndClient<Client, Table extends AnyTable> {
   readonly client: Client | ClusterClient;
@@ -30,8 +31,16 @@ export function readOptionsAndClient<Client extends object, Table extends AnyTab
   const isShared = given["client"] !== undefined;
   const others = isShared ? { client: sharedClient } : clusterClientOptions;
   const otherHabits = isShared ? habitsBesideClient : clusterClientHabits;
-  const config = readOptions(given, { ...others, ...table }, { ...otherHabits, ...habits });
+  // The log is known only with the client.
+  const warnings: string[] = [];
+  const config = readOptions(
+    given,
+    { ...others, ...table },
+    { ...otherHabits, ...habits },
+    (message) => warnings.push(message),
+  );
   const client = isShared ? (given["client"] as Client) : ownClient(given);
+  warnings.forEach(warnerOf((client as Partial<ClusterClient>).runtime?.logger));
   return { client, ownsClient: !isShared, config: config as ConfigOf<Table> };
 }
 

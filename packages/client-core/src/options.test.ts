@@ -68,13 +68,23 @@ describe("readOptions", () => {
     [{ partitions: [1, [2]] }, "partitions[1]: expected an integer from 0 to 9, got an array"],
     [{ linger: 5 }, "linger: unknown option; did you mean lingerMs?"],
     [{ maxInflght: 5 }, "maxInflght: unknown option; did you mean maxInFlight?"],
-    [{ transactionalId: "x" }, "transactionalId: unknown option; write later"],
-    [{ toString: 1 }, "toString: unknown option; there are acks, lingerMs, maxInFlight, "],
     [undefined, "options: expected an object, got undefined"],
     ["acks", 'options: expected an object, got "acks"'],
     [5, "options: expected an object, got 5"],
   ])("refuses %o and says why", (options, message) => {
     expect(() => read(options)).toThrow(`INVALID_CONFIG_VALUE: ${message}`);
+  });
+
+  it.each([
+    [{ transactionalId: "x" }, "transactionalId: unknown option; write later"],
+    [{ toString: 1 }, "toString: unknown option; there are acks, lingerMs, maxInFlight, "],
+    [{ linger: 1, lingerMs: 5 }, "linger: unknown option"],
+    [{ signalName: "SIGTERM" }, "signalName: unknown option"],
+  ])("ignores %o with a warning", (options, message) => {
+    const warnings: string[] = [];
+    const habits = { transactionalId: "write later" };
+    expect(readOptions(options, table, habits, (text) => warnings.push(text))).toEqual(read({}));
+    expect(warnings).toEqual([expect.stringContaining(message)]);
   });
 
   it("survives getters that throw", () => {

@@ -4,7 +4,8 @@
 
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { type Rule, refusal } from "./option-rules.js";
-import { mismatch, nearestOf, printableName } from "./wording.js";
+import { checkUnknown, type Warn, warnerOf } from "./unknown-options.js";
+import { mismatch } from "./wording.js";
 
 /** One rule for each option. Write it as `{ ... } satisfies OptionTable<ProducerOptions>`. */
 export type OptionTable<Options> = {
@@ -23,49 +24,66 @@ export type ConfigOf<Table extends AnyTable> = {
 export type Habits = Readonly<Record<string, string>>;
 
 /**
- * Reads each option once and checks it. An option that is `undefined` counts as not given.
- * @throws MillraceError `INVALID_CONFIG_VALUE` for a value that does not fit, and for an option that does not exist
+ * Reads each option once and checks it. An option that is `undefined` counts as not given. An
+ * unknown option is ignored, and `warn` (default: the console, once) is told.
+ * @throws MillraceError `INVALID_CONFIG_VALUE` for a value that does not fit, and for a near miss
+ *   of a known option
  */
 export function readOptions<Table extends AnyTable>(
   options: object,
   table: Table,
   habits: Habits = {},
+  warn?: (message: string) => void,
 ): ConfigOf<Table> {
-  return readMembers(options, { table, habits, path: "" });
+  return readMembers(options, { table, habits, path: "", warn });
 }
 
-/** An object with members of its own. Errors name them in full: `topics[1].name`. */
+/**
+ * An object with members of its own. Errors name them in full: `topics[1].name`. An item of a list
+ * may carry further fields without a warning.
+ */
 export function objectOf<T extends object>(table: OptionTable<T>, habits: Habits = {}): Rule<T> {
-  return (value, name) => {
+  return (value, name, warn) => {
     if (typeof value !== "object" || value === null) {
       throw refusal(mismatch(name, `{ ${Object.keys(table).join(", ")} }`, value));
     }
-    return readMembers(value, { table, habits, path: `${name}.` }) as T;
+    return readMembers(value, { table, habits, path: `${name}.`, warn }) as T;
   };
+}
+
+interface Shape<Table> {
+  readonly table: Table;
+  readonly habits: Habits;
+  readonly path: string;
+  readonly warn: Warn | undefined;
 }
 
 function readMembers<Table extends AnyTable>(
   options: object,
-  shape: { readonly table: Table; readonly habits: Habits; readonly path: string },
+  { table, habits, path, warn = warnerOf() }: Shape<Table>,
 ): ConfigOf<Table> {
-  const { table, habits, path } = shape;
   if (typeof options !== "object" || options === null) {
     throw refusal(mismatch("options", "an object", options));
   }
   const given = options as Readonly<Record<string, unknown>>;
+  const names = Object.keys(table);
   const config: Record<string, unknown> = {};
+  let warnings: readonly string[] = [];
   let name = "options";
   try {
-    for (name of Object.keys(given)) {
-      if (!Object.hasOwn(table, name) && given[name] !== undefined) {
-        throw refusal(path + unknownOption(name, Object.keys(table), habits));
-      }
-    }
-    for (name of Object.keys(table)) {
-      config[name] = table[name]?.(given[name], path + name);
+    warnings = checkUnknown(given, { names, habits, path, isItem: path.endsWith("].") });
+    for (name of names) {
+      config[name] = table[name]?.(given[name], path + name, warn);
     }
   } catch (error) {
-    throw unreadable(path + name, error);
+    // A required option is missing: the unknown name beside it is the likely cause.
+    const [unknown] = warnings;
+    throw unknown !== undefined && !(name in given)
+      ? refusal(unknown, error)
+      : unreadable(path + name, error);
+  }
+  for (const warning of warnings) {
+    warn(warning);
   }
   return config as ConfigOf<Table>;
 }
@@ -92,10 +110,11 @@ export function copyOptions<Options extends object>(options: Options, name = "op
 export function readArgument<T, Given>(
   value: Given,
   name: string,
-  read: (value: Given, name: string) => T,
+  read: (value: Given, name: string, warn?: (message: string) => void) => T,
+  warn?: (message: string) => void,
 ): T {
   try {
-    return read(value, name);
+    return read(value, name, warn);
   } catch (error) {
     throw new MillraceError("INVALID_ARGUMENT", reasonOf(error), { details: { definite: true } });
   }
@@ -104,11 +123,4 @@ export function readArgument<T, Given>(
 /** A getter may throw anything: the error says where. */
 function unreadable(name: string, error: unknown): MillraceError {
   return isMillraceError(error) ? error : refusal(`${name}: reading it failed`, error);
-}
-
-function unknownOption(name: string, known: readonly string[], habits: Habits): string {
-  const habit = Object.hasOwn(habits, name) ? habits[name] : undefined;
-  const nearest = nearestOf(name, known);
-  const hint = nearest === undefined ? `there are ${known.join(", ")}` : `did you mean ${nearest}?`;
-  return `${printableName(name)}: unknown option; ${habit ?? hint}`;
 }

@@ -35,6 +35,8 @@ export interface PendingRequestOptions {
   readonly signal?: AbortSignalLike | undefined;
   /** As in `RequestOptions`. */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
+  /** As in `RequestOptions`. */
+  readonly followedBy?: ApiName | undefined;
   onAnswer(answer: RawAnswer): void;
   onError(error: unknown): void;
   /** After either of the two. */
@@ -71,6 +73,11 @@ export class PendingRequest implements Costed {
     const timeoutMs = Math.min(Math.max(0, options.timeoutMs), TIMER_MS_MAX);
     this.#timer = options.clock.setTimer(timeoutMs, () => this.#timeOut());
     this.#stopListening = options.signal && onAbort(options.signal, () => this.#abort());
+  }
+
+  /** As in `RequestOptions`. */
+  get followedBy(): ApiName | undefined {
+    return this.#options.followedBy;
   }
 
   get isSettled(): boolean {

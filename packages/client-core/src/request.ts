@@ -24,6 +24,8 @@ export interface RequestOptions {
    * returns false when it has left.
    */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
+  /** A request that must follow this one. A node that lacks it gets neither: `UNSUPPORTED_VERSION`. */
+  readonly followedBy?: ApiName | undefined;
 }
 
 export type Channel = "default" | "fetch" | "heartbeat" | (string & {});

@@ -7,6 +7,8 @@ export interface RetryOptions {
   /** When it is over the last error is thrown. Default: none, it goes on until it succeeds or is aborted. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
+  /** Names the work in the warning that a lasting failure gets. Default "a request". */
+  readonly operation?: string | undefined;
 }
 
 /** Anything that is not Millrace's own error is a bug or the caller's, and is not repeated. */

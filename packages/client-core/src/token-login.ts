@@ -1,10 +1,11 @@
 // Logging in with a token: one that the cluster issued, or an identity provider's. All connections of a client share it, and ask for a new one together before it
 // ends, so that no connection is lost. To the broker a token of its own is a name and a password: the secret in it never travels.
 
-import { isMillraceError, MillraceError, parseToken, reasonOf } from "@millrace/protocol";
+import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import { BearerLogin, isJwt } from "./bearer-login.js";
 import type { AuthenticationStep, UnknownPeer } from "./connection-settings.js";
+import { describeError } from "./error-text.js";
 import { ScramLogin } from "./scram.js";
 
 export interface TokenAuth {
@@ -102,7 +103,7 @@ export class TokenLogin {
     try {
       return await getToken();
     } catch (error) {
-      const message = `auth.token got no token: ${reasonOf(error)}`;
+      const message = `auth.token got no token: ${describeError(error)}`;
       throw new MillraceError("CONNECTION_FAILED", message, { cause: error });
     }
   }

@@ -198,10 +198,12 @@ function newest(
   known: readonly PartitionMetadata[],
   news: readonly PartitionMetadata[],
 ): readonly PartitionMetadata[] {
-  return inOrder(news).map((partition, index) => {
+  const merged = inOrder(news).map((partition, index) => {
     const before = known[index];
     return before !== undefined && before.leaderEpoch > partition.leaderEpoch ? before : partition;
   });
+  // A topic never loses partitions: a shorter list comes from a broker that lags behind.
+  return [...merged, ...known.slice(merged.length)];
 }
 
 function inOrder(partitions: readonly PartitionMetadata[]): readonly PartitionMetadata[] {

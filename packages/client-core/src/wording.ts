@@ -72,7 +72,7 @@ export function nearestOf(word: string, candidates: readonly string[]): string |
 }
 
 /** Letters to insert, delete or replace (Levenshtein, 1965). */
-function editDistance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (let line = 1; line <= a.length; line++) {
     const next = [line];

@@ -68,7 +68,7 @@ export function nodeConfig(options: TestBrokerOptions, dataDirectory: string): N
 
 function topicSpec(topic: string | TestTopic): TopicSpec {
   const given: TestTopic = typeof topic === "string" ? { name: topic } : topic;
-  refuseUnknown(given, topicNames);
+  refuseUnknown(given, topicNames, { isItem: true });
   const { name, partitions = -1, config = {} } = given;
   return { name, partitions, replicationFactor: -1, config };
 }
