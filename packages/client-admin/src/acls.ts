@@ -6,12 +6,12 @@ import {
   oneOf,
   type Rule,
   readArgument,
-  readOptions,
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
 import type { AclOperation, AclResourceType, AclRule, RequestOf } from "@millrace/protocol";
 import { callOptions, right } from "./arguments.js";
+import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
 /** The access rules of a cluster. */
@@ -62,7 +62,7 @@ export class AclAdmin {
   /** All rules, by user. */
   async list(options: CallOptions = {}): Promise<AclListing> {
     const context = this.#context();
-    return call(context, readOptions(options, callOptions), async (attempt) => {
+    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { body } = await context.client.request("any", "describeAcls", {}, attempt);
       return body;
     });
@@ -93,7 +93,7 @@ export class AclAdmin {
   async check(asked: AccessQuestion, options: CallOptions = {}): Promise<AccessVerdict> {
     const context = this.#context();
     const request = readArgument(asked, "question", question);
-    return call(context, readOptions(options, callOptions), async (attempt) => {
+    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { body } = await context.client.request("any", "checkAccess", request, attempt);
       return body;
     });
@@ -101,7 +101,7 @@ export class AclAdmin {
 
   async #alter(request: RequestOf<"alterAcls">, options: CallOptions): Promise<void> {
     const context = this.#context();
-    await call(context, readOptions(options, callOptions), async (attempt) => {
+    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       await context.client.request("any", "alterAcls", request, attempt);
     });
   }

@@ -1,10 +1,11 @@
 // What users hold. Every method repeats what may be repeated until `timeoutMs`; one about several things returns a result for each.
 
-import { readArgument, readOptions, readOptionsAndClient } from "@millrace/client-core";
+import { readArgument, readOptionsAndClient } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { AclAdmin } from "./acls.js";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
 import * as takes from "./arguments.js";
+import { readCallOptions, warnIn } from "./call-options.js";
 import { type ClusterDescription, describeCluster } from "./cluster.js";
 import type { ClusterPort } from "./cluster-port.js";
 import * as configs from "./configs.js";
@@ -54,7 +55,9 @@ export class Admin implements AsyncDisposable {
     name: string,
     options: topicCalls.TopicSettings & topicCalls.CreateTopicsOptions = {},
   ): Promise<topicCalls.CreatedTopic> {
-    const given = readOptions(options, takes.createTopicOptions, takes.topicHabits);
+    // A `NewTopic` serves as the options, too.
+    const table = { ...takes.createTopicOptions, name: () => undefined };
+    const given = readCallOptions(this.#context, options, table, takes.topicHabits);
     const { config, partitions, replicationFactor } = given;
     const checked = readArgument(name, "name", takes.topicName);
     const topic: topicCalls.NewTopic = { name: checked, partitions, replicationFactor, config };
@@ -67,8 +70,8 @@ export class Admin implements AsyncDisposable {
     topics: readonly topicCalls.NewTopic[],
     options: topicCalls.CreateTopicsOptions = {},
   ): Promise<readonly ItemResult<topicCalls.CreatedTopic>[]> {
-    const given = readOptions(options, takes.createTopicsOptions);
-    const checked = readArgument(topics, "topics", takes.newTopics);
+    const given = readCallOptions(this.#context, options, takes.createTopicsOptions);
+    const checked = readArgument(topics, "topics", takes.newTopics, warnIn(this.#context));
     const outcomes = await topicCalls.createTopics(this.#open, checked, given);
     return checked.map((topic) => resultOf(topic.name, outcomes.get(topic)));
   }
@@ -76,7 +79,7 @@ export class Admin implements AsyncDisposable {
   /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
   async deleteTopic(name: string, options: CallOptions = {}): Promise<topicCalls.DeletedTopic> {
     const topic = readArgument(name, "name", takes.topicName);
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     return requireValue((await topicCalls.deleteTopics(this.#open, [topic], given)).get(topic));
   }
 
@@ -86,7 +89,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<readonly ItemResult<topicCalls.DeletedTopic>[]> {
     const topics = readArgument(names, "names", takes.topicNames);
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     const outcomes = await topicCalls.deleteTopics(this.#open, topics, given);
     return topics.map((name) => resultOf(name, outcomes.get(name)));
   }
@@ -95,7 +98,10 @@ export class Admin implements AsyncDisposable {
   async listTopics(
     options: CallOptions & { readonly includeInternal?: boolean | undefined } = {},
   ): Promise<readonly topicCalls.TopicListing[]> {
-    return topicCalls.listTopics(this.#open, readOptions(options, takes.listTopicsOptions));
+    return topicCalls.listTopics(
+      this.#open,
+      readCallOptions(this.#context, options, takes.listTopicsOptions),
+    );
   }
 
   /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
@@ -104,7 +110,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<topicCalls.TopicDescription> {
     const topic = readArgument(name, "name", takes.topicName);
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     return requireValue((await describeTopics(this.#open, [topic], given)).get(topic));
   }
 
@@ -114,7 +120,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<readonly ItemResult<topicCalls.TopicDescription>[]> {
     const topics = names && readArgument(names, "names", takes.topicNames);
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     const outcomes = await describeTopics(this.#open, topics ?? null, given);
     return (topics ?? [...outcomes.keys()]).map((name) => resultOf(name, outcomes.get(name)));
   }
@@ -128,7 +134,7 @@ export class Admin implements AsyncDisposable {
     totalCount: number,
     options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<void> {
-    const given = readOptions(options, takes.validateOptions);
+    const given = readCallOptions(this.#context, options, takes.validateOptions);
     const request = {
       name: readArgument(name, "name", takes.topicName),
       totalCount: readArgument(totalCount, "totalCount", takes.totalCount),
@@ -143,7 +149,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<configs.ConfigDescription> {
     const one = readArgument(resource, "resource", takes.configResource);
-    const given = readOptions(options, takes.describeConfigOptions);
+    const given = readCallOptions(this.#context, options, takes.describeConfigOptions);
     const request = { resources: [one], keys: given.keys };
     return requireValue((await configs.describeConfigs(this.#open, request, given)).get(one));
   }
@@ -154,7 +160,7 @@ export class Admin implements AsyncDisposable {
     options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<readonly ItemResult<configs.ConfigDescription>[]> {
     const all = readArgument(resources, "resources", takes.configResources);
-    const given = readOptions(options, takes.describeConfigOptions);
+    const given = readCallOptions(this.#context, options, takes.describeConfigOptions);
     const request = { resources: all, keys: given.keys };
     const outcomes = await configs.describeConfigs(this.#open, request, given);
     return all.map((resource) => resultOf(configs.nameOf(resource), outcomes.get(resource)));
@@ -168,9 +174,9 @@ export class Admin implements AsyncDisposable {
   ): Promise<void> {
     const one = {
       resource: readArgument(resource, "resource", takes.configResource),
-      change: readArgument(change, "change", takes.configChange),
+      change: readArgument(change, "change", takes.configChange, warnIn(this.#context)),
     };
-    const given = readOptions(options, takes.validateOptions);
+    const given = readCallOptions(this.#context, options, takes.validateOptions);
     const request = { changes: [one], validateOnly: given.validateOnly ?? false };
     requireValue((await configs.alterConfigs(this.#open, request, given)).get(one.resource));
   }
@@ -180,8 +186,8 @@ export class Admin implements AsyncDisposable {
     changes: readonly configs.ResourceChange[],
     options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<readonly ItemResult<{ readonly name: string }>[]> {
-    const all = readArgument(changes, "changes", takes.resourceChanges);
-    const given = readOptions(options, takes.validateOptions);
+    const all = readArgument(changes, "changes", takes.resourceChanges, warnIn(this.#context));
+    const given = readCallOptions(this.#context, options, takes.validateOptions);
     const request = { changes: all, validateOnly: given.validateOnly ?? false };
     const outcomes = await configs.alterConfigs(this.#open, request, given);
     return all.map(({ resource }) => resultOf(configs.nameOf(resource), outcomes.get(resource)));
@@ -193,7 +199,7 @@ export class Admin implements AsyncDisposable {
     at: partitionOffsets.OffsetSpec,
     options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
   ): Promise<readonly partitionOffsets.PartitionOffset[]> {
-    const given = readOptions(options, takes.listOffsetsOptions);
+    const given = readCallOptions(this.#context, options, takes.listOffsetsOptions);
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
       at: readArgument(at, "at", takes.offsetSpec),
@@ -215,13 +221,16 @@ export class Admin implements AsyncDisposable {
     return partitionOffsets.deleteRecords(
       this.#open,
       request,
-      readOptions(options, takes.callOptions),
+      readCallOptions(this.#context, options, takes.callOptions),
     );
   }
 
   /** All consumer groups, by name. */
   async listGroups(options: CallOptions = {}): Promise<readonly groups.GroupListing[]> {
-    return groups.listGroups(this.#open, readOptions(options, takes.callOptions));
+    return groups.listGroups(
+      this.#open,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
@@ -230,13 +239,21 @@ export class Admin implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<groups.GroupDescription> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return groups.describeGroup(this.#open, id, readOptions(options, takes.callOptions));
+    return groups.describeGroup(
+      this.#open,
+      id,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** Forgets the group and where it is. @throws MillraceError `NON_EMPTY_GROUP` while it has members, ... */
   async deleteGroup(groupId: string, options: CallOptions = {}): Promise<void> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    await groups.deleteGroup(this.#open, id, readOptions(options, takes.callOptions));
+    await groups.deleteGroup(
+      this.#open,
+      id,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** Where the group is, by topic and partition; partitions that it never read are left out. */
@@ -245,7 +262,11 @@ export class Admin implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<readonly groups.GroupOffset[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return groups.listGroupOffsets(this.#open, id, readOptions(options, takes.callOptions));
+    return groups.listGroupOffsets(
+      this.#open,
+      id,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** How far the group is behind, in each partition that it reads or has read. @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
@@ -254,7 +275,11 @@ export class Admin implements AsyncDisposable {
     options: CallOptions = {},
   ): Promise<readonly progress.GroupLag[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
-    return progress.groupLag(this.#open, id, readOptions(options, takes.callOptions));
+    return progress.groupLag(
+      this.#open,
+      id,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** Old and new offsets of a move, within what is there, for `alterGroupOffsets`. Changes nothing. */
@@ -270,7 +295,7 @@ export class Admin implements AsyncDisposable {
     return progress.planGroupMove(
       this.#open,
       request,
-      readOptions(options, takes.groupMoveOptions),
+      readCallOptions(this.#context, options, takes.groupMoveOptions),
     );
   }
 
@@ -284,7 +309,11 @@ export class Admin implements AsyncDisposable {
       groupId: readArgument(groupId, "groupId", takes.groupId),
       offsets: readArgument(offsets, "offsets", takes.groupOffsets),
     };
-    await groups.alterGroupOffsets(this.#open, request, readOptions(options, takes.callOptions));
+    await groups.alterGroupOffsets(
+      this.#open,
+      request,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** Takes members out of the group. Those that live come back by themselves. @throws MillraceError `UNKNOWN_MEMBER_ID`, ... */
@@ -297,12 +326,16 @@ export class Admin implements AsyncDisposable {
       groupId: readArgument(groupId, "groupId", takes.groupId),
       members: readArgument(members, "members", takes.groupMembers),
     };
-    await groups.removeGroupMembers(this.#open, request, readOptions(options, takes.callOptions));
+    await groups.removeGroupMembers(
+      this.#open,
+      request,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** The cluster's id, its brokers, and which of them is the controller. */
   async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
-    return describeCluster(this.#open, readOptions(options, takes.callOptions));
+    return describeCluster(this.#open, readCallOptions(this.#context, options, takes.callOptions));
   }
 
   /**
@@ -319,7 +352,7 @@ export class Admin implements AsyncDisposable {
       topic: readArgument(name, "name", takes.topicName),
       replicationFactor: readArgument(factor, "replicationFactor", takes.replicationFactor),
     };
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     await replicas.alterReplicationFactor(this.#open, request, given);
   }
 
@@ -333,7 +366,7 @@ export class Admin implements AsyncDisposable {
       topic: readArgument(topic, "topic", takes.topicName),
       partitions: readArgument(partitions, "partitions", takes.reassignments),
     };
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     return replicas.alterPartitionReassignments(this.#open, request, given);
   }
 
@@ -346,7 +379,11 @@ export class Admin implements AsyncDisposable {
     options: replicas.ElectLeadersOptions = {},
   ): Promise<readonly ItemResult<replicas.ElectedLeader>[]> {
     const type = readArgument(electionType, "electionType", takes.electionType);
-    return replicas.electLeaders(this.#open, type, readOptions(options, takes.electLeadersOptions));
+    return replicas.electLeaders(
+      this.#open,
+      type,
+      readCallOptions(this.#context, options, takes.electLeadersOptions),
+    );
   }
 
   /**
@@ -358,14 +395,22 @@ export class Admin implements AsyncDisposable {
     options: CallOptions & { readonly isDraining?: boolean | undefined } = {},
   ): Promise<number> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
-    const { isDraining = true, ...given } = readOptions(options, takes.drainOptions);
+    const { isDraining = true, ...given } = readCallOptions(
+      this.#context,
+      options,
+      takes.drainOptions,
+    );
     return replicas.drainBroker(this.#open, { nodeId: node, isDraining }, given);
   }
 
   /** Forgets a broker that has stopped and has no replicas. @throws MillraceError `POLICY_VIOLATION` when it has, ... */
   async unregisterBroker(nodeId: number, options: CallOptions = {}): Promise<void> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
-    await replicas.unregisterBroker(this.#open, node, readOptions(options, takes.callOptions));
+    await replicas.unregisterBroker(
+      this.#open,
+      node,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
   }
 
   /** Who decides the cluster's metadata. @throws MillraceError `CLOSED` */
@@ -375,7 +420,10 @@ export class Admin implements AsyncDisposable {
 
   /** What one node says of itself: traffic now and before, and on request its clients, groups and topics. */
   async describeStats(options: NodeStatsOptions = {}): Promise<NodeStats> {
-    return describeStats(this.#open, readOptions(options, takes.nodeStatsOptions));
+    return describeStats(
+      this.#open,
+      readCallOptions(this.#context, options, takes.nodeStatsOptions),
+    );
   }
 
   /** Closes the client too, if it is its own. Idempotent. */

@@ -34,7 +34,6 @@ describe("arguments of the admin", () => {
   it.each([
     ["createTopic", ["a", { partition: 3 }], "partition: unknown option; did you mean partitions?"],
     ["createTopic", ["a", { partitions: "3" }], "partitions: expected an integer from -1 to"],
-    ["createTopic", ["a", { numPartitions: 3 }], "numPartitions: unknown option; write partitions"],
     ["createTopic", ["a", { config: { "retention.ms": null } }], "config.retention.ms: expected"],
     ["createTopic", [{ topic: "a" }], "name: expected a topic's name, got an object"],
     ["createTopics", [{ topics: [{ topic: "a" }] }], "topics: expected a list, got an object"],
@@ -42,7 +41,7 @@ describe("arguments of the admin", () => {
     ["deleteTopic", [5], "name: expected a topic's name, got 5"],
     ["deleteTopics", ["a"], 'names: expected a list, got "a"'],
     ["describeConfig", ["a"], 'resource: expected { topic: "name" }, { broker: id } or "cluster"'],
-    ["alterConfig", ["cluster", { "retention.ms": 5 }], "change.retention.ms: unknown option"],
+    ["alterConfig", ["cluster", { "retention.ms": 5 }], "the change of cluster is empty"],
     ["listOffsets", ["a", "first"], 'at: expected "earliest", "latest" or "maxTimestamp"'],
     ["listOffsets", ["a", { timestamp: -1 }], "at.timestamp: expected an integer from 0"],
     ["deleteRecords", ["a", [{ partition: 0 }]], "deletions[0].beforeOffset: expected an integer"],
@@ -78,4 +77,11 @@ describe("arguments of the admin", () => {
       { numRuns: 1_000 },
     );
   });
+});
+
+it("refuses an unknown name whose loss would widen a token or a quota", async () => {
+  const admin = new Admin({ client: cluster });
+  await expect(admin.tokens.create({ scopes: [] } as object)).rejects.toThrow("scopes");
+  const limits = { producer_byte_rate: 1 };
+  await expect(admin.quotas.alter({ username: "a" } as object, limits)).rejects.toThrow("username");
 });

@@ -2,6 +2,7 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { NodeId, Offset, TimestampMs } from "@millrace/protocol";
+import { askCoordinators } from "./coordinators.js";
 import { type AdminContext, type Attempt, type CallOptions, call } from "./item-outcomes.js";
 import { named, type TopicPartitions, topicNames } from "./topic-names.js";
 
@@ -66,15 +67,14 @@ export async function listGroups(
   options: CallOptions,
 ): Promise<readonly GroupListing[]> {
   const { client } = context;
-  const lists = await call(context, options, async (attempt) => {
-    const cluster = await client.request("any", "describeCluster", {}, attempt);
-    return Promise.all(
-      cluster.body.brokers.map(({ nodeId }) =>
-        client.request({ nodeId }, "listGroups", {}, attempt),
-      ),
-    );
-  });
-  const groups = lists.flatMap(({ body }) => body.groups);
+  const lists = await call(context, options, (attempt) =>
+    askCoordinators(context, attempt, (nodeId) =>
+      client.request({ nodeId }, "listGroups", {}, attempt),
+    ),
+  );
+  // Two brokers may list a group while it moves.
+  const all = lists.flatMap(({ body }) => body.groups);
+  const groups = [...new Map(all.map((group) => [group.groupId, group])).values()];
   return groups.sort((one, other) => (one.groupId < other.groupId ? -1 : 1));
 }
 
@@ -154,6 +154,8 @@ export async function alterGroupOffsets(
   const { groupId, offsets } = request;
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const names = [...new Set(offsets.map(({ topic }) => topic))];
+    // A topic may have been created again since its id was cached.
+    await context.client.metadata.refresh(names, attempt);
     const topics = await Promise.all(names.map((name) => context.client.metadata.topic(name)));
     const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]));
     const partitions = offsets.map(({ metadata = null, offset, partition, topic }) => ({

@@ -60,7 +60,7 @@ export function call<T>(
         throw error;
       }
     },
-    { timeoutMs, signal },
+    { timeoutMs, signal, operation: "an admin call" },
   );
 }
 

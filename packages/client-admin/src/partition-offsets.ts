@@ -17,6 +17,7 @@ import {
   type AdminContext,
   type Attempt,
   type CallOptions,
+  call,
   callForEach,
   type Outcome,
   outcomeOf,
@@ -196,7 +197,13 @@ async function atLeaders<Item, Value>(
     items,
     options,
     send: async (open, attempt) => {
-      const topic = await metadata.topic(request.topic, { signal: attempt.signal });
+      const { signal } = attempt;
+      let topic = await metadata.topic(request.topic, { signal });
+      if (open.some((item) => request.partitionOf(item) >= topic.partitions.length)) {
+        // The partition may be newer than the cached metadata.
+        await metadata.refresh([request.topic], { signal });
+        topic = await metadata.topic(request.topic, { signal });
+      }
       const [known, groups] = groupByLeader(request, topic, open);
       const answers = await Promise.all(
         [...groups].map(async ([nodeId, group]) => {
@@ -220,9 +227,11 @@ async function allPartitions(
   options: CallOptions,
 ): Promise<readonly number[]> {
   const { client } = context;
-  const topic = await client.retry(() => client.metadata.topic(name, { signal: options.signal }), {
-    timeoutMs: options.timeoutMs ?? context.timeoutMs,
-    signal: options.signal,
+  const { signal } = options;
+  const topic = await call(context, options, async () => {
+    // The cached metadata may lack partitions that another client added.
+    await client.metadata.refresh([name], { signal });
+    return client.metadata.topic(name, { signal });
   });
   return topic.partitions.map(({ partition }) => partition);
 }

@@ -1,8 +1,9 @@
 // Who decides the cluster's metadata: what `Admin.quorum` holds.
 
-import { readArgument, readOptions } from "@millrace/client-core";
+import { readArgument } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import * as takes from "./arguments.js";
+import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
 const CONTROLLER_TIMEOUT_MS = 2_000;
@@ -47,7 +48,7 @@ export class Quorum {
 
   /** Which broker decides, and how far the voters are. */
   async describe(options: CallOptions = {}): Promise<QuorumDescription> {
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     return call(this.#context, given, async (attempt) => {
       const { client } = this.#context;
       const { body } = await client.request("any", "describeQuorum", {}, attempt);
@@ -76,7 +77,7 @@ export class Quorum {
    */
   async alterVoters(nodeIds: readonly NodeId[], options: CallOptions = {}): Promise<void> {
     const voters = readArgument(nodeIds, "nodeIds", takes.nodeIds);
-    const given = readOptions(options, takes.callOptions);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
     await call(this.#context, given, async (attempt) => {
       const body = { voters, timeoutMs: Math.ceil(attempt.timeoutMs) };
       await this.#context.client.request("controller", "alterVoters", body, attempt);
@@ -90,7 +91,7 @@ export class Quorum {
   async upgrade(
     options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<ClusterUpgrade> {
-    const given = readOptions(options, takes.validateOptions);
+    const given = readCallOptions(this.#context, options, takes.validateOptions);
     return call(this.#context, given, async (attempt) => {
       const validateOnly = given.validateOnly ?? false;
       const body = { validateOnly, timeoutMs: Math.ceil(attempt.timeoutMs) };

@@ -6,12 +6,12 @@ import {
   objectOf,
   optional,
   readArgument,
-  readOptions,
   refusal,
   textOf,
 } from "@millrace/client-core";
 import { type QuotaKey, quotaKeys } from "@millrace/protocol";
 import { callOptions } from "./arguments.js";
+import { readCallOptions, refuseUnknown, warnIn } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
 /** Whom a quota is for: a user, a client id, or a user's clients with that id. `"*"`: each that has no quota of its own. */
@@ -66,7 +66,7 @@ export class QuotaAdmin {
   /** All of them. */
   async list(options: CallOptions = {}): Promise<readonly QuotaDescription[]> {
     const context = this.#context();
-    return call(context, readOptions(options, callOptions), async (attempt) => {
+    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { body } = await context.client.request("any", "describeClientQuotas", {}, attempt);
       return body.quotas.map(({ limits, ...entity }) => ({
         ...entity,
@@ -80,8 +80,10 @@ export class QuotaAdmin {
    * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION` with too many quotas
    */
   async alter(whom: QuotaTarget, limits: QuotaChanges, options: CallOptions = {}): Promise<void> {
-    const { clientId = null, user = null } = readArgument(whom, "target", target);
-    const given = readArgument(limits, "limits", changes);
+    // An empty target means all clients, so an unknown name must not pass for a narrower one.
+    const warn = (whom?.user ?? whom?.clientId) === undefined ? refuseUnknown : () => undefined;
+    const { clientId = null, user = null } = readArgument(whom, "target", target, warn);
+    const given = readArgument(limits, "limits", changes, warnIn(this.#context()));
     if (user === null && clientId === null) {
       throw refusal(
         'say whom the quota is for: { user: "alice" }, { clientId: "reports" } or both',
@@ -93,7 +95,7 @@ export class QuotaAdmin {
     });
     const request = { quotas: [{ user, clientId, changes: changed }], validateOnly: false };
     const context = this.#context();
-    await call(context, readOptions(options, callOptions), async (attempt) => {
+    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       await context.client.request("any", "alterClientQuotas", request, attempt);
     });
   }

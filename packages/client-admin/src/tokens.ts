@@ -14,6 +14,7 @@ import {
 } from "@millrace/client-core";
 import { isMillraceError, TOKEN_BYTES, type TokenRight, tokenFrom } from "@millrace/protocol";
 import { callOptions, tokenRight } from "./arguments.js";
+import { readCallOptions, refuseUnknown, warnIn } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
 /** A token is random: more rounds (RFC 7677, section 4) would make it no harder to guess. */
@@ -75,7 +76,9 @@ export class TokenAdmin {
    */
   async create(options: TokenOptions = {}): Promise<CreatedToken> {
     const context = this.#context();
-    const given = readOptions(options, tokenOptions);
+    // A token without `rights` may do everything, so an unknown name must not pass for them.
+    const warn = options?.rights === undefined ? refuseUnknown : warnIn(context);
+    const given = readOptions(options, tokenOptions, {}, warn);
     const { client } = context;
     const { compute, random } = client.runtime;
     const { secret, token, tokenId } = tokenFrom(random.fill(new Uint8Array(TOKEN_BYTES)));
@@ -97,7 +100,7 @@ export class TokenAdmin {
   /** Those that have not ended; the newest last. */
   async list(options: CallOptions = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
-    const given = readOptions(options, callOptions);
+    const given = readCallOptions(context, options, callOptions);
     const { body } = await call(context, given, (attempt) =>
       context.client.request("any", "describeTokens", {}, attempt),
     );
@@ -108,7 +111,7 @@ export class TokenAdmin {
   async revoke(tokenId: string, options: CallOptions = {}): Promise<void> {
     const context = this.#context();
     const request = { tokenId: readArgument(tokenId, "tokenId", textOf("a token's id")) };
-    const given = readOptions(options, callOptions);
+    const given = readCallOptions(context, options, callOptions);
     await call(context, given, async (attempt) => {
       try {
         await context.client.request("any", "revokeToken", request, attempt);

@@ -7,11 +7,12 @@ import {
   objectOf,
   optional,
   readArgument,
-  readOptions,
   textOf,
 } from "@millrace/client-core";
 import type { ProducerEpoch, ProducerId, TimestampMs } from "@millrace/protocol";
 import { callOptions } from "./arguments.js";
+import { readCallOptions } from "./call-options.js";
+import { askCoordinators } from "./coordinators.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 import { named, type TopicPartitions, topicNames } from "./topic-names.js";
 
@@ -67,13 +68,10 @@ export class TransactionAdmin {
   async list(options: ListTransactionsOptions = {}): Promise<readonly TransactionListing[]> {
     const context = this.#context();
     const { client } = context;
-    const { producers = [], ...rest } = readOptions(options, listTransactionsOptions);
+    const { producers = [], ...rest } = readCallOptions(context, options, listTransactionsOptions);
     return call(context, rest, async (attempt) => {
-      const cluster = await client.request("any", "describeCluster", {}, attempt);
-      const lists = await Promise.all(
-        cluster.body.brokers.map(({ nodeId }) =>
-          client.request({ nodeId }, "listTransactions", { producers }, attempt),
-        ),
+      const lists = await askCoordinators(context, attempt, (nodeId) =>
+        client.request({ nodeId }, "listTransactions", { producers }, attempt),
       );
       const all = lists.flatMap(({ body }) => body.transactions);
       const names = await topicNames(
@@ -96,7 +94,7 @@ export class TransactionAdmin {
     const { producerEpoch, producerId } = transaction ?? {};
     const request = readArgument({ producerEpoch, producerId }, "transaction", transactionName);
     const context = this.#context();
-    await call(context, readOptions(options, callOptions), async (attempt) => {
+    await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       await context.client.request("any", "abortTransaction", request, attempt);
     });
   }

@@ -5,13 +5,13 @@ import {
   passwordProblem,
   type Rule,
   readArgument,
-  readOptions,
   refusal,
   scramKeys,
   textOf,
 } from "@millrace/client-core";
 import { isMillraceError, type RequestOf } from "@millrace/protocol";
 import { callOptions } from "./arguments.js";
+import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
 /** Of PBKDF2: each login costs a client some milliseconds, and each guess at a stolen verifier the same. */
@@ -61,7 +61,7 @@ export class UserAdmin {
   /** In alphabetical order. */
   async list(options: CallOptions = {}): Promise<readonly UserListing[]> {
     const context = this.#context();
-    const given = readOptions(options, callOptions);
+    const given = readCallOptions(this.#context(), options, callOptions);
     return call(context, given, async (attempt) => {
       const { body } = await context.client.request("any", "describeUsers", {}, attempt);
       return body.users;
@@ -97,7 +97,7 @@ export class UserAdmin {
   ): Promise<void> {
     const context = this.#context();
     const name = readArgument(user.name, "name", userName);
-    const given = readOptions(options, callOptions);
+    const given = readCallOptions(this.#context(), options, callOptions);
     const verifier = user.change === "delete" ? null : await this.#verifierOf(user.password);
     const change: Change = { name, change: user.change, verifier };
     await call(context, given, async (attempt) => {

@@ -1,6 +1,7 @@
 // `millrace cluster describe`
 
 import { Admin } from "@millrace/client-admin";
+import { isMillraceError } from "@millrace/protocol";
 import { Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -18,12 +19,20 @@ import { quorumTable } from "./cluster-quorum.js";
 
 interface DescribeOptions extends ClientOptions, OutputOptions {}
 
+/** A broker of an earlier release has no quorum to describe. */
+function noQuorum(error: unknown): null {
+  if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+    return null;
+  }
+  throw error;
+}
+
 async function describeCluster(context: CommandContext, options: DescribeOptions): Promise<void> {
   const { terminal, signal } = context;
   const { cluster, quorum } = await withClient(context, options, async (client) => {
     const admin = new Admin({ client });
     const described = await admin.describeCluster({ signal });
-    return { cluster: described, quorum: await admin.quorum.describe({ signal }) };
+    return { cluster: described, quorum: await admin.quorum.describe({ signal }).catch(noQuorum) };
   });
   if (options.json) {
     terminal.out(jsonText({ ...cluster, quorum }));
@@ -37,7 +46,7 @@ async function describeCluster(context: CommandContext, options: DescribeOptions
   terminal.out("");
   terminal.out(brokerTable(context, cluster));
   terminal.out("");
-  if (quorum.voters.length > 0) {
+  if (quorum !== null && quorum.voters.length > 0) {
     terminal.out(quorumTable(context, quorum));
     terminal.out("");
   }

@@ -1,0 +1,22 @@
+// Reads the options of an admin call. Warnings about unknown options go to the client's log.
+
+import { type ConfigOf, type Habits, readOptions, refusal } from "@millrace/client-core";
+import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import type { AdminContext } from "./item-outcomes.js";
+
+export const warnIn = ({ client }: AdminContext): Warn => warnerOf(client.runtime.logger);
+
+/** Replaces the warning where an ignored name would widen a grant or a limit to everything. */
+export const refuseUnknown: Warn = (message) => {
+  throw refusal(message);
+};
+
+/** @throws MillraceError `INVALID_CONFIG_VALUE` */
+export function readCallOptions<Table extends Parameters<typeof readOptions>[1]>(
+  context: AdminContext,
+  options: object,
+  table: Table,
+  habits?: Habits,
+): ConfigOf<Table> {
+  return readOptions(options, table, habits, warnIn(context));
+}
