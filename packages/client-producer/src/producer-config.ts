@@ -55,6 +55,12 @@ export interface ProducerOptions {
   readonly compression?: CompressionCodec | undefined;
   /** How hard gzip (1 to 9) or zstd (1 to 22) tries; a browser's gzip ignores it. Default: the codec's own. */
   readonly compressionLevel?: number | undefined;
+  /**
+   * Compresses a record that its topic would refuse as too large, with the strongest codecs of the
+   * platform, whatever `compression` says. For records that were read from another topic, such as
+   * dead letters. Default false.
+   */
+  readonly compressToFit?: boolean | undefined;
   /** Where records without a `partition` go. Default `"sticky"`. */
   readonly partitioner?: PartitionerOption | undefined;
   /**
@@ -93,6 +99,7 @@ const producerOptions = {
     "none",
   ),
   compressionLevel: optional(integerFrom(1, 22)),
+  compressToFit: withDefault(trueOrFalse, false),
   partitioner: withDefault(
     rule<PartitionerOption>('"sticky", "roundRobin", a function or a Partitioner', isPartitioner),
     "sticky",

@@ -29,8 +29,11 @@ const wrong: readonly (readonly [unknown, string])[] = [
   [{ value: "v" }, "topic: expected a topic's name, got undefined"],
   [{ topic: 5, value: "v" }, "topic: expected a topic's name, got a number"],
   [{ topic: "t", value: "v", partition: "0" }, "partition: expected a number, got a string"],
-  [{ topic: "t", value: "v", timestamp: new Date(0) }, "timestamp: expected milliseconds since"],
-  [{ topic: "t", value: "v", timestamp: 1.5 }, "timestamp: expected milliseconds since"],
+  [
+    { topic: "t", value: "v", timestamp: new Date(0) },
+    "timestamp: expected whole milliseconds since",
+  ],
+  [{ topic: "t", value: "v", timestamp: 1.5 }, "timestamp: expected whole milliseconds since"],
   [{ topic: "t", value: "v", headers: { a: "b" } }, "headers: expected a list of { key, value }"],
   [{ topic: "t", value: "v", headers: [null] }, "headers[0]: expected { key, value }, got null"],
   [
@@ -41,6 +44,7 @@ const wrong: readonly (readonly [unknown, string])[] = [
     { topic: "t", value: "v", headers: [{ key: "a", value: null }, { value: null }] },
     "headers[1].key: expected a string, got undefined",
   ],
+  [{ topic: "t", value: "v", headers: new Array(1) }, "headers[0]: expected { key, value }"],
   [{ topic: "t", keys: "k", value: "v" }, "keys: unknown field; did you mean key?"],
   [{ topic: "t", value: "v", header: [] }, "header: unknown field; did you mean headers?"],
   [null, "record: expected { topic, value }, got null"],

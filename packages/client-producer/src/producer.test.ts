@@ -552,8 +552,6 @@ describe("producer options", () => {
     [{ linger: 5 }, /linger: unknown option; did you mean lingerMs\?/],
     [{ lingerMs: "5" }, /lingerMs: expected a number from 0 to 60000, got "5"/],
     [{ acks: -1 }, /acks: expected "all", 1 or 0, got -1/],
-    [{ clientId: "orders" }, /clientId: unknown option; that is for the client/],
-    [{ allowAutoTopicCreation: true }, /admin\(\).createTopic\(\) does it/],
   ])("refuses %j", (options, message) => {
     expect(() => create(options as ProducerOptions)).toThrow(message);
   });

@@ -7,8 +7,10 @@ import {
   onAbort,
   optional,
   readOptions,
+  type TopicMetadata,
   withDefault,
 } from "@millrace/client-core";
+import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";
@@ -72,6 +74,7 @@ export class Producer implements AsyncDisposable {
   readonly #sender: Sender;
   readonly #metrics = new MetricsRecorder();
   readonly #channel: DiagnosticsChannel;
+  readonly #warn: Warn;
   #flushes = 0;
   #closing: Promise<void> | undefined;
 
@@ -82,6 +85,7 @@ export class Producer implements AsyncDisposable {
     this.#ownsClient = ownsClient;
     this.#config = config;
     const { runtime } = client;
+    this.#warn = warnerOf(runtime.logger);
     this.#channel = runtime.diagnostics.channel("millrace:producer:batch");
     this.#partitioner = createPartitioner(this.#config.partitioner, runtime.random);
     this.#space = new BufferSpace(this.#config.bufferBytes);
@@ -110,15 +114,8 @@ export class Producer implements AsyncDisposable {
       partitioner: this.#partitioner,
       maxWaitMs: Math.min(this.#config.maxBlockMs, this.#config.deliveryTimeoutMs),
       cachedTopic: (name) => this.#client.metadata.cachedTopic(name),
-      findTopic: (name, { signal, onFailure }) =>
-        client.retry(
-          () =>
-            client.metadata.topic(name, { signal }).catch((error: unknown) => {
-              onFailure(error);
-              throw error;
-            }),
-          { signal },
-        ),
+      mayCompress: config.compression !== "none" || config.compressToFit,
+      findTopic: (name, { signal, onFailure }) => this.#findTopic(name, signal, onFailure),
       lastError: () => this.#sender.lastError,
       onBuffered: () => {
         this.#metrics.recordBuffered();
@@ -146,7 +143,7 @@ export class Producer implements AsyncDisposable {
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     try {
-      const signal = options === undefined ? undefined : signalOf(options);
+      const signal = options === undefined ? undefined : signalOf(options, this.#warn);
       return signal === undefined ? this.#start(input) : this.#startUnder(input, signal);
     } catch (error) {
       return Promise.reject(error);
@@ -191,12 +188,12 @@ export class Producer implements AsyncDisposable {
    * so it can be called at any time.
    */
   health(): ProducerHealth {
-    return this.#sender.health();
+    return this.#sender.health(this.#intake.awaitedTopics);
   }
 
   /** Refuses new records, flushes, and lets go of the client if it is the producer's own. Twice is fine. */
   async close(options: CloseOptions = {}): Promise<void> {
-    const { timeoutMs } = readOptions(options, closeOptions);
+    const { timeoutMs } = readOptions(options, closeOptions, {}, this.#warn);
     this.#closing ??= this.#close(timeoutMs);
     await this.#closing;
   }
@@ -228,6 +225,29 @@ export class Producer implements AsyncDisposable {
     if (this.#ownsClient) {
       await this.#client.close();
     }
+  }
+
+  async #findTopic(
+    name: string,
+    signal: AbortSignalLike,
+    onFailure: (error: unknown) => void,
+  ): Promise<TopicMetadata> {
+    const { metadata } = this.#client;
+    if (metadata.cachedTopic(name) !== undefined) {
+      // A record exceeds the cached limits. They decide only if the cluster cannot be asked.
+      await metadata.refresh([name], { signal }).catch(() => undefined);
+    }
+    const attempt = (): Promise<TopicMetadata> =>
+      metadata.topic(name, { signal }).catch((error: unknown) => {
+        onFailure(error);
+        this.#sender.lookupFailed(name, error);
+        throw error;
+      });
+    const topic =
+      metadata.cachedTopic(name) ??
+      (await this.#client.retry(attempt, { signal, operation: `looking up topic ${name}` }));
+    this.#sender.lookupSucceeded(name);
+    return topic;
   }
 
   #start(
@@ -331,9 +351,9 @@ export const closeOptions = {
 
 const sendOptions = { signal: optional(abortSignal) } satisfies OptionTable<SendOptions>;
 
-function signalOf(options: SendOptions): AbortSignalLike | undefined {
+function signalOf(options: SendOptions, warn: Warn): AbortSignalLike | undefined {
   try {
-    return readOptions(options, sendOptions).signal;
+    return readOptions(options, sendOptions, {}, warn).signal;
   } catch (error) {
     throw argumentError(reasonOf(error), error);
   }

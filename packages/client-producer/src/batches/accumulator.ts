@@ -258,6 +258,19 @@ export class Accumulator {
     }
   }
 
+  /** Gives up the batches of partitions that the topic has lost by being created again. */
+  failBeyond(
+    topic: string,
+    partitionCount: number,
+    error: (batch: ProducerBatch) => MillraceError,
+  ): void {
+    for (const batch of [...this.batches()]) {
+      if (batch.topic === topic && batch.partition >= partitionCount) {
+        this.#giveUp(this.#queue(topic, batch.partition), batch, error(batch));
+      }
+    }
+  }
+
   /** When to drain or expire again, if nothing else happens. */
   nextWakeMs(nowMs: number): number {
     const { lingerMs } = this.#options;

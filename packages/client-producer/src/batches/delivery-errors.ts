@@ -2,7 +2,7 @@
 // stored, send it again if you like"; an indefinite one means "perhaps stored".
 
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
+import { type AbortSignalLike, printable } from "@millrace/runtime";
 
 /**
  * Answers that prove that nothing was appended. Everything else leaves it open: a leader that loses its role
@@ -14,6 +14,7 @@ const definiteCodes: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "INVALID_TOPIC_EXCEPTION",
   "CORRUPT_MESSAGE",
   "MESSAGE_TOO_LARGE",
+  "RECORD_TOO_LARGE",
   "RECORD_LIST_TOO_LARGE",
   "INVALID_RECORD",
   "INVALID_TIMESTAMP",
@@ -70,7 +71,8 @@ export const withTopicName = (reason: string, topic: string): string =>
 /** The error a record's promise rejects with. The producer itself goes on: `fatal` is false. */
 export function deliveryError(failure: DeliveryFailure): MillraceError {
   const { topic, partition, definite, retriable } = failure;
-  const place = partition === undefined ? topic : `${topic}-${partition}`;
+  // Only a name that was refused can be too long to show.
+  const place = partition === undefined ? printable(topic, 249) : `${topic}-${partition}`;
   const certainty = definite ? "the record is not stored" : "the record may or may not be stored";
   const reason = failure.message === undefined ? "" : `: ${withTopicName(failure.message, topic)}`;
   return new MillraceError(failure.code, `${place}${reason} (${certainty})`, {

@@ -189,6 +189,15 @@ export class ProducerBatch {
     return [first, second];
   }
 
+  /** Returns a new builder with the same records, since a builder builds once. `built` is its result. */
+  copyBuilder(built: Uint8Array): RecordBatchBuilder {
+    const copy = new RecordBatchBuilder({ initialBytes: this.builder.sizeBytes });
+    for (const record of recordsOf(built, this.builder)) {
+      copy.append(record);
+    }
+    return copy;
+  }
+
   /** Fails the records whose time is late; the batch goes on for the others, and takes no more. */
   failLate(isLate: (sentMs: number) => boolean, error: MillraceError): void {
     const lateBefore = this.lateCount;

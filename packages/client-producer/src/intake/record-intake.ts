@@ -12,9 +12,11 @@ import {
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import type { Accumulator } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
+import { sizeProblem } from "../batches/record-size.js";
 import type { BufferSpace, SpaceWaiter } from "./buffer-space.js";
 import { choosePartition, type Partitioner } from "./partitioner.js";
 import { refuseAll, type SendCall } from "./send-calls.js";
+import { exceedsMetadata } from "./stale-metadata.js";
 import type { TakenRecord } from "./taken-record.js";
 
 /** More calls than this may not wait at once; each holds its records. */
@@ -27,8 +29,10 @@ export interface IntakeOptions {
   readonly partitioner: Partitioner;
   /** How long a record may wait, for metadata and room together. */
   readonly maxWaitMs: number;
+  /** The producer compresses records that exceed their topic's limit. */
+  readonly mayCompress: boolean;
   cachedTopic(name: string): TopicMetadata | undefined;
-  /** Tries until `signal` aborts; `onFailure` hears why it takes so long. */
+  /** Asks the cluster, past the cache. Tries until `signal` aborts; `onFailure` hears why it takes so long. */
   findTopic(
     name: string,
     search: { readonly signal: AbortSignalLike; onFailure(error: unknown): void },
@@ -73,6 +77,11 @@ export class RecordIntake {
     return this.#waiting.size;
   }
 
+  /** The topics whose metadata is being waited for. */
+  get awaitedTopics(): Iterable<string> {
+    return this.#lines.keys();
+  }
+
   /** Each of the call's records ends in a batch or is refused, perhaps before this returns. */
   submit(call: SendCall): void {
     const { topic } = call;
@@ -82,7 +91,7 @@ export class RecordIntake {
     }
     const line = this.#lines.get(topic);
     const metadata = line === undefined ? this.#options.cachedTopic(topic) : undefined;
-    if (metadata === undefined) {
+    if (metadata === undefined || call.some((record) => exceedsMetadata(record, metadata))) {
       this.#waitForTopic(call, line ?? this.#startSearch(topic));
     } else {
       this.#place(call, metadata);
@@ -173,13 +182,33 @@ export class RecordIntake {
 
   /** Puts the records into batches, until none is left or one has to wait for room. */
   #place(call: SendCall, topic: TopicMetadata): void {
-    for (let bytes = nextBytes(call, topic); bytes !== undefined; bytes = nextBytes(call, topic)) {
+    for (
+      let bytes = this.#nextBytes(call, topic);
+      bytes !== undefined;
+      bytes = this.#nextBytes(call, topic)
+    ) {
       if (!this.#options.space.tryReserve(bytes)) {
         this.#waitForRoom(call, topic, bytes);
         return;
       }
       this.#append(call, topic, bytes);
     }
+  }
+
+  /** At most this many bytes the next record takes that fits the topic; those that do not are refused. */
+  #nextBytes(call: SendCall, topic: TopicMetadata): number | undefined {
+    for (let { record } = call; record !== undefined; { record } = call) {
+      const bytes = RecordBatchBuilder.estimateBytes(record);
+      const problem =
+        bytes + RECORD_BATCH_HEADER_BYTES > topic.maxMessageBytes
+          ? sizeProblem(record, topic, this.#options.mayCompress)
+          : undefined;
+      if (problem === undefined) {
+        return bytes;
+      }
+      call.refused(problem);
+    }
+    return undefined;
   }
 
   #append(call: SendCall, topic: TopicMetadata, bytes: number): void {
@@ -210,7 +239,7 @@ export class RecordIntake {
       nextBytes: bytes,
       admit: () => {
         this.#append(call, topic, waiter.nextBytes ?? 0);
-        waiter.nextBytes = nextBytes(call, topic);
+        waiter.nextBytes = this.#nextBytes(call, topic);
         if (waiter.nextBytes === undefined) {
           this.#left(call);
         } else {
@@ -278,37 +307,6 @@ export class RecordIntake {
       refuseAll(call, waiting.error());
     }
   }
-}
-
-/** At most this many bytes the next record takes that fits the topic; those that do not are refused. */
-function nextBytes(call: SendCall, topic: TopicMetadata): number | undefined {
-  for (let { record } = call; record !== undefined; { record } = call) {
-    const bytes = RecordBatchBuilder.estimateBytes(record);
-    const problem =
-      topic.maxMessageBytes > 0 && bytes + RECORD_BATCH_HEADER_BYTES > topic.maxMessageBytes
-        ? sizeProblem(record, topic)
-        : undefined;
-    if (problem === undefined) {
-      return bytes;
-    }
-    call.refused(problem);
-  }
-  return undefined;
-}
-
-/** The estimate counts three bytes for each character: only a trial tells whether the record is too large. */
-function sizeProblem(record: TakenRecord, topic: TopicMetadata): MillraceError | undefined {
-  const trial = new RecordBatchBuilder();
-  trial.append(record);
-  if (trial.sizeBytes <= topic.maxMessageBytes) {
-    return undefined;
-  }
-  return deliveryError({
-    code: "RECORD_TOO_LARGE",
-    message: `the record takes ${trial.sizeBytes} bytes, the topic's max.message.bytes is ${topic.maxMessageBytes}`,
-    definite: true,
-    topic: topic.name,
-  });
 }
 
 /** `cause` is why the wait was in vain, as far as that is known. */

@@ -11,6 +11,8 @@ export interface SendCall {
   readonly topic: string;
   /** The one whose turn it is; undefined when all are in batches or refused. */
   readonly record: TakenRecord | undefined;
+  /** Whether `test` holds for one of the call's records. */
+  some(test: (record: TakenRecord) => boolean): boolean;
   /** `record` is the last one in `batch` so far. The next one's turn. */
   appended(batch: ProducerBatch): void;
   /** `record` was not buffered, and never will be. The next one's turn. */
@@ -49,6 +51,10 @@ export class SingleCall implements SendCall {
     this.resolve = resolve;
     this.reject = reject;
     this.record = record;
+  }
+
+  some(test: (record: TakenRecord) => boolean): boolean {
+    return this.record !== undefined && test(this.record);
   }
 
   appended(batch: ProducerBatch): void {
@@ -91,6 +97,10 @@ class ListCall implements SendCall {
 
   get record(): TakenRecord | undefined {
     return this.#part.records[this.#next];
+  }
+
+  some(test: (record: TakenRecord) => boolean): boolean {
+    return this.#part.records.some(test);
   }
 
   appended(batch: ProducerBatch): void {

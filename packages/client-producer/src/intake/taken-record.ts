@@ -1,7 +1,8 @@
 // A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's reach. Everything
 // behind this file relies on the types.
 
-import { isBytes, kindOf, nearestOf } from "@millrace/client-core";
+import { isBytes, kindOf } from "@millrace/client-core";
+import { nearMissOf } from "@millrace/client-core/internal";
 import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
@@ -39,7 +40,8 @@ export function takeRecord(input: ProducerRecord, nowMs: number, index?: number)
       throw mismatch("partition", "a number", partition);
     }
     if (!Number.isSafeInteger(timestamp) || timestamp < NO_TIMESTAMP) {
-      throw mismatch("timestamp", "milliseconds since 1970", timestamp);
+      const got = typeof timestamp === "number" ? timestamp : kindOf(timestamp);
+      throw new Misfit("timestamp", `expected whole milliseconds since 1970, got ${got}`);
     }
     checkNames(input);
     const taken = headers === undefined ? undefined : takeHeaders(headers);
@@ -65,7 +67,7 @@ function checkNames(input: ProducerRecord): void {
         continue;
     }
     const missing = optionalFields.filter((field) => input[field] === undefined);
-    const meant = nearestOf(name, missing);
+    const meant = nearMissOf(name, missing);
     if (meant !== undefined) {
       throw new Misfit(name, `unknown field; did you mean ${meant}?`);
     }
@@ -80,7 +82,7 @@ function takeHeaders(headers: NonNullable<ProducerRecord["headers"]>): RecordInp
   if (!Array.isArray(headers)) {
     throw mismatch("headers", "a list of { key, value }", headers);
   }
-  return headers.map(takeHeader);
+  return Array.from(headers, takeHeader);
 }
 
 function takeHeader(header: Header, index: number): Header {

@@ -34,14 +34,16 @@ const keyOf = (topic: string, partition: number | null): string => `${partition 
 export class DeliveryHealth {
   readonly #troubles = new Map<string, Trouble>();
 
+  /** Returns the time since the first failure in a row. */
   failed(
     topic: string,
     partition: number | null,
     failure: { error: unknown; nowMs: number },
-  ): void {
+  ): number {
     const key = keyOf(topic, partition);
     const sinceMs = this.#troubles.get(key)?.sinceMs ?? failure.nowMs;
     this.#troubles.set(key, { topic, partition, error: failure.error, sinceMs });
+    return failure.nowMs - sinceMs;
   }
 
   /** A batch of the partition is stored. Costs nothing while all is well. */
@@ -50,6 +52,11 @@ export class DeliveryHealth {
       this.#troubles.delete(keyOf(topic, partition));
       this.#troubles.delete(keyOf(topic, null));
     }
+  }
+
+  /** Ends a failure that will not be retried, or that is over without a delivery. */
+  forget(topic: string, partition: number | null): void {
+    this.#troubles.delete(keyOf(topic, partition));
   }
 
   /** @param waiting the topics whose records are still on their way: for others nothing is stalled any more */

@@ -16,6 +16,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerConfig } from "../producer-config.js";
 import type { MetricsRecorder } from "../producer-metrics.js";
 import type { BatchAcknowledgement } from "../producer-record.js";
+import { compress, needsCompression } from "./batch-compression.js";
 
 export type BatchOutcome =
   | { readonly batch: ProducerBatch; readonly acknowledgement: BatchAcknowledgement }
@@ -72,15 +73,13 @@ export class ProduceRequester {
   send(nodeId: number, batches: readonly ProducerBatch[]): void {
     this.#count(nodeId, 1);
     const before = this.#preparing.get(nodeId);
-    const needsTime =
-      this.#options.config.compression !== "none" &&
-      batches.some((batch) => batch.bytes === undefined);
+    const needsTime = batches.some((batch) => this.#needsCompression(batch));
     if (before === undefined && !needsTime) {
       this.#sendPrepared(nodeId, batches);
       return;
     }
     const turn = this.#prepareInTurn(before, batches).then(
-      () => this.#sendPrepared(nodeId, batches),
+      () => this.#sendFitting(nodeId, batches),
       (error: unknown) => this.#finish(nodeId, failAll(batches, "INVALID_RECORD", error)),
     );
     this.#preparing.set(nodeId, turn);
@@ -95,24 +94,49 @@ export class ProduceRequester {
     before: Promise<void> | undefined,
     batches: readonly ProducerBatch[],
   ): Promise<void> {
-    const { compute } = this.#options.client.runtime;
-    const { compression: codec, compressionLevel: level } = this.#options.config;
+    const { client, config } = this.#options;
+    const { compute } = client.runtime;
     // Compression may run beside what goes before; only the sending has to wait for it.
     await Promise.all([
       before,
       ...batches
-        .filter((batch) => batch.bytes === undefined)
-        .map(async (batch) => {
-          const sequence = batch.sequence;
-          batch.bytes = await batch.builder.buildCompressed({
-            compute,
-            codec,
-            level,
-            ...sequence,
-          });
-          batch.builtFor = sequence;
-        }),
+        .filter((batch) => this.#needsCompression(batch))
+        .map((batch) => compress(batch, config, { compute, maxBytes: this.#limitOf(batch) })),
     ]);
+  }
+
+  #needsCompression(batch: ProducerBatch): boolean {
+    const { config } = this.#options;
+    const mayCompress = config.compression !== "none" || config.compressToFit;
+    return mayCompress && needsCompression(batch, config, this.#limitOf(batch));
+  }
+
+  #limitOf({ topic }: ProducerBatch): number {
+    const known = this.#options.client.metadata.cachedTopic(topic);
+    return known?.maxMessageBytes || Number.POSITIVE_INFINITY;
+  }
+
+  /** Refuses single records that are still too large, so that they cannot fail a whole request. */
+  #sendFitting(nodeId: number, batches: readonly ProducerBatch[]): void {
+    const isTooLarge = (batch: ProducerBatch): boolean =>
+      batch.recordCount === 1 &&
+      batch.attempts === 1 &&
+      Math.min(batch.sizeBytes, batch.builder.sizeBytes) > this.#limitOf(batch);
+    const refused = batches.filter(isTooLarge).map((batch) => {
+      const message = `the record takes ${batch.sizeBytes} bytes after compression, the topic's max.message.bytes is ${this.#limitOf(batch)}`;
+      return { batch, error: new MillraceError("RECORD_TOO_LARGE", message) };
+    });
+    if (refused.length === batches.length) {
+      this.#finish(nodeId, refused);
+      return;
+    }
+    this.#sendPrepared(
+      nodeId,
+      batches.filter((batch) => !isTooLarge(batch)),
+    );
+    if (refused.length > 0) {
+      this.#options.onOutcomes(refused);
+    }
   }
 
   #sendPrepared(nodeId: number, batches: readonly ProducerBatch[]): void {

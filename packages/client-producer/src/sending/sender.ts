@@ -2,8 +2,9 @@
 // the metadata of its topics and the producer id fresh. Everything that happens - a new record, an answer, new
 // metadata, time - ends in `wake`, and one drain serves all that came up meanwhile.
 
-import { Backoff } from "@millrace/client-core";
-import { isMillraceError, type MillraceError, reasonOf } from "@millrace/protocol";
+import { Backoff, type TopicMetadata } from "@millrace/client-core";
+import { logRetry } from "@millrace/client-core/internal";
+import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { Accumulator, Leaders } from "../batches/accumulator.js";
 import { deliveryError } from "../batches/delivery-errors.js";
@@ -69,9 +70,23 @@ export class Sender {
     return this.#lastError;
   }
 
-  health(): ProducerHealth {
+  /** `awaitedTopics` are those whose records wait for metadata. */
+  health(awaitedTopics: Iterable<string>): ProducerHealth {
     const { accumulator, client } = this.#options;
-    return this.#health.read(accumulator.activeTopics(), client.runtime.clock.monotonicMs());
+    const waiting = new Set([...accumulator.activeTopics(), ...awaitedTopics]);
+    return this.#health.read(waiting, client.runtime.clock.monotonicMs());
+  }
+
+  /** Records wait for the metadata of a topic. The retry loop of the lookup logs the cause. */
+  lookupFailed(topic: string, error: unknown): void {
+    if (isRetriable(error)) {
+      const nowMs = this.#options.client.runtime.clock.monotonicMs();
+      this.#health.failed(topic, null, { error, nowMs });
+    }
+  }
+
+  lookupSucceeded(topic: string): void {
+    this.#health.forget(topic, null);
   }
 
   /** Looks after the batches soon: after the code that runs now, so that what it sends travels together. */
@@ -156,20 +171,52 @@ export class Sender {
         continue;
       }
       const { batch, error } = outcome;
-      this.#lastError = error;
-      this.#health.failed(batch.topic, batch.partition, { error, nowMs });
       const failure = {
         code: error.code,
         isRetriable: error.retriable,
         nowMs,
         retryDelayMs: (failures: number) => this.#backoff.delayMs(failures - 1),
       };
-      accumulator.attemptFailed(batch, failure, (definite) => failed(batch, error, definite));
+      const verdict = accumulator.attemptFailed(batch, failure, (definite) =>
+        failed(batch, error, definite),
+      );
+      if (verdict === "fail" && !error.retriable) {
+        this.#lastError = error;
+        this.#health.forget(batch.topic, batch.partition);
+      } else {
+        this.#retrying(batch.topic, batch.partition, error);
+      }
       if (error.refreshMetadata || metadataMayHelp.has(error.code)) {
         this.#start(this.#refreshTopic(batch.topic));
       }
     }
     this.wake();
+  }
+
+  /** Records a failed attempt for `health()`, for the log and for the delivery timeout. */
+  #retrying(topic: string, partition: number | null, error: unknown): void {
+    const { runtime } = this.#options.client;
+    this.#lastError = error;
+    const nowMs = runtime.clock.monotonicMs();
+    const forMs = this.#health.failed(topic, partition, { error, nowMs });
+    logRetry(runtime, { operation: "sending", topic, partition }, { error, forMs });
+  }
+
+  /** Fails the batches of partitions that are gone, and reports those that lack a leader. */
+  #judgeWaiting({ name, partitions }: TopicMetadata): void {
+    const { accumulator } = this.#options;
+    accumulator.failBeyond(name, partitions.length, (batch) => {
+      const message = `the topic was created again with partitions 0 to ${partitions.length - 1}; send the record again`;
+      const error = new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", message);
+      this.#health.forget(name, batch.partition);
+      return failed(batch, error, batch.takeBack());
+    });
+    const waiting = [...accumulator.batches()].filter(({ topic }) => topic === name);
+    for (const partition of new Set(waiting.map((batch) => batch.partition))) {
+      if (partitions[partition]?.leaderId === -1) {
+        this.#retrying(name, partition, new MillraceError("LEADER_NOT_AVAILABLE"));
+      }
+    }
   }
 
   /** Until the topic's metadata is there, or nothing of the topic waits any more. One at a time per topic. */
@@ -183,12 +230,12 @@ export class Sender {
       try {
         await client.metadata.refresh([topic]);
         const metadata = await client.metadata.topic(topic);
+        this.#judgeWaiting(metadata);
         if (metadata.partitions.every((partition) => partition.leaderId >= 0)) {
           break;
         }
       } catch (error) {
-        this.#lastError = error;
-        this.#health.failed(topic, null, { error, nowMs: client.runtime.clock.monotonicMs() });
+        this.#retrying(topic, null, error);
         if (!isRetriable(error)) {
           accumulator.failAll((batch) => failed(batch, error, batch.takeBack()), topic);
           break;
@@ -225,7 +272,7 @@ export class Sender {
       } catch (error) {
         this.#lastError = error;
         for (const topic of accumulator.activeTopics()) {
-          this.#health.failed(topic, null, { error, nowMs: client.runtime.clock.monotonicMs() });
+          this.#retrying(topic, null, error);
         }
         if (isRetriable(error)) {
           await client.runtime.clock.sleep(this.#backoff.delayMs(attempt));

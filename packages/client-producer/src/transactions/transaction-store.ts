@@ -7,6 +7,7 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { withTopicName } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
 import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
+import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
 
@@ -110,6 +111,23 @@ export class TransactionStore {
     records: readonly TakenRecord[],
     options: StoreOptions,
   ): Promise<ReadonlyMap<string, TopicMetadata>> {
+    const topics = await this.#lookUp(records, options);
+    const exceeding = records.filter((record) =>
+      exceedsMetadata(record, topics.get(record.topic) as TopicMetadata),
+    );
+    if (exceeding.length === 0) {
+      return topics;
+    }
+    const names = [...new Set(exceeding.map(({ topic }) => topic))];
+    // The cached limits decide only if the cluster cannot be asked.
+    await this.#client.metadata.refresh(names, { signal: options.signal }).catch(() => undefined);
+    return this.#lookUp(records, options);
+  }
+
+  async #lookUp(
+    records: readonly TakenRecord[],
+    options: StoreOptions,
+  ): Promise<ReadonlyMap<string, TopicMetadata>> {
     const { metadata } = this.#client;
     const patience = this.#patience(options);
     const timeoutMs = Math.min(TOPICS_TIMEOUT_MS, patience.timeoutMs);
@@ -131,7 +149,8 @@ export class TransactionStore {
   /** How long something may be tried again. */
   #patience({ giveUpAtMs, signal }: StoreOptions) {
     const { clock } = this.#client.runtime;
-    return { signal, timeoutMs: Math.max(0, giveUpAtMs - clock.monotonicMs()) };
+    const timeoutMs = Math.max(0, giveUpAtMs - clock.monotonicMs());
+    return { signal, timeoutMs, operation: "storing a transaction" };
   }
 
   #takeKnown({ timeoutMs }: { readonly timeoutMs: number }): Identity | undefined {
@@ -151,7 +170,11 @@ export class TransactionStore {
     };
     try {
       const { body } = await this.#client.retry(
-        () => this.#client.request("any", "initProducerId", request, { signal: options.signal }),
+        () =>
+          this.#client.request("any", "initProducerId", request, {
+            signal: options.signal,
+            followedBy: "endTxn",
+          }),
         this.#patience(options),
       );
       return { ...body, timeoutMs };
@@ -180,7 +203,11 @@ export class TransactionStore {
   ): Promise<void> {
     const { metadata } = this.#client;
     const { partitions, topicId } = await metadata.topic(topic, { signal });
-    const leaderId = partitions[partition]?.leaderId ?? -1;
+    const leaderId = partitions[partition]?.leaderId;
+    if (leaderId === undefined) {
+      const message = `${topic} was created again without partition ${partition}; run the transaction again`;
+      throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", message, { retriable: false });
+    }
     if (leaderId < 0) {
       throw new MillraceError("LEADER_NOT_AVAILABLE");
     }
@@ -188,7 +215,7 @@ export class TransactionStore {
       { nodeId: leaderId },
       "produce",
       { acks: -1, timeoutMs, partitions: [{ topicId, partition, recordsLength: bytes.length }] },
-      { records: [bytes], timeoutMs, signal },
+      { records: [bytes], timeoutMs, signal, followedBy: "endTxn" },
     );
     const [entry] = body.partitions;
     if (entry !== undefined && entry.currentLeader !== null) {
@@ -224,7 +251,7 @@ export class TransactionStore {
     try {
       const { body } = await this.#client.retry(
         () => this.#client.request("any", "endTxn", request),
-        { timeoutMs },
+        { timeoutMs, operation: "ending a transaction" },
       );
       if (body.producerEpoch >= 0) {
         this.#idle.push({ ...producer, producerEpoch: body.producerEpoch });

@@ -10,6 +10,7 @@ import {
   readOptions,
   withDefault,
 } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
@@ -83,7 +84,8 @@ export class Transactions {
     if (typeof callback !== "function") {
       throw argumentError("transaction: expected a function that gets the transaction, and sends");
     }
-    const { signal, timeoutMs } = readOptions(options, transactionOptions);
+    const warn = warnerOf(this.#client.runtime.logger);
+    const { signal, timeoutMs } = readOptions(options, transactionOptions, {}, warn);
     if (signal?.aborted) {
       throw nothingCommitted(abortedError(signal));
     }

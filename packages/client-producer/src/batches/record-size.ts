@@ -1,0 +1,46 @@
+// The size that a record may have, as the broker measures it: after compression, with a second
+// bound for the decompressed bytes.
+
+import type { TopicMetadata } from "@millrace/client-core";
+import {
+  type MillraceError,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  type RecordInput,
+} from "@millrace/protocol";
+import { deliveryError } from "./delivery-errors.js";
+
+/** The broker's bound for a decompressed batch. */
+const EXPANDED_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Returns the size of a batch with this record alone, if that exceeds the topic's limit. */
+export function excessiveBytes(record: RecordInput, topic: TopicMetadata): number | undefined {
+  const limit = topic.maxMessageBytes;
+  if (limit <= 0 || RecordBatchBuilder.estimateBytes(record) + RECORD_BATCH_HEADER_BYTES <= limit) {
+    return undefined;
+  }
+  // The estimate counts three bytes for each character, so only a trial is exact.
+  const trial = new RecordBatchBuilder();
+  trial.append(record);
+  return trial.sizeBytes > limit ? trial.sizeBytes : undefined;
+}
+
+/** Returns the error for a record that the topic refuses, however well it compresses. */
+export function sizeProblem(
+  record: RecordInput,
+  topic: TopicMetadata,
+  mayCompress: boolean,
+): MillraceError | undefined {
+  const bytes = excessiveBytes(record, topic);
+  const limit = topic.maxMessageBytes;
+  if (
+    bytes === undefined ||
+    (mayCompress && bytes - RECORD_BATCH_HEADER_BYTES <= EXPANDED_BYTES_MAX)
+  ) {
+    return undefined;
+  }
+  const message = mayCompress
+    ? `the record takes ${bytes} bytes before compression, and brokers decompress at most ${EXPANDED_BYTES_MAX}`
+    : `the record takes ${bytes} bytes, the topic's max.message.bytes is ${limit}`;
+  return deliveryError({ code: "RECORD_TOO_LARGE", message, definite: true, topic: topic.name });
+}

@@ -1,0 +1,52 @@
+// Compresses a batch with the producer's codec, or with the one that makes it fit its topic.
+
+import type { CompressionCodec, Compute } from "@millrace/runtime";
+import type { ProducerBatch } from "../batches/producer-batch.js";
+import type { ProducerConfig } from "../producer-config.js";
+
+interface Method {
+  readonly codec: CompressionCodec;
+  readonly level: number | undefined;
+}
+
+/** The order in which `compressToFit` tries. Every client reads gzip, so it comes first. */
+const fittingMethods: readonly Method[] = [
+  { codec: "gzip", level: 9 },
+  { codec: "zstd", level: 15 },
+  { codec: "lz4", level: undefined },
+  { codec: "snappy", level: undefined },
+];
+
+type Config = Pick<ProducerConfig, "compression" | "compressionLevel" | "compressToFit">;
+
+/** Whether the batch has to be compressed before it leaves. `maxBytes` is its topic's limit. */
+export function needsCompression(batch: ProducerBatch, config: Config, maxBytes: number): boolean {
+  return (
+    batch.bytes === undefined &&
+    (config.compression !== "none" || (config.compressToFit && batch.sizeBytes > maxBytes))
+  );
+}
+
+/** Sets `batch.bytes` to the first result that fits, or else to the smallest. */
+export async function compress(
+  batch: ProducerBatch,
+  config: Config,
+  { compute, maxBytes }: { readonly compute: Compute; readonly maxBytes: number },
+): Promise<void> {
+  const { sequence } = batch;
+  const methods = [
+    { codec: config.compression, level: config.compressionLevel },
+    ...(config.compressToFit ? fittingMethods : []),
+  ].filter(({ codec }) => codec !== "none" && compute.codecs.includes(codec));
+  let best: Uint8Array | undefined;
+  for (const method of methods) {
+    const builder = best === undefined ? batch.builder : batch.copyBuilder(best);
+    const bytes = await builder.buildCompressed({ compute, ...method, ...sequence });
+    best = best === undefined || bytes.length < best.length ? bytes : best;
+    if (best.length <= maxBytes) {
+      break;
+    }
+  }
+  batch.bytes = best;
+  batch.builtFor = sequence;
+}
