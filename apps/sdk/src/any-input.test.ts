@@ -45,13 +45,8 @@ describe("habits of kafkajs", () => {
       'brokers: unknown option; write bootstrap: "',
     ],
     [() => new Millrace(undefined as never), 'bootstrap: expected an address such as "ws://'],
-    [
-      () => new Millrace({ bootstrap: "a", ssl: true } as never),
-      "ssl: unknown option; write an address",
-    ],
     [() => new Millrace({ bootstrap: "a", logger: Math } as never), "logger: expected a logger"],
     [() => client.producer({ linger: 5 }), "linger: unknown option; did you mean lingerMs?"],
-    [() => client.producer({ clientId: "a" }), "clientId: unknown option; that is for the client"],
     [() => client.producer("good"), 'options: expected an object, got "good"'],
     [() => client.consumer({ topics: "a", fromBeginning: true }), 'write from: "earliest"'],
     [() => client.admin({ timeout: 5 }), "timeout: unknown option; did you mean timeoutMs?"],

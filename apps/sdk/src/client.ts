@@ -24,6 +24,7 @@ import {
   rule,
   textOf,
 } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
 import {
   type CloseOptions,
   closeOptions,
@@ -130,6 +131,8 @@ export abstract class Client implements AsyncDisposable {
     options: string | readonly string[] | MillraceOptions,
     createRuntime: RuntimeFactory,
   ) {
+    // The log is known only once the options are read.
+    const warnings: string[] = [];
     const {
       logger: given,
       runtime,
@@ -140,6 +143,7 @@ export abstract class Client implements AsyncDisposable {
       isObject(options) ? options : { bootstrap: options },
       millraceOptions,
       clusterClientHabits,
+      (message) => warnings.push(message),
     );
     if (runtime !== undefined && tls !== undefined) {
       throw new MillraceError(
@@ -159,6 +163,7 @@ export abstract class Client implements AsyncDisposable {
       ...rest,
       runtime: logger === undefined ? platform : { ...platform, logger },
     });
+    warnings.forEach(warnerOf(this.#cluster.runtime.logger));
     this.#tracing = tracing && {
       by: tracing,
       about: tracedClient(rest.bootstrap, rest.clientId),
@@ -205,7 +210,7 @@ export abstract class Client implements AsyncDisposable {
   consumer(options: ConsumerOptions): Consumer {
     this.#outlet ??= createOutlet({
       admin: () => this.admin(),
-      producer: () => this.#createProducer({}, true),
+      producer: (producerOptions) => this.#createProducer(producerOptions, true),
       cluster: this.#open,
     });
     const tracing = this.#tracing;
@@ -267,7 +272,7 @@ export abstract class Client implements AsyncDisposable {
    * hold.
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    const given = readOptions(options, closeOptions);
+    const given = readOptions(options, closeOptions, {}, warnerOf(this.#cluster.runtime.logger));
     this.#closed ??= this.#close(given);
     await this.#closed;
   }

@@ -1,15 +1,33 @@
-// How the consumers of a client write their dead letters: with a producer that is made when the first one is sent.
+// How the consumers of a client write their dead letters. Every record that a consumer can read
+// must fit: a large one is compressed, and if that is not enough the topic's limit is raised.
 
 import type { Admin } from "@millrace/client-admin";
-import type { DeadLetterOutlet } from "@millrace/client-consumer";
+import type { DeadLetter, DeadLetterOutlet } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
-import { isMillraceError } from "@millrace/protocol";
+import {
+  type ErrorName,
+  isMillraceError,
+  MAX_MESSAGE_BYTES_DEFAULT,
+  MillraceError,
+  RecordBatchBuilder,
+  reasonOf,
+} from "@millrace/protocol";
 
 const LIMIT = "max.message.bytes";
-const LIMIT_DEFAULT = 1_048_588;
 /** A dead letter is larger than its record by the headers that tell its story. */
 const STORY_BYTES = 16 * 1024;
+/** The time for one attempt. A consumer tries again by itself, and logs why it has to. */
+const ATTEMPT_MS = 10_000;
+
+const tooLarge: readonly ErrorName[] = [
+  "RECORD_TOO_LARGE",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+];
+
+const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>
+  isMillraceError(error) && codes.includes(error.code);
 
 interface Clients {
   admin(): Admin;
@@ -19,31 +37,80 @@ interface Clients {
 
 export function createOutlet(client: Clients): DeadLetterOutlet {
   let producer: Producer | undefined;
+  const write = (letter: DeadLetter): Promise<unknown> => {
+    producer ??= client.producer({
+      requestTimeoutMs: ATTEMPT_MS / 2,
+      deliveryTimeoutMs: ATTEMPT_MS,
+      compressToFit: true,
+    });
+    return producer.send(letter);
+  };
   return {
-    async prepare(topic, sources) {
-      const admin = client.admin();
-      const limits = await Promise.all(
-        sources.map(async (source) => {
-          const config = await admin.describeConfig({ topic: source }, { keys: [LIMIT] });
-          return Number(config.entries[0]?.value ?? LIMIT_DEFAULT);
-        }),
-      );
-      const bytes = Math.max(LIMIT_DEFAULT, ...limits) + STORY_BYTES;
+    prepare: (topic, sources) => createTopic(client, topic, sources),
+    async send(letter) {
       try {
-        await admin.createTopic(topic, { ifNotExists: true, config: { [LIMIT]: bytes } });
+        return await write(letter);
       } catch (error) {
-        // Who may not create it can write to one that is there.
-        if (!isMillraceError(error) || error.code !== "TOPIC_AUTHORIZATION_FAILED") {
+        if (hasCode(error, ...tooLarge)) {
+          await raiseLimit(client, letter);
+        } else if (hasCode(error, "UNKNOWN_TOPIC_OR_PARTITION")) {
+          await createTopic(client, letter.topic, []);
+        } else {
           throw error;
         }
-        await admin.describeTopic(topic).catch(() => Promise.reject(error));
+        return write(letter);
       }
-    },
-    send(letter) {
-      // A consumer tries again by itself, and says why it has to.
-      producer ??= client.producer({ requestTimeoutMs: 5_000, deliveryTimeoutMs: 10_000 });
-      return producer.send(letter);
     },
     results: (reader) => loadResults(client.cluster, reader),
   };
+}
+
+async function createTopic(
+  client: Clients,
+  topic: string,
+  sources: readonly string[],
+): Promise<void> {
+  const { cluster } = client;
+  const found = await cluster.retry(
+    () => Promise.all(sources.map((source) => cluster.metadata.topic(source))),
+    { timeoutMs: ATTEMPT_MS },
+  );
+  const limits = found.map(({ maxMessageBytes }) => maxMessageBytes);
+  const bytes = Math.max(MAX_MESSAGE_BYTES_DEFAULT, ...limits) + STORY_BYTES;
+  const admin = client.admin();
+  try {
+    await admin.createTopic(topic, { ifNotExists: true, config: { [LIMIT]: bytes } });
+  } catch (error) {
+    // A user that may not create the topic can still write to an existing one.
+    if (!hasCode(error, "TOPIC_AUTHORIZATION_FAILED")) {
+      throw error;
+    }
+    await admin.describeTopic(topic).catch(() => Promise.reject(error));
+  }
+}
+
+/** @throws MillraceError `RECORD_TOO_LARGE`, which names the limit for an operator to set */
+async function raiseLimit(client: Clients, letter: DeadLetter): Promise<void> {
+  const { topic } = letter;
+  const { metadata, runtime } = client.cluster;
+  const bytes = RecordBatchBuilder.estimateBytes(letter) + STORY_BYTES;
+  await metadata.refresh([topic]);
+  if ((await metadata.topic(topic)).maxMessageBytes >= bytes) {
+    return;
+  }
+  try {
+    await client
+      .admin()
+      .alterConfig({ topic }, { set: { [LIMIT]: bytes } }, { timeoutMs: ATTEMPT_MS });
+  } catch (cause) {
+    throw new MillraceError(
+      "RECORD_TOO_LARGE",
+      `a dead letter does not fit into ${topic}; set the topic's ${LIMIT} to ${bytes}, which this client cannot do (${reasonOf(cause)})`,
+      { cause, details: { topic, maxMessageBytes: bytes } },
+    );
+  }
+  runtime.logger.warn(
+    { topic, bytes },
+    `raised ${LIMIT} of the dead-letter topic for a large record`,
+  );
 }

@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+import { describeCauses } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
@@ -189,7 +190,8 @@ async function ended<T>(span: Span, work: () => T | Promise<T>): Promise<T> {
     const type = [code, name].find((each) => typeof each === "string") as string | undefined;
     span.recordException(error instanceof Error ? error : reasonOf(error));
     span.setAttribute("error.type", type ?? "_OTHER");
-    span.setStatus({ code: SpanStatusCode.ERROR, message: reasonOf(error) });
+    const message = [reasonOf(error), ...describeCauses(error)].join("; caused by ");
+    span.setStatus({ code: SpanStatusCode.ERROR, message });
     throw error;
   } finally {
     span.end();

@@ -9,6 +9,7 @@ import {
   type TopicPartition,
 } from "@millrace/protocol";
 import { ConsumerRecord } from "./consumer-record.js";
+import { isForOtherGroup } from "./replay-target.js";
 
 /** Records that cannot be read: from `offset` to the end of their batch. */
 export interface CorruptRange extends TopicPartition {
@@ -30,6 +31,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
   readonly highWatermark: Offset;
   readonly #batch: RecordBatch;
   readonly #onCorrupt: OnCorrupt;
+  readonly #groupId: string | undefined;
 
   /** @internal */
   constructor(
@@ -41,6 +43,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
     },
     batch: RecordBatch,
     onCorrupt: OnCorrupt,
+    groupId?: string,
   ) {
     this.topic = place.topic;
     this.partition = place.partition;
@@ -49,6 +52,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
     this.highWatermark = place.highWatermark;
     this.#batch = batch;
     this.#onCorrupt = onCorrupt;
+    this.#groupId = groupId;
   }
 
   /** Records in the batch; those left out at its beginning included. */
@@ -64,7 +68,12 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
   /** @throws MillraceError `CORRUPT_RECORD` unless the consumer skips what it cannot read. */
   [Symbol.iterator](): IterableIterator<ConsumerRecord> {
     const { header, payload } = this.#batch;
-    return new BatchRecords(this, new RecordWalker(header, payload), this.#onCorrupt);
+    return new BatchRecords(
+      this,
+      new RecordWalker(header, payload),
+      this.#onCorrupt,
+      this.#groupId,
+    );
   }
 }
 
@@ -72,12 +81,19 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
   readonly #batch: ConsumerBatch;
   readonly #walker: RecordWalker;
   readonly #onCorrupt: OnCorrupt;
+  readonly #groupId: string | undefined;
   #isSkipped = false;
 
-  constructor(batch: ConsumerBatch, walker: RecordWalker, onCorrupt: OnCorrupt) {
+  constructor(
+    batch: ConsumerBatch,
+    walker: RecordWalker,
+    onCorrupt: OnCorrupt,
+    groupId: string | undefined,
+  ) {
     this.#batch = batch;
     this.#walker = walker;
     this.#onCorrupt = onCorrupt;
+    this.#groupId = groupId;
   }
 
   [Symbol.iterator](): this {
@@ -92,7 +108,9 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
         if (!walker.next()) {
           break;
         }
-        if (walker.offset >= batch.firstOffset) {
+        const isForOthers =
+          this.#groupId !== undefined && isForOtherGroup(walker, batch.topic, this.#groupId);
+        if (walker.offset >= batch.firstOffset && !isForOthers) {
           return { done: false, value: new ConsumerRecord(batch, walker) };
         }
       } catch (error) {

@@ -13,8 +13,7 @@ describe("consumer options", () => {
     [{ topics: [] }, "topics: expected at least one topic to read"],
     [{ topics: "t", partitions: [{ topic: "t", partition: 0 }] }, "expected only one of them"],
     [{ topics: ["t", 5] }, "topics[1]: expected a topic's name, got 5"],
-    [{ partitions: [0] }, "partitions[0]: expected { topic, partition, offset }, got 0"],
-    [{ partitions: [{ topic: "t", partition: 0, next_offset: 7 }] }, "next_offset: unknown option"],
+    [{ partitions: [0] }, "partitions[0]: expected { topic, partition, offset, topicId }, got 0"],
     [
       { partitions: [0, 0].map((partition) => ({ topic: "t", partition })) },
       "partitions: t-0 is named twice",
@@ -27,8 +26,6 @@ describe("consumer options", () => {
     [{ topic: "t" }, "topic: unknown option; did you mean topics?"],
     [{ topics: "t", fromBeginning: true }, 'fromBeginning: unknown option; write from: "earliest"'],
     [{ topics: "t", groupId: "g" }, 'groupId: unknown option; write group: "..."'],
-    [{ topics: "t", eachMessage: () => {} }, "write run(async (record) => { ... })"],
-    [{ topics: "t", bootstrap: "x" }, "bootstrap: unknown option; that is for the client"],
   ])("refuses %o and says what to write", (options, message) => {
     expect(() => consumerWith(options)).toThrow(message);
   });
@@ -36,7 +33,6 @@ describe("consumer options", () => {
   it("refuses what run and loops cannot take", async () => {
     const { consumer } = create();
     const run = consumer.run.bind(consumer) as (...given: unknown[]) => Promise<void>;
-    await expect(run({ eachMessage: () => {} })).rejects.toThrow("handler: expected a function");
     await expect(run(() => {}, { concurency: 2 })).rejects.toThrow("did you mean concurrency?");
     await expect(run(() => {}, { concurrency: 0 })).rejects.toMatchObject({
       code: "INVALID_CONFIG_VALUE",

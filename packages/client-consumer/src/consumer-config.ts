@@ -8,11 +8,11 @@ import {
   listOf,
   mismatch,
   type OptionTable,
+  objectOf,
   objectWith,
   oneOf,
   optional,
   type Rule,
-  readOptions,
   readOptionsAndClient,
   refusal,
   rule,
@@ -53,14 +53,16 @@ export interface ConsumerOptions extends GroupOptions {
   /**
    * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive from now on),
    * `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }` (the last n of each partition).
-   * Partitions added later begin at their earliest record. Default `"latest"`.
+   * It holds for a group's very first start only. Partitions and topics that appear later begin at
+   * their earliest record. Default `"latest"`.
    */
   readonly from?: StartPosition | undefined;
   /**
-   * When the position is not in the log (any more). `"earliest"` skips nothing that is still there: where retention has
-   * passed the position, or the topic was created again, reading goes on at the log's first record, and the event `gap`
-   * and a warning say what is lost; a position behind the log's end is an error. `"latest"` goes to the log's end in each
-   * of these cases, `"fail"` ends the loop with `OFFSET_OUT_OF_RANGE`. Default `"earliest"`, whatever `from` says.
+   * What happens when the position is not in the log. By default nothing that is still there is
+   * skipped: where retention has passed the position, or the topic was created again, reading goes
+   * on at the log's first record, and the event `gap` and a warning report the loss; a position
+   * behind the log's end ends the loop with `OFFSET_OUT_OF_RANGE`. In all these cases `"earliest"`
+   * goes to the log's first record, `"latest"` goes to its end, and `"fail"` ends the loop.
    */
   readonly onOutOfRange?: "earliest" | "latest" | "fail" | undefined;
   /**
@@ -130,13 +132,6 @@ const assignedPartition = {
   topicId: optional(rule<string>("a topic's id", (value) => typeof value === "string")),
 } satisfies OptionTable<AssignedPartition>;
 
-const partition: Rule<AssignedPartition> = (value, option) => {
-  if (typeof value !== "object" || value === null) {
-    throw refusal(mismatch(option, "{ topic, partition, offset }", value));
-  }
-  return readOptions(value, assignedPartition);
-};
-
 /** As the protocol says them. */
 export const isolationLevels = { committed: 1, uncommitted: 0 } as const;
 
@@ -148,9 +143,9 @@ export const consumerOptions = {
     rule<AroundAttempt>("a function", (value) => typeof value === "function"),
   ),
   topics: optional(topics),
-  partitions: optional(listOf(partition)),
+  partitions: optional(listOf(objectOf<AssignedPartition>(assignedPartition))),
   from: withDefault(startPosition, "latest"),
-  onOutOfRange: withDefault(oneOf("earliest", "latest", "fail"), "earliest"),
+  onOutOfRange: optional(oneOf("earliest", "latest", "fail")),
   isolation: withDefault(oneOf("committed", "uncommitted"), "committed"),
   onCorrupt: withDefault(oneOf("fail", "skip"), "fail"),
   checkCrcs: withDefault(trueOrFalse, true),

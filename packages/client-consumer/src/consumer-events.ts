@@ -1,5 +1,6 @@
 // What a consumer tells its user beside records, and who listens.
 
+import { describeError } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
 import type { ConsumerHealth } from "./partitions/consumer-health.js";
@@ -119,7 +120,7 @@ export class EventListeners {
         (listener as Listener<Name>)(event);
       } catch (error) {
         this.#logger.error(
-          { event: name, error: String(error) },
+          { event: name, error: describeError(error) },
           "a listener of the consumer threw",
         );
       }

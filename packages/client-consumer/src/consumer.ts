@@ -1,6 +1,7 @@
 // What users hold: an async iterable of records, and where it stands. Wires the parts together and decides what an
 // error of a partition means for the consumer.
 
+import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, Offset, TopicPartition } from "@millrace/protocol";
 import type { ClusterPort } from "./cluster-port.js";
 import type { ConsumerBatch } from "./consumer-batch.js";
@@ -14,6 +15,7 @@ import { type ConsumerEvents, EventListeners } from "./consumer-events.js";
 import type { ConsumerRecord } from "./consumer-record.js";
 import { Fetcher } from "./fetching/fetcher.js";
 import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
+import { matchesPattern } from "./group-options.js";
 import { type CommittedPosition, noGroup } from "./groups/committer.js";
 import { Group } from "./groups/group.js";
 import { ChosenPartitions } from "./partitions/assignment.js";
@@ -26,6 +28,7 @@ import {
 } from "./partitions/offset-query.js";
 import { fatalError, mayPass } from "./partitions/partition-failure.js";
 import type { PartitionState } from "./partitions/partition-state.js";
+import { Pauses } from "./partitions/pauses.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import { Subscription } from "./partitions/subscription.js";
 import { Readiness } from "./readiness.js";
@@ -55,6 +58,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   readonly #fetcher: Fetcher;
   readonly #readiness: Readiness;
   #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
+  readonly #pauses = new Pauses();
   #hasStarted = false;
   #closing: Promise<void> | undefined;
 
@@ -73,11 +77,13 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
       ...this.#config,
       compute: runtime.compute,
       buffer: this.#buffer,
+      groupId: config.group?.id,
       onGap: (gap) => this.#events.tellGap(gap),
     });
     this.#delivery = new Delivery({
       reader: this.#reader,
       clock: runtime.clock,
+      warn: warnerOf(runtime.logger),
       onDemand: () => {
         this.#group?.membership.readerCame();
         this.#start();
@@ -90,6 +96,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
       source: this.#group ?? new ChosenPartitions(this.#config),
       client: this.#client,
       config: this.#config,
+      isPaused: (partition) => this.#pauses.has(partition),
       onChanged: () => this.#partitionsChanged(),
       onGap: (gap) => this.#events.tellGap(gap),
       discard: (state) => this.#buffer.discard(state),
@@ -171,25 +178,25 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return [...this.#subscription.states()].map(({ topic, partition }) => ({ topic, partition }));
   }
 
-  /** The next record to be handed out; undefined while the start is not known. */
+  /** The next record to be handed out; undefined while the start is not known, or another member has the partition. */
   position(topic: string, partition: number): Offset | undefined {
-    const state = this.#subscription.state(topic, partition);
-    return state.isStarted ? state.position : undefined;
+    const state = this.#stateIfHeld({ topic, partition });
+    return state?.isStarted ? state.position : undefined;
   }
 
-  /** What comes next after the last record processed; undefined while the start is not known. */
+  /** What comes next after the last record processed; undefined while the start is not known, or another member has the partition. */
   processedPosition(topic: string, partition: number): Offset | undefined {
-    const state = this.#subscription.state(topic, partition);
-    return state.isStarted ? state.processedPosition : undefined;
+    const state = this.#stateIfHeld({ topic, partition });
+    return state?.isStarted ? state.processedPosition : undefined;
   }
 
   /** The next record to be handed out, for all partitions whose start is known. */
-  positions(): PartitionOffset[] {
+  positions(): Required<PartitionOffset>[] {
     return this.#offsets(({ position }) => position);
   }
 
   /** Where to begin again without losing or repeating anything: keep these, and pass them as `partitions`, or each to `seek`. */
-  processedPositions(): PartitionOffset[] {
+  processedPositions(): Required<PartitionOffset>[] {
     return this.#offsets(({ processedPosition }) => processedPosition);
   }
 
@@ -207,23 +214,24 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     this.#wakeAll();
   }
 
-  /** Hands out nothing more of these partitions (default: of any) until `resume`; what was fetched is kept. */
-  pause(partitions: readonly TopicPartition[] = this.partitions()): void {
-    for (const { topic, partition } of partitions) {
-      this.#subscription.state(topic, partition).isPausedByUser = true;
-    }
+  /**
+   * Hands out nothing more of these partitions until `resume`; what was fetched is kept. Without an
+   * argument it pauses the consumer, including partitions that it gets later. In a group, a named
+   * partition stays paused when it leaves and comes back.
+   * @throws MillraceError `INVALID_ARGUMENT` for a partition that the consumer never reads
+   */
+  pause(partitions?: readonly TopicPartition[]): void {
+    this.#setPaused(true, partitions);
     this.#run?.run.wake();
   }
 
-  /** Undoes `pause`; without an argument for all partitions. */
-  resume(partitions: readonly TopicPartition[] = this.partitions()): void {
-    for (const { topic, partition } of partitions) {
-      this.#subscription.state(topic, partition).isPausedByUser = false;
-    }
+  /** Undoes `pause`; without an argument every pause. @throws MillraceError as `pause` */
+  resume(partitions?: readonly TopicPartition[]): void {
+    this.#setPaused(false, partitions);
     this.#wakeAll();
   }
 
-  /** Partitions that are paused. */
+  /** The paused ones among `partitions()`. */
   paused(): TopicPartition[] {
     return [...this.#subscription.states()]
       .filter((state) => state.isPausedByUser)
@@ -245,17 +253,25 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Asks the leaders where the partitions end: behind the last record that consumers can see.
    * @throws MillraceError what the request throws
    */
-  async endOffsets(): Promise<PartitionOffset[]> {
+  async endOffsets(): Promise<Required<PartitionOffset>[]> {
     await this.ready();
-    return queryEndOffsets(this.#client, this.#config, [...this.#subscription.states()]);
+    try {
+      return await queryEndOffsets(this.#client, this.#config, [...this.#subscription.states()]);
+    } catch (error) {
+      // A leader may have moved. The next call then asks the new one.
+      this.#subscription.update();
+      throw error;
+    }
   }
 
   /** How far behind each partition's end the consumer is. @throws MillraceError as `endOffsets` */
   async lag(): Promise<PartitionLag[]> {
     const ends = await this.endOffsets();
-    return ends.map((end) =>
-      lagOf(end, this.#subscription.state(end.topic, end.partition).position),
-    );
+    return ends.flatMap((end) => {
+      // The partition may have gone while the leaders were asked.
+      const state = this.#subscription.find(end.topic, end.partition);
+      return state === undefined ? [] : lagOf(end, state.position);
+    });
   }
 
   /**
@@ -306,7 +322,30 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     }
   }
 
-  #offsets(offsetOf: (state: PartitionState) => Offset): PartitionOffset[] {
+  #setPaused(isPaused: boolean, partitions: readonly TopicPartition[] | undefined): void {
+    // All partitions are checked before one is changed.
+    const states =
+      partitions?.map((each) => this.#stateIfHeld(each)) ?? this.#subscription.states();
+    this.#pauses.set(isPaused, partitions);
+    for (const state of states) {
+      if (state !== undefined) {
+        state.isPausedByUser = isPaused;
+      }
+    }
+  }
+
+  /**
+   * A group moves partitions at any time, so a member may name any partition of its topics.
+   * @throws MillraceError `INVALID_ARGUMENT` for other partitions that the consumer does not read
+   */
+  #stateIfHeld({ partition, topic }: TopicPartition): PartitionState | undefined {
+    const { group, topics } = this.#config;
+    return group !== undefined && (topics.includes(topic) || matchesPattern(group, topic))
+      ? this.#subscription.find(topic, partition)
+      : this.#subscription.state(topic, partition);
+  }
+
+  #offsets(offsetOf: (state: PartitionState) => Offset): Required<PartitionOffset>[] {
     const started = [...this.#subscription.states()].filter((state) => state.isStarted);
     return started.map((state) => {
       const { topic, topicId, partition } = state;

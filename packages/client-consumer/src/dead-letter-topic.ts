@@ -1,11 +1,20 @@
 // The records of a dead-letter topic, and which of them are done with: a group of their own remembers it.
 
-import { type ClusterClient, errorFromItem, throwIfAborted } from "@millrace/client-core";
-import { decodeOffsetProgress, encodeOffsetProgress, type ResponseOf } from "@millrace/protocol";
-import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
+import {
+  AbortSource,
+  type ClusterClient,
+  onAbort,
+  throwIfAborted,
+  underSignal,
+} from "@millrace/client-core";
+import type { Offset } from "@millrace/protocol";
+import { type AbortSignalLike, createTextDecoder, type Timer } from "@millrace/runtime";
 import { Consumer } from "./consumer.js";
 import type { ConsumerRecord } from "./consumer-record.js";
-import { type DeadLetter, deadLetterHeaders } from "./reading/dead-letters.js";
+import { DeadLetterMarks, type Span, type Spans } from "./dead-letter-marks.js";
+import type { PartitionOffset } from "./partitions/offset-query.js";
+import { type DeadLetter, deadLetterHeaders, originalHeaders } from "./reading/dead-letters.js";
+import { replayTargetHeader } from "./replay-target.js";
 
 const decoder = createTextDecoder();
 
@@ -26,14 +35,20 @@ export interface FailedRecord {
   readonly failedAtMs: number;
 }
 
-const stories = new Set<string>(Object.values(deadLetterHeaders));
-
 /**
  * What to send to process it again: the record as it was, to `topic`. It has a new time: with the old one, the retention of a
- * quiet topic would take it at once.
+ * quiet topic would take it at once. Send it with a producer that has `compressToFit`.
+ *
+ * With `options.group`, members of other groups pass over the record. Consumers without a group
+ * and Kafka's clients still get it.
  */
-export function originalOf({ record }: FailedRecord, topic: string): Omit<DeadLetter, "timestamp"> {
-  const headers = record.headers.filter(({ key }) => !stories.has(key));
+export function originalOf(
+  { record }: FailedRecord,
+  topic: string,
+  options?: { readonly group?: string | undefined },
+): Omit<DeadLetter, "timestamp"> {
+  const target = options?.group === undefined ? [] : [replayTargetHeader(topic, options.group)];
+  const headers = [...originalHeaders(record), ...target];
   return { topic, key: record.key, value: record.value, headers };
 }
 
@@ -51,59 +66,67 @@ const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 export const kindOfFailure = (cause: string): string =>
   cause.replace(numbers, (_, code?: string) => code ?? "#");
 
-/** More than this many ranges between open letters do not fit beside an offset. */
-const RANGES_MAX = 2_500;
+/** A letter is larger than its record, which may be as large as a consumer reads by default. */
+const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
+/** The last offsets of a partition may hold no record, so reading also looks for its end by time. */
+const END_CHECK_MS = 20;
 
-const groupOf = (topic: string): string => `millrace-dead-letters-${topic}`;
-
-type Offsets = ResponseOf<"offsetFetch">["partitions"];
+/** A letter that was open when it was read. */
+interface Entry {
+  readonly letter: FailedRecord;
+  /** Its offset and the offsets without a record before it, so that neighbours' marks join. */
+  readonly span: Span;
+}
 
 /** What was in a dead-letter topic when it was read, and what is done with. */
 export class DeadLetterTopic {
-  readonly #client: ClusterClient;
-  readonly #topic: string;
-  readonly #all: readonly FailedRecord[];
-  readonly #done: Set<string>;
+  readonly #marks: DeadLetterMarks;
+  /** The letters of each failure. */
+  readonly #byStory = new Map<string, Entry[]>();
+  #hasRecords = false;
+  #hasOrigin = false;
 
-  private constructor(
-    client: ClusterClient,
-    topic: string,
-    all: readonly FailedRecord[],
-    done: Set<string>,
-  ) {
-    this.#client = client;
-    this.#topic = topic;
-    this.#all = all;
-    this.#done = done;
+  private constructor(marks: DeadLetterMarks) {
+    this.#marks = marks;
   }
 
-  /** Reads all of it. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
+  /** Reads the open letters. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
   static async read(
     client: ClusterClient,
     topic: string,
     signal?: AbortSignalLike | undefined,
   ): Promise<DeadLetterTopic> {
-    const all: FailedRecord[] = [];
-    await using consumer = new Consumer({ client, topics: topic, from: "earliest" });
-    const ends = (await consumer.endOffsets()).map((end) => [end.partition, end.offset] as const);
-    const isAtEnd = (): boolean =>
-      ends.every(([partition, end]) => (consumer.position(topic, partition) ?? 0) >= end);
-    for await (const record of isAtEnd() ? [] : consumer.records({ signal })) {
-      all.push(letterOf(record.copy()));
-      if (isAtEnd()) {
-        break;
+    await using consumer = new Consumer({
+      client,
+      topics: topic,
+      from: "earliest",
+      maxDecompressedBytes: DECOMPRESSED_BYTES_MAX,
+    });
+    const ends = await client.retry(() => underSignal(consumer.endOffsets(), signal), {
+      timeoutMs: client.requestTimeoutMs,
+      signal,
+    });
+    const marks = new DeadLetterMarks(client, await client.metadata.topic(topic, { signal }));
+    await marks.load(signal);
+    for (const { offset: end, partition } of ends) {
+      const start = Math.min(marks.firstOpen(partition), end);
+      if (start > (consumer.position(topic, partition) ?? 0)) {
+        consumer.seek(topic, partition, start);
       }
     }
-    throwIfAborted(signal);
-    const { partitions } = await atCoordinator(client, topic, (nodeId, groupId) =>
-      client.request({ nodeId }, "offsetFetch", { groupId, partitions: null, withProgress: true }),
-    );
-    return new DeadLetterTopic(client, topic, all, doneIn(all, partitions));
+    const letters = new DeadLetterTopic(marks);
+    const readTo = new Map<number, Offset>();
+    await readToEnds(consumer, { client, ends, signal }, (record) => {
+      const { offset, partition } = record;
+      letters.#take(record, { from: readTo.get(partition) ?? 0, to: offset + 1 });
+      readTo.set(partition, offset + 1);
+    });
+    return letters;
   }
 
   /** It has records, and none of them says where it failed: something else is in this topic. */
   get isForeign(): boolean {
-    return this.#all.length > 0 && this.#all.every(({ origin }) => origin === undefined);
+    return this.#hasRecords && !this.#hasOrigin;
   }
 
   /**
@@ -111,56 +134,91 @@ export class DeadLetterTopic {
    * between, is there once.
    */
   get open(): readonly FailedRecord[] {
-    const open = this.#all
-      .filter((letter) => !this.#done.has(nameOf(letter.record)))
+    const isOpen = ({ letter: { record } }: Entry): boolean =>
+      !this.#marks.isDone(record.partition, record.offset);
+    return [...this.#byStory.values()]
+      .flatMap((entries) => entries.findLast(isOpen)?.letter ?? [])
       .sort((one, other) => one.failedAtMs - other.failedAtMs);
-    return [...new Map(open.map((letter) => [storyOf(letter), letter])).values()];
   }
 
-  /** These are done with, for good, for everybody who looks at this topic. */
+  /**
+   * Checks that `finish` can store the marks of these letters. Call it before they are sent again.
+   * @throws MillraceError `OFFSET_METADATA_TOO_LARGE` when finished and open letters of a partition
+   *   would alternate more than about 21,000 times
+   */
+  checkFinish(letters: readonly FailedRecord[]): void {
+    this.#marks.check(this.#spansOf(letters));
+  }
+
+  /**
+   * Marks these letters as done, permanently and for every reader of this topic.
+   * @throws MillraceError as `checkFinish`; no letter is marked then
+   */
   async finish(letters: readonly FailedRecord[]): Promise<void> {
-    const failures = new Set(letters.map(storyOf));
-    const finished = this.#all.filter((letter) => failures.has(storyOf(letter)));
-    for (const { record } of finished) {
-      this.#done.add(nameOf(record));
-    }
-    const { topicId } = await this.#client.metadata.topic(this.#topic);
-    const changed = new Set(finished.map(({ record }) => record.partition));
-    const partitions = [...changed].map((partition) => ({
-      topicId,
-      partition,
-      epoch: -1,
-      leaderEpoch: -1,
-      metadata: null,
-      ...this.#progressOf(partition),
-    }));
-    const answer = await atCoordinator(this.#client, this.#topic, (nodeId, groupId) =>
-      this.#client.request({ nodeId }, "offsetCommit", { groupId, memberId: null, partitions }),
-    );
-    const refused = answer.partitions.find(({ errorCode }) => errorCode !== 0);
-    if (refused !== undefined) {
-      throw errorFromItem(refused);
+    await this.#marks.add(this.#spansOf(letters));
+  }
+
+  #take(record: ConsumerRecord, span: Span): void {
+    this.#hasRecords = true;
+    this.#hasOrigin ||= record.header(deadLetterHeaders.topic) !== null;
+    if (!this.#marks.isDone(record.partition, record.offset)) {
+      const letter = letterOf(record.copy());
+      append(this.#byStory, storyOf(letter), { letter, span });
     }
   }
 
-  #progressOf(partition: number): { offset: number; progress: Uint8Array | null } {
-    const records = this.#all
-      .map(({ record }) => record)
-      .filter((record) => record.partition === partition)
-      .sort((one, other) => one.offset - other.offset);
-    const firstOpen = records.find((record) => !this.#done.has(nameOf(record)));
-    const start = firstOpen?.offset ?? (records.at(-1)?.offset ?? -1) + 1;
-    const done: { open: number; done: number }[] = [];
-    let at = start;
-    for (const record of records) {
-      if (record.offset > start && this.#done.has(nameOf(record)) && done.length < RANGES_MAX) {
-        done.push({ open: record.offset - at, done: 1 });
-        at = record.offset + 1;
-      }
+  #spansOf(letters: readonly FailedRecord[]): Spans {
+    const spans = new Map<number, Span[]>();
+    for (const { letter, span } of letters.flatMap(
+      (each) => this.#byStory.get(storyOf(each)) ?? [],
+    )) {
+      append(spans, letter.record.partition, span);
     }
-    const progress = { done, attempts: [], isRunning: false };
-    return { offset: start, progress: done.length === 0 ? null : encodeOffsetProgress(progress) };
+    return spans;
   }
+}
+
+function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  const list = lists.get(key) ?? [];
+  lists.set(key, list);
+  list.push(item);
+}
+
+/** Hands each record to `take` until the consumer has passed all `ends`. */
+async function readToEnds(
+  consumer: Consumer,
+  options: {
+    readonly client: ClusterClient;
+    readonly ends: readonly PartitionOffset[];
+    readonly signal: AbortSignalLike | undefined;
+  },
+  take: (record: ConsumerRecord) => void,
+): Promise<void> {
+  const { client, ends, signal } = options;
+  const stop = new AbortSource();
+  const stopAtEnd = (): void => {
+    if (ends.every((end) => (consumer.position(end.topic, end.partition) ?? 0) >= end.offset)) {
+      stop.abort("the end is reached");
+    }
+  };
+  let timer: Timer | undefined;
+  const watch = (): void => {
+    stopAtEnd();
+    timer = client.runtime.clock.setTimer(END_CHECK_MS, watch);
+  };
+  throwIfAborted(signal);
+  const stopListening = onAbort(signal, () => stop.abort(signal?.reason));
+  try {
+    watch();
+    for await (const record of consumer.records({ signal: stop.signal })) {
+      take(record);
+      stopAtEnd();
+    }
+  } finally {
+    timer?.cancel();
+    stopListening();
+  }
+  throwIfAborted(signal);
 }
 
 function letterOf(record: ConsumerRecord): FailedRecord {
@@ -188,49 +246,12 @@ function letterOf(record: ConsumerRecord): FailedRecord {
   };
 }
 
-function doneIn(all: readonly FailedRecord[], offsets: Offsets): Set<string> {
-  const done = new Set<string>();
-  for (const { offset: committed, partition, progress } of offsets) {
-    const ranges = progress === null ? [] : decodeOffsetProgress(progress).done;
-    let at = committed;
-    const spans = ranges.map((range) => {
-      const from = at + range.open;
-      at = from + range.done;
-      return { from, to: at };
-    });
-    for (const { record } of all) {
-      const { offset } = record;
-      const isDone =
-        offset < committed || spans.some(({ from, to }) => offset >= from && offset < to);
-      if (record.partition === partition && isDone) {
-        done.add(nameOf(record));
-      }
-    }
-  }
-  return done;
-}
-
-/** The same for two dead letters of one failure. */
-const storyOf = ({ group, origin, record }: FailedRecord): string =>
-  origin === undefined ? nameOf(record) : JSON.stringify([group, origin]);
-
-const nameOf = ({ offset, partition }: ConsumerRecord): string => `${partition}@${offset}`;
-
-function atCoordinator<Body>(
-  client: ClusterClient,
-  topic: string,
-  ask: (nodeId: number, groupId: string) => Promise<{ readonly body: Body }>,
-): Promise<Body> {
-  const groupId = groupOf(topic);
-  return client.retry(
-    async () => {
-      const found = await client.request("any", "findCoordinator", { groupIds: [groupId] });
-      const [coordinator] = found.body.coordinators;
-      if (coordinator === undefined || coordinator.errorCode !== 0) {
-        throw errorFromItem(coordinator ?? { errorCode: -1, errorMessage: null });
-      }
-      return (await ask(coordinator.nodeId, groupId)).body;
-    },
-    { timeoutMs: 30_000 },
-  );
+/**
+ * The same for two dead letters of one failure. The record's timestamp tells apart two records at
+ * the same offset of a topic that was created again.
+ */
+function storyOf({ group, origin, record }: FailedRecord): string {
+  return origin === undefined
+    ? `${record.partition}@${record.offset}`
+    : JSON.stringify([group, origin, record.header(deadLetterHeaders.recordTimestamp)]);
 }

@@ -20,7 +20,7 @@ export type AssignmentListener = (partitions: readonly TopicPartition[]) => unkn
 export interface GroupOptions {
   /**
    * The name of the consumer group. Its members share the partitions of their topics: each partition has one of them. The
-   * group remembers how far it has come, so that a restart goes on there. `from` is for partitions that it never read.
+   * group remembers how far it has come, so that a restart goes on there. `from` is for its very first start.
    */
   readonly group?: string | undefined;
   /**
@@ -95,6 +95,28 @@ export interface GroupConfig extends Omit<Given, "group" | "instanceId" | "assig
 }
 
 export const isPattern = (topic: string): boolean => /[*?]/.test(topic);
+
+/** Whether the topic matches the group's pattern, by the coordinator's rule. */
+export function matchesPattern(group: GroupConfig | undefined, topic: string): boolean {
+  const [first, ...others] = group?.pattern?.split("*") ?? [];
+  const isAt = (part: string, at: number): boolean =>
+    at + part.length <= topic.length &&
+    part.split("").every((letter, index) => letter === "?" || letter === topic[at + index]);
+  if (first === undefined || !isAt(first, 0)) {
+    return false;
+  }
+  const last = others.pop();
+  let at = first.length;
+  for (const part of others) {
+    while (at <= topic.length && !isAt(part, at)) {
+      at++;
+    }
+    at += part.length;
+  }
+  return last === undefined
+    ? at === topic.length
+    : at <= topic.length - last.length && isAt(last, topic.length - last.length);
+}
 
 /**
  * Undefined without a group.

@@ -59,8 +59,9 @@ export class Fetcher {
 
   /** A partition failed: it rests, longer each time. */
   rest(state: PartitionState, error: MillraceError): void {
-    const nowMs = this.#nowMs();
-    state.restsUntilMs = nowMs + this.#backoff.delayMs(state.contact.failed(error, nowMs));
+    const work = { operation: "fetching", topic: state.topic, partition: state.partition };
+    const failureCount = state.contact.retrying(error, this.#options.client.runtime, work);
+    state.restsUntilMs = this.#nowMs() + this.#backoff.delayMs(failureCount);
   }
 
   /** What becomes of a partition whose start and leader are known. */

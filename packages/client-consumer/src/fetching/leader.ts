@@ -213,8 +213,9 @@ export class Leader {
       this.contact.dropped();
       return;
     }
-    const nowMs = this.#nowMs();
-    this.#restsUntilMs = nowMs + backoff.delayMs(this.contact.failed(error, nowMs));
+    const work = { operation: "fetching", nodeId: this.#nodeId };
+    const failureCount = this.contact.retrying(error, client.runtime, work);
+    this.#restsUntilMs = this.#nowMs() + backoff.delayMs(failureCount);
     const fields = { nodeId: this.#nodeId, error: String(error) };
     client.runtime.logger.debug(fields, "a fetch failed; trying again");
     onStaleMetadata();

@@ -1,5 +1,6 @@
 // Tells the user which partitions come and go: one listener after the other, so that no partition is told to go before it was told to come.
 
+import { describeError } from "@millrace/client-core/internal";
 import type { Logger } from "@millrace/runtime";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
@@ -36,7 +37,7 @@ export class AssignmentNews {
       }
     });
     this.#last = turn.catch((error: unknown) => {
-      this.#logger.warn({ group: this.#config.id, error: String(error) }, `${name} threw`);
+      this.#logger.warn({ group: this.#config.id, error: describeError(error) }, `${name} threw`);
     });
     return this.#last;
   }

@@ -186,7 +186,8 @@ export class Committer {
 const isOfOnePartition = (error: unknown): error is MillraceError =>
   isMillraceError(error) && ["FENCED_MEMBER_EPOCH", "UNKNOWN_TOPIC_ID"].includes(error.code);
 
-function* inRequests(commits: readonly Commit[]): Generator<readonly Commit[], void, void> {
+/** Splits commits into portions that fit into one request each. */
+export function* inRequests(commits: readonly Commit[]): Generator<readonly Commit[], void, void> {
   let some: Commit[] = [];
   let bytes = 0;
   for (const commit of commits) {
@@ -210,7 +211,13 @@ function isSame(one: Uint8Array | null, other: Uint8Array | null): boolean {
   return one?.length === other?.length && (one?.every((byte, at) => byte === other?.[at]) ?? true);
 }
 
-const entryOf = ({ owned, offset, leaderEpoch, metadata, progress }: Commit): CommitEntry => ({
+export const entryOf = ({
+  owned,
+  offset,
+  leaderEpoch,
+  metadata,
+  progress,
+}: Commit): CommitEntry => ({
   topicId: owned.topicId,
   partition: owned.partition,
   epoch: owned.epoch,

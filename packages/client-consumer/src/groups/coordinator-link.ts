@@ -48,6 +48,26 @@ export class CoordinatorLink {
     }
   }
 
+  /**
+   * One attempt to describe the group. Resolves to undefined when it does not exist.
+   * @throws MillraceError as `request`
+   */
+  async describe(): Promise<ResponseOf<"consumerGroupDescribe">["groups"][number] | undefined> {
+    const { groups } = await this.request("consumerGroupDescribe", { groupIds: [this.#groupId] });
+    const [group = { errorCode: -1, errorMessage: "no answer for the group" }] = groups;
+    if (group.errorCode === 0) {
+      return groups[0];
+    }
+    const error = errorFromItem(group);
+    if (error.code === "GROUP_ID_NOT_FOUND") {
+      return undefined;
+    }
+    if (mayHaveMoved(error)) {
+      this.#nodeId = undefined;
+    }
+    throw error;
+  }
+
   #find(): Promise<NodeId> {
     this.#search ??= this.#ask().finally(() => {
       this.#search = undefined;

@@ -1,12 +1,15 @@
-// The topics of a group's member: their names, and how many partitions they had when it joined.
+// The topics of a group's member: their names, and their partitions at the time it joins.
 
+import type { TopicMetadata } from "@millrace/client-core";
 import type { RequestOf, TopicId } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
+import { type GroupConfig, matchesPattern } from "../group-options.js";
+
+export type GroupTopic = Pick<TopicMetadata, "isInternal" | "name" | "partitions" | "topicId">;
 
 export class GroupTopics {
   readonly #client: ClusterPort;
   readonly #names = new Map<TopicId, string>();
-  readonly #firstPartitionCounts = new Map<TopicId, number>();
 
   constructor(client: ClusterPort) {
     this.#client = client;
@@ -16,26 +19,24 @@ export class GroupTopics {
     return this.#names.get(topicId);
   }
 
-  /** The partition was added, or its topic created, after the member joined: it begins at its first record. */
-  isNew(topicId: TopicId, partition: number): boolean {
-    return partition >= (this.#firstPartitionCounts.get(topicId) ?? 0);
-  }
-
   /**
-   * Looks at the topics that the member asks for. Call it before the member joins.
+   * Returns the current topics that the member names or its pattern matches.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` for a name that does not exist, and what a request throws
    */
-  async look(names: readonly string[], pattern: string | null): Promise<void> {
+  async look(names: readonly string[], group: GroupConfig): Promise<readonly GroupTopic[]> {
+    const { metadata } = this.#client;
+    const topics: GroupTopic[] = [];
+    await metadata.refresh(names);
     for (const name of names) {
-      const { topicId, partitions } = await this.#client.metadata.topic(name);
-      this.#names.set(topicId, name);
-      this.#firstPartitionCounts.set(topicId, partitions.length);
+      const topic = await metadata.topic(name);
+      this.#names.set(topic.topicId, name);
+      topics.push(topic);
     }
-    if (pattern !== null) {
-      for (const { topicId, partitionCount } of await this.#ask({ topics: null, topicIds: [] })) {
-        this.#firstPartitionCounts.set(topicId, partitionCount);
-      }
-    }
+    const all = group.pattern === null ? [] : await this.#ask({ topics: null, topicIds: [] });
+    const matching = all.filter(
+      ({ isInternal, name }) => !isInternal && !names.includes(name) && matchesPattern(group, name),
+    );
+    return [...topics, ...matching];
   }
 
   /** Finds out what these are called. Those that are gone stay unknown. @throws MillraceError what a request throws */
@@ -46,16 +47,14 @@ export class GroupTopics {
     }
   }
 
-  async #ask(
-    request: RequestOf<"metadata">,
-  ): Promise<{ readonly topicId: TopicId; readonly partitionCount: number }[]> {
+  async #ask(request: RequestOf<"metadata">): Promise<GroupTopic[]> {
     const { body } = await this.#client.request("any", "metadata", request);
-    return body.topics.flatMap(({ errorCode, name, partitions, topicId }) => {
+    return body.topics.flatMap(({ errorCode, isInternal, name, partitions, topicId }) => {
       if (errorCode !== 0 || name === null || topicId === null) {
         return [];
       }
       this.#names.set(topicId, name);
-      return [{ topicId, partitionCount: partitions.length }];
+      return [{ isInternal, name, partitions, topicId }];
     });
   }
 }

@@ -9,11 +9,13 @@ import type { ConsumerConfig } from "../consumer-config.js";
 import type { GroupConfig } from "../group-options.js";
 import type { Assignment, PartitionSource } from "../partitions/assignment.js";
 import { type PartitionHealth, paused, stalled } from "../partitions/consumer-health.js";
+import { Contact } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { FoundProgress } from "../reading/run-progress.js";
 import { AssignmentNews } from "./assignment-news.js";
 import { CoordinatorLink } from "./coordinator-link.js";
+import { FirstStart } from "./first-start.js";
 import { GroupTopics } from "./group-topics.js";
 import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
@@ -49,6 +51,10 @@ export class Group implements PartitionSource {
   readonly #backoff: Backoff;
   readonly #taken = new TakenPartitions();
   readonly #topics: GroupTopics;
+  readonly #firstStart: FirstStart;
+  /** One for each lookup that is being retried. */
+  readonly #lookups = new Set<Contact>();
+  #isWatchingAssignment = false;
   #isClosed = false;
   #hasAssignment = false;
   /** Assignments whose committed offsets are being looked up. */
@@ -70,6 +76,7 @@ export class Group implements PartitionSource {
     this.#topics = new GroupTopics(client);
     this.#news = new AssignmentNews(group, client.runtime.logger);
     this.#link = new CoordinatorLink(client, group.id);
+    this.#firstStart = new FirstStart({ client, config, link: this.#link });
     this.#member = new Member({
       groupId: group.id,
       memberId: randomUuid(client.runtime.random),
@@ -130,7 +137,12 @@ export class Group implements PartitionSource {
   async start(): Promise<void> {
     try {
       const { topics, group } = this.#options.config;
-      await this.#persist(() => this.#topics.look(topics, group.pattern));
+      await this.#persist(async () => {
+        const found = await this.#topics.look(topics, group);
+        if (!this.#isClosed) {
+          await this.#firstStart.prepare(found);
+        }
+      });
     } catch (error) {
       if (!this.#isClosed) {
         this.#options.onFatal(error as MillraceError);
@@ -161,7 +173,10 @@ export class Group implements PartitionSource {
 
   /** Adds what keeps the member from its partitions. */
   health(partitions: readonly PartitionHealth[]): readonly PartitionHealth[] {
-    const trouble = this.membership.contact.trouble(this.#nowMs());
+    const nowMs = this.#nowMs();
+    const [trouble] = [this.membership.contact, ...this.#lookups, this.positions].flatMap(
+      (each) => each.trouble(nowMs) ?? [],
+    );
     const activity = trouble === undefined ? paused("joining") : stalled(trouble);
     if (this.#hasAssignment && trouble === undefined) {
       return partitions;
@@ -198,9 +213,37 @@ export class Group implements PartitionSource {
   }
 
   #answered(): void {
-    if (!this.#hasAssignment && (this.#member.partitions.length > 0 || this.#member.hasWaited)) {
+    if (this.#member.partitions.length > 0 || this.#member.hasWaited) {
+      this.#assignmentIsKnown();
+    } else if (!this.#hasAssignment && !this.#isWatchingAssignment) {
+      this.#isWatchingAssignment = true;
+      void this.#watchAssignment();
+    }
+  }
+
+  #assignmentIsKnown(): void {
+    if (!this.#hasAssignment) {
       this.#hasAssignment = true;
       this.#options.onChanged();
+    }
+  }
+
+  /**
+   * A heartbeat waits for news, and an empty assignment is none. The group's description tells
+   * sooner that this member is a spare one. If that fails, the end of the heartbeat's wait decides.
+   */
+  async #watchAssignment(): Promise<void> {
+    const { clock } = this.#options.client.runtime;
+    for (let count = 0; !this.#hasAssignment && !this.#isClosed; count++) {
+      await new Promise<void>((resolve) => clock.setTimer(this.#backoff.delayMs(count), resolve));
+      if (this.#hasAssignment || this.#isClosed) {
+        return;
+      }
+      const group = await this.#link.describe().catch(() => undefined);
+      const own = group?.members.find(({ memberId }) => memberId === this.memberId);
+      if (group?.state !== "assigning" && own?.target.length === 0) {
+        this.#assignmentIsKnown();
+      }
     }
   }
 
@@ -246,8 +289,7 @@ export class Group implements PartitionSource {
     }
     const { offset = -1, leaderEpoch = -1, progress = null } = committed ?? {};
     if (offset < 0) {
-      const start = this.#topics.isNew(topicId, partition) ? "earliest" : this.#options.config.from;
-      this.#taken.add({ owned, topic, start, found: undefined });
+      this.#taken.add({ owned, topic, start: this.#firstStart.startOf(owned), found: undefined });
       return;
     }
     const found = progress && this.#read(progress, { topic, partition, offset });
@@ -387,9 +429,23 @@ export class Group implements PartitionSource {
   }
 
   /** Goes on until the consumer is closed. */
-  #persist<T>(attempt: () => Promise<T>): Promise<T> {
-    const { clock } = this.#options.client.runtime;
-    return persist({ clock, backoff: this.#backoff, isOver: () => this.#isClosed }, attempt);
+  async #persist<T>(attempt: () => Promise<T>): Promise<T> {
+    const { runtime } = this.#options.client;
+    const contact = new Contact();
+    const work = { operation: "looking up the group's positions", group: this.#member.groupId };
+    const onRetry = (error: unknown): void => {
+      this.#lookups.add(contact);
+      contact.retrying(error, runtime, work);
+    };
+    const isOver = (): boolean => this.#isClosed;
+    try {
+      return await persist(
+        { clock: runtime.clock, backoff: this.#backoff, isOver, onRetry },
+        attempt,
+      );
+    } finally {
+      this.#lookups.delete(contact);
+    }
   }
 
   #nowMs(): number {

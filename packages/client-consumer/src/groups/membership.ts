@@ -235,8 +235,9 @@ export class Membership {
 
   /** Whether to go on after a heartbeat failed. */
   #survives(error: unknown): boolean {
-    const { member, onFatal, onLost } = this.#options;
-    this.contact.failed(error, this.#times().monotonicMs);
+    const { client, member, onFatal, onLost } = this.#options;
+    const work = { operation: "the group's heartbeat", group: member.groupId };
+    this.contact.retrying(error, client.runtime, work);
     if (!isMillraceError(error)) {
       onFatal(asMillraceError(error));
       return false;

@@ -9,11 +9,13 @@ export interface PersistOptions {
   readonly backoff: Backoff;
   /** No further attempt begins when this says so. */
   isOver(): boolean;
+  /** Receives the error of each attempt that is repeated. */
+  onRetry(error: unknown): void;
 }
 
 /** @throws what the last attempt threw, when it is not worth repeating, or it is over */
 export async function persist<T>(
-  { backoff, clock, isOver }: PersistOptions,
+  { backoff, clock, isOver, onRetry }: PersistOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {
   for (let count = 0; ; count++) {
@@ -23,6 +25,7 @@ export async function persist<T>(
       if (!isMillraceError(error) || !error.retriable || isOver()) {
         throw error;
       }
+      onRetry(error);
       await clock.sleep(backoff.delayMs(count));
     }
   }

@@ -1,6 +1,7 @@
 // How far a member has come, and what of it the group knows: commits in the background, on request, and at the end.
 
 import type { Backoff } from "@millrace/client-core";
+import { LASTING_MS } from "@millrace/client-core/internal";
 import {
   type ErrorName,
   encodeOffsetProgress,
@@ -13,6 +14,7 @@ import {
 } from "@millrace/protocol";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import type { GroupConfig } from "../group-options.js";
+import { Contact, type Trouble } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import type { GroupJournal, RunUnderWay } from "../reading/group-journal.js";
@@ -24,8 +26,6 @@ import type { Member, OwnedPartition } from "./member.js";
 import { persist } from "./persist.js";
 import type { TakenPartitions } from "./taken-partitions.js";
 
-const SKIPPED =
-  'the group reads these topics for the first time, and only what is sent from now on; with from: "earliest" it would begin with what is there';
 /** How long results wait for others that the same commit takes along. */
 const RESULTS_MS = 10;
 /** The same, after a commit that failed. */
@@ -60,6 +60,7 @@ export class Positions implements GroupJournal {
   readonly #committer: Committer;
   /** By partition. */
   readonly #unsaved = new Map<string, Unsaved>();
+  readonly #contact = new Contact();
   #timer: Timer | undefined;
   #isEnding = false;
   /** The log says it once for all failures in a row. */
@@ -77,6 +78,12 @@ export class Positions implements GroupJournal {
     return this.#options.member.groupId;
   }
 
+  /** Returns why commits have been failing for some seconds; undefined when they have not. */
+  trouble(nowMs: number): Trouble | undefined {
+    const trouble = this.#contact.trouble(nowMs);
+    return trouble !== undefined && trouble.forMs >= LASTING_MS ? trouble : undefined;
+  }
+
   /** Commits in the background from now on, unless the user does it. */
   start(): void {
     const { config, runtime, states } = this.#options;
@@ -86,8 +93,7 @@ export class Positions implements GroupJournal {
       const soonMs = this.#isLate ? RESULTS_AGAIN_MS : RESULTS_MS;
       const delayMs = this.#isSoon ? soonMs : config.commitIntervalMs;
       this.#timer = runtime.clock.setTimer(delayMs, () => {
-        this.#committer
-          .commit(() => this.#news(states()))
+        this.#commitOnce(() => this.#news(states()))
           .then(
             () => {
               this.#isLate = false;
@@ -95,6 +101,7 @@ export class Positions implements GroupJournal {
             },
             (error: unknown) => {
               this.#isLate = true;
+              this.#retrying(error);
               if (!(this.#isToldLate || isWithoutBroker(error))) {
                 this.#isToldLate = true;
                 this.#warn(error, "positions could not be committed yet");
@@ -165,7 +172,6 @@ export class Positions implements GroupJournal {
 
   /** Commits where reading begins, if the group is not there yet. Never rejects. */
   async begin(states: readonly PartitionState[]): Promise<void> {
-    this.#tellOfSkipped(states);
     const commits = states.flatMap((state) => {
       const owned = this.#options.taken.of(state)?.owned;
       const { position: offset, epochs } = state;
@@ -229,18 +235,6 @@ export class Positions implements GroupJournal {
     }
   }
 
-  /** Newcomers send some records, start their first consumer, and wait. */
-  #tellOfSkipped(states: readonly PartitionState[]): void {
-    const { config, runtime, taken } = this.#options;
-    const skipped = states.filter(
-      (state) => taken.of(state)?.start === "latest" && state.position > 0,
-    );
-    if (skipped.length > 0 && !config.isStartChosen) {
-      const topics = [...new Set(skipped.map(({ topic }) => topic))];
-      runtime.logger.warn({ group: this.groupId, topics }, SKIPPED);
-    }
-  }
-
   /** What the group does not know yet. */
   #news(states: Iterable<PartitionState>): Commit[] {
     return [...states].flatMap((state) => {
@@ -273,12 +267,34 @@ export class Positions implements GroupJournal {
       : null;
   }
 
+  async #commitOnce(commits: () => readonly Commit[]): Promise<void> {
+    try {
+      await this.#committer.commit(() => {
+        this.#contact.asked(this.#options.runtime.clock.monotonicMs());
+        return commits();
+      });
+      this.#contact.succeeded();
+    } finally {
+      this.#contact.dropped();
+    }
+  }
+
+  #retrying(error: unknown): void {
+    const work = { operation: "committing positions", group: this.groupId };
+    this.#contact.retrying(error, this.#options.runtime, work);
+  }
+
   #persist(commits: () => readonly Commit[], withinMs = COMMIT_MS): Promise<void> {
     const { backoff, runtime } = this.#options;
     const { clock } = runtime;
     const untilMs = clock.monotonicMs() + withinMs;
     const isOver = (): boolean => clock.monotonicMs() >= untilMs;
-    const done = persist({ clock, backoff, isOver }, () => this.#committer.commit(commits));
+    const onRetry = (error: unknown): void => this.#retrying(error);
+    const done = persist({ clock, backoff, isOver, onRetry }, () => this.#commitOnce(commits));
+    if (!this.#options.config.autoCommit) {
+      // No commit follows by itself, so the trouble ends with this one.
+      done.catch(() => this.#contact.succeeded());
+    }
     if (this.#committer.results === undefined) {
       return done;
     }

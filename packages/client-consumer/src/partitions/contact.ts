@@ -1,8 +1,10 @@
 // Whether what was asked for comes: since when it does not, and why. For a broker that refuses or breaks off, and for
-// one that keeps silent. Pure: time comes in as an argument.
+// one that keeps silent. `health()` and the log both draw on it.
 
 import { Backoff } from "@millrace/client-core";
+import { logRetry, type RetriedWork } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
+import type { ClientRuntime } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { asMillraceError } from "./partition-failure.js";
@@ -42,6 +44,18 @@ export class Contact {
     this.#error = asMillraceError(error);
     this.dropped();
     return this.#failureCount++;
+  }
+
+  /** As `failed`, for an attempt that will be repeated. A lasting failure is logged. */
+  retrying(
+    error: unknown,
+    runtime: Pick<ClientRuntime, "clock" | "logger">,
+    work: RetriedWork,
+  ): number {
+    const nowMs = runtime.clock.monotonicMs();
+    const failureCount = this.failed(error, nowMs);
+    logRetry(runtime, work, this.trouble(nowMs));
+    return failureCount;
   }
 
   succeeded(): void {

@@ -6,6 +6,9 @@ export interface Result {
   readonly bytes: number;
 }
 
+/** The result of a record that sends nothing. */
+export const NO_RESULT: Result = { bytes: 0 };
+
 export class HeldResults {
   readonly #items: Result[] = [];
   #bytes = 0;

@@ -25,7 +25,7 @@ export interface OffsetQuery {
 /** An offset of one partition. */
 export interface PartitionOffset extends TopicPartition {
   /** The topic's: another one once the topic was deleted and created again. */
-  readonly topicId: TopicId;
+  readonly topicId?: TopicId;
   readonly offset: Offset;
 }
 
@@ -105,9 +105,9 @@ export async function queryEndOffsets(
   client: ClusterPort,
   options: QueryOptions,
   states: readonly PartitionState[],
-): Promise<PartitionOffset[]> {
+): Promise<Required<PartitionOffset>[]> {
   const queries = states.map((state) => ({ state, timestamp: LATEST_TIMESTAMP }));
-  const offsets: PartitionOffset[] = [];
+  const offsets: Required<PartitionOffset>[] = [];
   await queryOffsets(client, options, queries, ({ state }, answer) => {
     if (answer.errorCode !== 0) {
       const { code, reason } = errorFromItem(answer);

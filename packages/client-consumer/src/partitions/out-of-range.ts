@@ -5,8 +5,8 @@
 import { MillraceError, type Offset, type TopicPartition } from "@millrace/protocol";
 import type { Gap } from "../consumer-events.js";
 
-/** As `ConsumerOptions.onOutOfRange`. */
-export type OutOfRangePolicy = "earliest" | "latest" | "fail";
+/** As `ConsumerOptions.onOutOfRange`; undefined is its default. */
+export type OutOfRangePolicy = "earliest" | "latest" | "fail" | undefined;
 
 /** A position that the partition's leader refused, or that was kept for an earlier topic of the same name. */
 export interface LostPosition extends TopicPartition {
@@ -41,7 +41,7 @@ export function resume(
     return { offset: fromOffset, gap: undefined };
   }
   const problem = describe(position, log, reason);
-  if (policy === "fail" || (policy === "earliest" && reason === "beyond-end")) {
+  if (policy === "fail" || (policy === undefined && reason === "beyond-end")) {
     throw new MillraceError(
       "OFFSET_OUT_OF_RANGE",
       `${problem}; seek() to where reading shall go on, or choose another onOutOfRange`,

@@ -55,7 +55,9 @@ export class StartFinder {
       if (!error.retriable && !error.refreshMetadata) {
         throw error;
       }
-      state.contact.failed(error, this.#options.client.runtime.clock.monotonicMs());
+      const { topic, partition } = state;
+      const work = { operation: "looking up the start offset", topic, partition };
+      state.contact.retrying(error, this.#options.client.runtime, work);
       return;
     }
     lookup.answer(answer.offset);

@@ -3,7 +3,12 @@
 // are, and where each begins: the user's options for now, a group later.
 
 import type { Backoff, TopicMetadata } from "@millrace/client-core";
-import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type TopicId,
+  type TopicPartition,
+} from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { Assignment, PartitionSource } from "./assignment.js";
 import {
@@ -21,6 +26,8 @@ import { StartFinder, type StartFinderOptions } from "./start-finder.js";
 export interface SubscriptionOptions extends StartFinderOptions {
   /** Who says which partitions are read. */
   readonly source: PartitionSource;
+  /** The user has paused this partition, perhaps before the consumer got it. */
+  isPaused(partition: TopicPartition): boolean;
   /** Positions or leaders are known that were not. */
   onChanged(): void;
   /** What was fetched of a partition is of no use any more. */
@@ -66,9 +73,14 @@ export class Subscription {
     return this.#states.values();
   }
 
+  /** Returns undefined when the consumer does not read the partition at the moment. */
+  find(topic: string, partition: number): PartitionState | undefined {
+    return this.#states.get(stateName(topic, partition));
+  }
+
   /** @throws MillraceError `INVALID_ARGUMENT` when the partition is not (yet) read by this consumer. */
   state(topic: string, partition: number): PartitionState {
-    const state = this.#states.get(stateName(topic, partition));
+    const state = this.find(topic, partition);
     if (state === undefined) {
       throw new MillraceError(
         "INVALID_ARGUMENT",
@@ -141,11 +153,12 @@ export class Subscription {
         await this.#updateOnce();
         this.#contact.succeeded();
       } catch (error) {
-        this.#contact.failed(error, this.#nowMs());
         if (!isMillraceError(error) || !error.retriable) {
+          this.#contact.failed(error, this.#nowMs());
           onFatal(asMillraceError(error));
           break;
         }
+        this.#contact.retrying(error, client.runtime, { operation: "looking up partitions" });
         this.#isUpdateWanted = true;
       }
       this.#options.onChanged();
@@ -171,7 +184,8 @@ export class Subscription {
     await this.#starts.find([...this.#states.values()]);
     for (const state of this.#states.values()) {
       if (state.leaderId < 0) {
-        state.contact.failed(new MillraceError("LEADER_NOT_AVAILABLE"), this.#nowMs());
+        const work = { operation: "fetching", topic: state.topic, partition: state.partition };
+        state.contact.retrying(new MillraceError("LEADER_NOT_AVAILABLE"), client.runtime, work);
       }
       this.#isUpdateWanted ||= state.leaderId < 0 || !state.isStarted;
     }
@@ -225,6 +239,7 @@ export class Subscription {
       const state = new PartitionState(topic.name, topic.topicId, partition);
       state.restart(start);
       state.heldBy = heldBy;
+      state.isPausedByUser = this.#options.isPaused(state);
       this.#states.set(name, state);
       return state;
     }

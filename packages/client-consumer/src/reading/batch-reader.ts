@@ -24,6 +24,8 @@ export interface BatchReaderOptions {
   readonly checkCrcs: boolean;
   readonly maxDecompressedBytes: number;
   readonly onCorrupt: "fail" | "skip";
+  /** The consumer's group. Records that were replayed for another group are left out. */
+  readonly groupId?: string | undefined;
   /** A batch that cannot be read was skipped. */
   onGap(gap: Gap): void;
 }
@@ -143,7 +145,12 @@ export class BatchReader {
   }
 
   #present(state: PartitionState, batch: RecordBatch): ConsumerBatch {
-    return new ConsumerBatch(state, batch, (range, cause) => this.#skipOrThrow(range, cause));
+    return new ConsumerBatch(
+      state,
+      batch,
+      (range, cause) => this.#skipOrThrow(range, cause),
+      this.#options.groupId,
+    );
   }
 
   #corrupt(state: PartitionState, header: BatchHeader, cause: unknown): void {

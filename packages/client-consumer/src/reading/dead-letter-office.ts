@@ -8,8 +8,13 @@ import { type DeadLetterOutlet, deadLetter } from "./dead-letters.js";
 import type { Delivery } from "./delivery.js";
 import type { RunTask } from "./run-task.js";
 
-/** Between two attempts to create the topic, at most. */
-const PREPARE_PAUSE_MS = 1_000;
+/** The longest pause between two attempts. */
+const PAUSE_MS_MAX = 1_000;
+/** The shortest one, although `retry.backoffMs` may be 0. */
+const PAUSE_MS_MIN = 20;
+
+const pauseMs = (backoff: Backoff, count: number): number =>
+  Math.min(Math.max(backoff.delayMs(count), PAUSE_MS_MIN), PAUSE_MS_MAX);
 
 export interface DeadLetterOfficeOptions {
   readonly runtime: Pick<ClientRuntime, "clock" | "logger">;
@@ -48,13 +53,13 @@ export class DeadLetterOffice {
         if (!isMillraceError(error) || !new MillraceError(error.code).retriable) {
           throw error;
         }
-        this.#preparation.failed(error, clock.monotonicMs());
+        const work = { operation: "creating the dead-letter topic", topic };
+        this.#preparation.retrying(error, runtime, work);
         if (count === 0) {
           const fields = { topic, error: String(error) };
           logger.warn(fields, "reading begins when the dead-letter topic can be created");
         }
-        const pauseMs = Math.min(backoff.delayMs(count), PREPARE_PAUSE_MS);
-        await clock.sleep(pauseMs, signal).catch(() => undefined);
+        await clock.sleep(pauseMs(backoff, count), signal).catch(() => undefined);
       }
     }
   }
@@ -81,10 +86,12 @@ export class DeadLetterOffice {
           place.deadLetters.succeeded();
           return { sent };
         } catch (problem) {
-          place.deadLetters.failed(problem, clock.monotonicMs());
+          // An operator can mend every cause, so the record waits and is never given up.
+          const work = { operation: "writing a dead letter", topic, group };
+          place.deadLetters.retrying(problem, runtime, work);
         }
       }
-      await clock.sleep(backoff.delayMs(count), signal).catch(() => undefined);
+      await clock.sleep(pauseMs(backoff, count), signal).catch(() => undefined);
     }
     place.deadLetters.succeeded();
     return undefined;

@@ -1,9 +1,11 @@
 // Records that could not be processed go to a topic of their own, whole, with their story in headers. The names follow Kafka's
 // for share groups (KIP-1191).
 
+import { describeCauses, describeError } from "@millrace/client-core/internal";
 import { MillraceError, type RecordHeader } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
+import { REPLAY_TARGET_HEADER } from "../replay-target.js";
 import type { ResultsOutlet, TransactionalReader } from "./results-outlet.js";
 
 /** What is sent to a dead-letter topic. */
@@ -53,6 +55,13 @@ export const deadLetterHeaders = {
   recordTimestamp: "__dlq.record.timestamp",
 } as const;
 
+const addedHeaders = new Set<string>([...Object.values(deadLetterHeaders), REPLAY_TARGET_HEADER]);
+
+/** Returns the record's headers without those that dead-lettering and replaying add. */
+export function originalHeaders(record: ConsumerRecord): readonly RecordHeader[] {
+  return record.headers.filter(({ key }) => !addedHeaders.has(key));
+}
+
 const encoder = createTextEncoder();
 /** Longer messages are cut: the record has to fit beside them. */
 const MESSAGE_LENGTH_MAX = 1_000;
@@ -72,11 +81,10 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
     offset: record.offset,
     ...(group === undefined ? {} : { group }),
     attempts,
-    message: messageOf(error).slice(0, MESSAGE_LENGTH_MAX),
+    message: describeError(error, MESSAGE_LENGTH_MAX),
     failedAt: nowMs,
     recordTimestamp: record.timestamp,
   };
-  const own = new Set<string>(Object.values(deadLetterHeaders));
   const added = Object.entries(story).map(([name, value]) => ({
     key: deadLetterHeaders[name as keyof typeof deadLetterHeaders],
     value: encoder.encode(String(value)),
@@ -86,7 +94,7 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
     key: record.key,
     value: record.value,
     // A record that fails again after it was sent once more has one story, the last.
-    headers: [...record.headers.filter(({ key }) => !own.has(key)), ...added],
+    headers: [...originalHeaders(record), ...added],
     timestamp: nowMs,
   };
 }
@@ -104,18 +112,11 @@ export function stackOf(error: unknown): string {
     const lines = (error as Partial<Error> | undefined)?.stack?.split("\n");
     const callerAt = lines?.findIndex((line) => callerFrame.test(line)) ?? -1;
     const own = callerAt < 0 ? lines : lines?.slice(0, callerAt);
-    return own?.filter((line) => !platformFrame.test(line)).join("\n") ?? messageOf(error);
+    const stack = own?.filter((line) => !platformFrame.test(line)).join("\n");
+    const causes = describeCauses(error).map((cause) => `caused by ${cause}`);
+    return stack === undefined ? describeError(error) : [stack, ...causes].join("\n");
   } catch {
-    return messageOf(error);
-  }
-}
-
-function messageOf(error: unknown): string {
-  try {
-    return error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-  } catch {
-    // Anything can be thrown, also what cannot be written as text.
-    return "something that is no text";
+    return describeError(error);
   }
 }
 

@@ -2,7 +2,13 @@
 // when records come, the consumer closes, it fails, or the caller's signal aborts. A loop that never waits for anything
 // else gets a bounded number of bytes at a time, and timers and sockets have a turn in between.
 
-import { abortSignal, type OptionTable, onAbort, optional } from "@millrace/client-core";
+import {
+  abortSignal,
+  type OptionTable,
+  onAbort,
+  optional,
+  readOptions,
+} from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import type { PartitionState } from "../partitions/partition-state.js";
@@ -16,7 +22,7 @@ export interface IterationOptions {
 
 export const signalOption = optional(abortSignal);
 
-export const iterationOptions = {
+const iterationOptions = {
   signal: signalOption,
 } satisfies OptionTable<IterationOptions>;
 
@@ -37,6 +43,8 @@ export interface LoopOwner {
 export interface DeliveryOptions {
   readonly reader: BatchReader;
   readonly clock: Pick<Clock, "defer">;
+  /** Receives warnings about unknown options of an iteration. */
+  readonly warn?: ((message: string) => void) | undefined;
   /** An iteration begins: records are wanted. */
   onDemand(): void;
   /** Pauses the partitions when others may have them, because this process stood still. */
@@ -58,6 +66,11 @@ export class Delivery {
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
+  }
+
+  /** @throws MillraceError `INVALID_CONFIG_VALUE` */
+  readOptions(options: IterationOptions): IterationOptions {
+    return readOptions(options, iterationOptions, {}, this.#options.warn);
   }
 
   /** An iteration is under way. */

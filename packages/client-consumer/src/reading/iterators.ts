@@ -2,18 +2,12 @@
 // next is asked for; leaving the loop leaves the last one unprocessed. While a batch is at hand, a record costs a resolved
 // promise and no more.
 
-import { readOptions } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ConsumerBatch } from "../consumer-batch.js";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
-import {
-  type Delivery,
-  type IterationOptions,
-  iterationOptions,
-  type LoopOwner,
-} from "./delivery.js";
+import type { Delivery, IterationOptions, LoopOwner } from "./delivery.js";
 
 /** Keeps calls of `next` that do not wait for each other in order, and the iteration's end final. */
 abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
@@ -26,7 +20,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
 
   constructor(delivery: Delivery, options: IterationOptions) {
     this.#delivery = delivery;
-    this.#signal = readOptions(options, iterationOptions).signal;
+    this.#signal = delivery.readOptions(options).signal;
   }
 
   [Symbol.asyncIterator](): this {

@@ -45,7 +45,7 @@ export interface RunOptions {
   readonly retry?: RetryOptions | undefined;
   /**
    * The topic for records that failed for the last time. It is created if it does not exist. Default: none, and such a
-   * record ends the run.
+   * record ends the run. A pattern in `topics` does not hand the records of this topic to the run.
    */
   readonly deadLetter?: string | undefined;
   /**
@@ -103,7 +103,7 @@ export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readRunOptions(options: RunOptions): RunConfig {
-  const config = readOptions(options, runOptions, runHabits);
+export function readRunOptions(options: RunOptions, warn?: (message: string) => void): RunConfig {
+  const config = readOptions(options, runOptions, runHabits, warn);
   return { ...config, retry: readOptions(config.retry ?? { attempts: 1 }, retryTable) };
 }

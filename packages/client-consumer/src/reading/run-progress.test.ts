@@ -1,3 +1,4 @@
+import { encodeOffsetProgress } from "@millrace/protocol";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { FoundProgress, progressOf } from "./run-progress.js";
@@ -61,4 +62,19 @@ it("forgets nothing, however much each of a row of members took in before it end
       }
     }),
   );
+});
+
+it("keeps every done range of 4,000 open records, and reports attempt counts that do not fit", () => {
+  const tasks = Array.from({ length: 8_000 }, (_, index) => ({
+    record: { offset: index * 100_000 },
+    attempts: 70_000,
+    state: index % 2 === 0 ? "resting" : "done",
+  }));
+  let isCut = false;
+  const progress = progressOf(0, tasks, undefined, () => {
+    isCut = true;
+  });
+  expect(progress.done).toHaveLength(4_000);
+  expect(isCut).toBe(true);
+  expect(encodeOffsetProgress({ ...progress, isRunning: true }).length).toBeLessThanOrEqual(65_536);
 });

@@ -3,8 +3,11 @@
 
 import type { Offset, OffsetProgress } from "@millrace/protocol";
 
-/** All entries must fit into 64 KiB. What is left out is done again. */
-const PROGRESS_BYTES_MAX = 60_000;
+/**
+ * All entries must fit into 64 KiB. The ranges of done records always do, because a partition has
+ * at most 4,000 open records between them. Attempt counts get the rest.
+ */
+const PROGRESS_BYTES_MAX = 65_000;
 
 /** Of a pair of numbers as CBOR. */
 const pairBytes = (one: number, other: number): number => 1 + numberBytes(one) + numberBytes(other);
@@ -13,7 +16,7 @@ function numberBytes(value: number): number {
   if (value < 24) {
     return 1;
   }
-  return value < 256 ? 2 : value < 65_536 ? 3 : 9;
+  return value < 256 ? 2 : value < 65_536 ? 3 : value < 2 ** 32 ? 5 : 9;
 }
 
 /** Something to remember about one record, or about a range of them that are done. */
@@ -94,33 +97,36 @@ export function markOf(
 
 /**
  * What to commit beside `start`, the processed position. `tasks`: what was taken in and is not done, or done out of turn, in the
- * order of the offsets. `found` says more about records that were not taken in yet.
+ * order of the offsets. `found` says more about records that were not taken in yet. `onCut` is called when attempt counts are left out.
  */
 export function progressOf(
   start: Offset,
   tasks: readonly Task[],
   found: FoundProgress | undefined,
+  onCut?: () => void,
 ): Pick<OffsetProgress, "done" | "attempts"> {
   const takenTo = (tasks.at(-1)?.record.offset ?? start - 1) + 1;
   const done: { open: number; done: number }[] = [];
   const attempts: { distance: number; attempts: number }[] = [];
   let at = start;
   let bytes = 0;
-  for (const fact of [...factsOf(tasks), ...(found?.from(takenTo) ?? [])]) {
-    const isRange = "to" in fact;
-    const pair: [number, number] = isRange
-      ? [fact.from - at, fact.to - fact.from]
-      : [fact.offset - start, fact.attempts];
-    bytes += pairBytes(...pair);
+  const facts = [...factsOf(tasks), ...(found?.from(takenTo) ?? [])];
+  for (const { from, to } of facts.filter((fact) => "to" in fact)) {
+    bytes += pairBytes(from - at, to - from);
     if (bytes > PROGRESS_BYTES_MAX) {
+      // Only a foreign commit can hold this many ranges.
       break;
     }
-    if (isRange) {
-      done.push({ open: pair[0], done: pair[1] });
-      at = fact.to;
-    } else {
-      attempts.push({ distance: pair[0], attempts: pair[1] });
+    done.push({ open: from - at, done: to - from });
+    at = to;
+  }
+  for (const fact of facts.filter((each) => "offset" in each)) {
+    bytes += pairBytes(fact.offset - start, fact.attempts);
+    if (bytes > PROGRESS_BYTES_MAX) {
+      onCut?.();
+      break;
     }
+    attempts.push({ distance: fact.offset - start, attempts: fact.attempts });
   }
   return { done, attempts };
 }

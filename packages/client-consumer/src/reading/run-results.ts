@@ -1,7 +1,8 @@
 // What the handlers of a transactional run send. It is held beside their partition until a commit takes it along with the position.
 
+import { isMillraceError } from "@millrace/protocol";
 import type { ConsumerConfig } from "../consumer-config.js";
-import type { Result } from "../partitions/held-results.js";
+import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import { type DeadLetter, noOutlet } from "./dead-letters.js";
 import type { GroupJournal } from "./group-journal.js";
 import type { Send } from "./record-handler.js";
@@ -10,6 +11,12 @@ import type { RunTask } from "./run-task.js";
 
 /** Results that wait for their commit, in memory. Beyond that no handler starts. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
+
+const needsOutlet: ReadonlySet<string> = new Set([
+  "RECORD_TOO_LARGE",
+  "BUFFER_FULL",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+]);
 
 export interface RunResultsOptions {
   readonly journal: GroupJournal | undefined;
@@ -62,7 +69,19 @@ export class RunResults {
     return (this.#config.outlet ?? noOutlet).prepare(topic, sources);
   }
 
-  send(letter: DeadLetter): Promise<Result> {
-    return this.collect((send) => send(letter));
+  /**
+   * A transaction neither compresses nor creates topics. A letter that needs either is written
+   * outside it, before the position is committed; `DeadLetterTopic` counts a repeated one once.
+   */
+  async send(letter: DeadLetter): Promise<Result> {
+    try {
+      return await this.collect((send) => send(letter));
+    } catch (error) {
+      if (!isMillraceError(error) || !needsOutlet.has(error.code)) {
+        throw error;
+      }
+      await (this.#config.outlet ?? noOutlet).send(letter);
+      return NO_RESULT;
+    }
   }
 }

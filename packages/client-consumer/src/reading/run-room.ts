@@ -13,7 +13,7 @@ export interface RunRoomOptions {
 
 /** Slow lanes may hold this many times as much as the others. Then their partitions wait. */
 const SLOW_SHARE = 16;
-/** Open records of one partition. What is done between them takes up to 60,000 bytes of a commit. */
+/** Open records of one partition. What is done between them takes up to 44,000 bytes of a commit. */
 const OPEN_RECORDS_MAX = 4_000;
 
 export class RunRoom {

@@ -2,15 +2,17 @@
 // told to, or with the first error that is final, but never before the last handler has returned.
 
 import { AbortSource, Backoff, onAbort, refusal, rule } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { RecordFailure } from "../consumer-events.js";
+import { matchesPattern } from "../group-options.js";
 import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
-import type { Result } from "../partitions/held-results.js";
+import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
 import { DeadLetterOffice } from "./dead-letter-office.js";
-import { isHopeless, noOutlet, stackOf } from "./dead-letters.js";
+import { deadLetterHeaders, isHopeless, noOutlet, stackOf } from "./dead-letters.js";
 import type { Delivery, LoopOwner } from "./delivery.js";
 import type { GroupJournal } from "./group-journal.js";
 import { Attempt, callHandler, type RecordHandler, type Send } from "./record-handler.js";
@@ -42,6 +44,15 @@ const handlerOption = rule<RecordHandler>(
 /** Records taken in for each handler. With more than one, a slow key does not hold up the others. */
 const READ_AHEAD_PER_HANDLER = 64;
 const PENDING_BYTES = 1024 * 1024;
+
+const ATTEMPTS_CUT =
+  "the attempt counts of some records do not fit into a commit; another member would count them from 0";
+
+/** Returns the topics that the options name. A pattern may match others. */
+const namedTopics = ({ partitions, topics }: ConsumerConfig): readonly string[] => [
+  ...new Set([...topics, ...partitions.map(({ topic }) => topic)]),
+];
+
 export class Run implements LoopOwner {
   readonly #context: RunContext;
   readonly #handler: RecordHandler;
@@ -58,13 +69,14 @@ export class Run implements LoopOwner {
   #notify: (() => void) | undefined;
   #timer: Timer | undefined;
   #isAbandoned = false;
+  #hasCutAttempts = false;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(context: RunContext, handler: RecordHandler, options: RunOptions) {
     this.#context = context;
-    this.#config = readRunOptions(options);
+    this.#config = readRunOptions(options, warnerOf(context.runtime.logger));
     this.#handler = handlerOption(handler, "handler");
-    if (context.config.topics.includes(this.#config.deadLetter ?? "")) {
+    if (namedTopics(context.config).includes(this.#config.deadLetter ?? "")) {
       throw refusal("deadLetter: expected another topic than those that are read");
     }
     const { concurrency, orderBy, retry, transactional } = this.#config;
@@ -109,7 +121,7 @@ export class Run implements LoopOwner {
     try {
       await this.#results?.begin();
       if (topic !== undefined) {
-        await this.#deadLetters.prepare(topic, this.#context.config.topics);
+        await this.#deadLetters.prepare(topic, namedTopics(this.#context.config));
       }
       await this.#read();
     } catch (error) {
@@ -148,7 +160,12 @@ export class Run implements LoopOwner {
   progress(state: PartitionState): ReturnType<typeof progressOf> {
     const found = this.#context.journal?.found(state);
     const start = state.processedPosition;
-    const { attempts, done } = progressOf(start, this.#schedule.tasksOf(state), found);
+    const { attempts, done } = progressOf(start, this.#schedule.tasksOf(state), found, () => {
+      if (!this.#hasCutAttempts) {
+        this.#hasCutAttempts = true;
+        this.#context.runtime.logger.warn({ topic: state.topic }, ATTEMPTS_CUT);
+      }
+    });
     return {
       done,
       attempts: [...markOf(start, this.#watch.begunTo(state)), ...attempts],
@@ -215,7 +232,8 @@ export class Run implements LoopOwner {
       }
       const { offset } = result.value;
       state.handedOut(offset + 1);
-      if (found?.isDone(offset) === true) {
+      // A pattern may match the run's own dead-letter topic.
+      if (state.topic === this.#config.deadLetter || found?.isDone(offset) === true) {
         this.#schedule.skip(state, result.value);
       } else {
         this.#schedule.add(state, result.value, found?.attemptsOf(offset));
@@ -323,6 +341,8 @@ export class Run implements LoopOwner {
     } else if (topic === undefined) {
       this.#schedule.fail(task);
       this.fail(error);
+    } else if (this.#isBuriedElsewhere(task, topic)) {
+      this.#finish(task, NO_RESULT);
     } else {
       // The handler serves others meanwhile.
       this.#schedule.setAside(task);
@@ -335,6 +355,19 @@ export class Run implements LoopOwner {
       // At once: otherwise the record would fail again after a crash, and have two dead letters.
       await this.#context.journal?.store(place);
     }
+  }
+
+  /**
+   * Groups whose patterns match each other's dead-letter topics would pass a record around without
+   * end. A failing record that already is a dead letter therefore stays where it is.
+   */
+  #isBuriedElsewhere({ record }: RunTask, deadLetterTopic: string): boolean {
+    const { group, topics } = this.#context.config;
+    return (
+      matchesPattern(group, deadLetterTopic) &&
+      !topics.includes(record.topic) &&
+      record.header(deadLetterHeaders.topic) !== null
+    );
   }
 
   /** Another attempt, in the eyes of the user. */

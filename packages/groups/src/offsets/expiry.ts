@@ -14,6 +14,9 @@ const STEADY_MS = 3_600_000;
 /** More than a clock is corrected by in `INTERVAL_MS` without a jump. */
 const JUMP_MS = 5_000;
 
+/** The offsets of these groups mark finished dead letters. They stay as long as their topic. */
+const DEAD_LETTER_MARKS_PREFIX = "millrace-dead-letters-";
+
 export function expireOffsets(
   { clock, config, groups }: GroupState,
   { nowMs, monotonicMs }: Moment,
@@ -45,8 +48,11 @@ function expired(groupId: string, group: Group, beforeMs: number): readonly Stat
   if (memberCountOf(group) > 0 || group.changedAtMs > beforeMs) {
     return [];
   }
-  const records = [...deletions(groupId, group, ({ committedAtMs }) => committedAtMs <= beforeMs)];
   const offsetCount = [...group.offsets.values()].reduce((sum, { size }) => sum + size, 0);
+  if (offsetCount > 0 && groupId.startsWith(DEAD_LETTER_MARKS_PREFIX)) {
+    return [];
+  }
+  const records = [...deletions(groupId, group, ({ committedAtMs }) => committedAtMs <= beforeMs)];
   return records.length < offsetCount
     ? records
     : [...records, { kind: "group", groupId, body: null }];

@@ -1,10 +1,12 @@
 // `millrace dead replay TOPIC`: sends dead letters to the topics they came from, each once. They are new records there, for
-// every group.
+// every group, or with --group for that one alone.
 
-import { type FailedRecord, originalOf } from "@millrace/client-consumer";
-import { Producer } from "@millrace/client-producer";
+import { type DeadLetterTopic, type FailedRecord, originalOf } from "@millrace/client-consumer";
+import type { ClusterClient } from "@millrace/client-core";
+import { isDefinite, Producer } from "@millrace/client-producer";
+import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { Argument, Command } from "commander";
-import { usageError } from "../../cli-error.js";
+import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import {
@@ -27,8 +29,7 @@ interface ReplayOptions extends ClientOptions, OutputOptions, LetterFilter {
 /** Between two marks of what is sent: after a crash at most this many are sent twice. */
 const STEP = 500;
 
-function recordFor(letter: FailedRecord, to: string | undefined) {
-  const { origin, record } = letter;
+function topicFor({ origin, record }: FailedRecord, { to }: ReplayOptions): string {
   const topic = to ?? origin?.topic;
   if (topic === undefined) {
     throw usageError(
@@ -36,7 +37,71 @@ function recordFor(letter: FailedRecord, to: string | undefined) {
       "Name a topic with --to.",
     );
   }
-  return originalOf(letter, topic);
+  return topic;
+}
+
+/**
+ * Sends the letters and marks those that are stored, even when others fail.
+ * Returns the errors of the letters that stay open.
+ */
+async function sendStep(
+  step: readonly FailedRecord[],
+  letters: DeadLetterTopic,
+  send: (letter: FailedRecord) => Promise<unknown>,
+): Promise<readonly unknown[]> {
+  letters.checkFinish(step);
+  const outcomes = await Promise.allSettled(step.map(send));
+  await letters.finish(step.filter((_, index) => outcomes[index]?.status === "fulfilled"));
+  return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
+}
+
+/** The error concerns one record, so the other letters may still succeed. */
+const isOfOneRecord = (error: unknown): boolean =>
+  isMillraceError(error) && /TOO_LARGE$|^INVALID_RECORD$/.test(error.code);
+
+function replayError(sentCount: number, openCount: number, errors: readonly unknown[]): CliError {
+  const doubt = errors.every(isDefinite) ? "" : " Some of them may have been stored.";
+  return new CliError(
+    `Sent ${counted(sentCount, "record")}; ${counted(openCount, "letter")} could not be sent: ${reasonOf(errors[0])}`,
+    { hint: `They are still open.${doubt} Mend the cause and run the command again.` },
+  );
+}
+
+interface Replay {
+  readonly client: ClusterClient;
+  readonly context: CommandContext;
+  readonly letters: DeadLetterTopic;
+  readonly options: ReplayOptions;
+}
+
+/** @throws CliError when some letters stay open */
+async function sendAll(
+  chosen: readonly FailedRecord[],
+  { client, context: { signal, terminal }, letters, options }: Replay,
+): Promise<void> {
+  const progress = new Progress({ terminal, label: "sending", format: formatCount });
+  await using producer = new Producer({ client, compressToFit: true });
+  // Another topic has other readers, and all of them shall get the records.
+  const group = options.to === undefined ? options.group : undefined;
+  const send = (letter: FailedRecord): Promise<unknown> =>
+    producer.send(originalOf(letter, topicFor(letter, options), { group }));
+  const errors: unknown[] = [];
+  let triedCount = 0;
+  try {
+    while (triedCount < chosen.length && errors.every(isOfOneRecord)) {
+      signal.throwIfAborted();
+      const step = chosen.slice(triedCount, triedCount + STEP);
+      errors.push(...(await sendStep(step, letters, send)));
+      triedCount += step.length;
+      progress.update(triedCount, "records");
+    }
+  } finally {
+    progress.stop();
+  }
+  if (errors.length > 0) {
+    const sentCount = triedCount - errors.length;
+    throw replayError(sentCount, chosen.length - sentCount, errors);
+  }
 }
 
 async function replay(
@@ -48,11 +113,13 @@ async function replay(
   await withClient(context, options, async (client) => {
     const letters = await readLetters(client, topic, signal);
     const chosen = letters.open.filter((letter) => matches(letter, options));
-    const records = chosen.map((letter) => recordFor(letter, options.to));
-    const topics = [...new Set(records.map((record) => record.topic))];
+    const topics = [...new Set(chosen.map((letter) => topicFor(letter, options)))];
+    letters.checkFinish(chosen);
     if (chosen.length > 0 && options.to === undefined) {
       terminal.note(
-        `Every group that reads ${topics.join(", ")} gets them, not only the one that failed. --to sends them elsewhere.`,
+        options.group === undefined
+          ? `Every group that reads ${topics.join(", ")} gets them, not only the one that failed. --group addresses one group; --to sends them elsewhere.`
+          : "Other groups pass over them. Consumers without a group and Kafka's clients get them, too.",
       );
     }
     const question = `Send ${counted(chosen.length, "record")} to ${topics.join(", ")}?`;
@@ -60,18 +127,7 @@ async function replay(
       terminal.note("Nothing was sent.");
       return;
     }
-    const progress = new Progress({ terminal, label: "sending", format: formatCount });
-    await using producer = new Producer({ client });
-    try {
-      for (let from = 0; from < chosen.length; from += STEP) {
-        signal.throwIfAborted();
-        await producer.send(records.slice(from, from + STEP));
-        await letters.finish(chosen.slice(from, from + STEP));
-        progress.update(Math.min(chosen.length, from + STEP), "records");
-      }
-    } finally {
-      progress.stop();
-    }
+    await sendAll(chosen, { client, context, letters, options });
     terminal.out(
       options.json
         ? jsonText({ topic, sent: chosen.length, topics })
@@ -91,6 +147,7 @@ export function deadReplayCommand(context: CommandContext): Command {
   return addExamples(command, [
     "millrace dead replay payments-dead",
     "millrace dead replay payments-dead --cause timeout --yes",
+    "millrace dead replay payments-dead --group billing",
     "millrace dead replay payments-dead --to payments-again",
   ]);
 }

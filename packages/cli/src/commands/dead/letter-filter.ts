@@ -8,6 +8,7 @@ import { parseStartPosition, type StartPosition } from "../../parse.js";
 
 export interface LetterFilter {
   readonly cause?: string;
+  readonly group?: string;
   readonly key?: string;
   readonly since?: number;
 }
@@ -15,6 +16,7 @@ export interface LetterFilter {
 export function addFilterOptions(command: Command): Command {
   return command
     .option("--cause <text>", "only those whose cause contains this")
+    .option("--group <group>", "only those that failed in this consumer group")
     .option("--key <key>", "only those with this key")
     .option(
       "--since <time>",
@@ -31,11 +33,12 @@ function parseSince(text: string): number {
   throw new InvalidArgumentError("Expected a time: 10m (back from now), or a date.");
 }
 
-export function matches(letter: FailedRecord, { cause, key, since }: LetterFilter): boolean {
+export function matches(letter: FailedRecord, { cause, group, key, since }: LetterFilter): boolean {
   return (
     (cause === undefined ||
       letter.cause.includes(cause) ||
       kindOfFailure(letter.cause).includes(cause)) &&
+    (group === undefined || letter.group === group) &&
     (key === undefined || letter.record.keyText() === key) &&
     (since === undefined || letter.failedAtMs >= since)
   );

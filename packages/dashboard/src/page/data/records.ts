@@ -15,7 +15,7 @@ export const client: Pick<Millrace, "consumer" | "deadLetters" | "recordTimes"> 
 
 export function sharedProducer(): Producer {
   const present = cluster();
-  const producer = producers.get(present) ?? new Producer({ client: present });
+  const producer = producers.get(present) ?? new Producer({ client: present, compressToFit: true });
   producers.set(present, producer);
   return producer;
 }

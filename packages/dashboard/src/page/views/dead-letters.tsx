@@ -236,12 +236,19 @@ function Actions({
     }
   };
   const replay = async (): Promise<string> => {
+    letters.checkFinish(withOrigin);
     for (let from = 0; from < withOrigin.length; from += STEP) {
       const step = withOrigin.slice(from, from + STEP);
-      await sharedProducer().send(
-        step.map((letter) => originalOf(letter, letter.origin?.topic ?? "")),
+      letters.checkFinish(step);
+      const outcomes = await Promise.allSettled(
+        step.map((letter) => sharedProducer().send(originalOf(letter, letter.origin?.topic ?? ""))),
       );
-      await letters.finish(step);
+      // Letters that are stored get their marks even when others fail, so none is sent twice.
+      await letters.finish(step.filter((_, index) => outcomes[index]?.status === "fulfilled"));
+      const failure = outcomes.find((outcome) => outcome.status === "rejected");
+      if (failure !== undefined) {
+        throw failure.reason;
+      }
     }
     return `${plural(withOrigin.length, "record")} went back to where they came from.`;
   };

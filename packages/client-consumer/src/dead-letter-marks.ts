@@ -1,0 +1,192 @@
+// The marks of finished dead letters. They are the offsets and the progress of a group without
+// members, which the broker never expires.
+
+import { type ClusterClient, errorFromItem } from "@millrace/client-core";
+import {
+  decodeOffsetProgress,
+  encodeOffsetProgress,
+  MillraceError,
+  type Offset,
+  type ResponseOf,
+} from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { entryOf, inRequests } from "./groups/committer.js";
+import { CoordinatorLink } from "./groups/coordinator-link.js";
+
+const GROUP_PREFIX = "millrace-dead-letters-";
+const GROUP_ID_LENGTH_MAX = 249;
+/** The protocol's limit for the progress beside one offset. */
+const PROGRESS_BYTES_MAX = 65_536;
+const TIMEOUT_MS = 30_000;
+
+/** The offsets from `from` to just before `to`. */
+export interface Span {
+  readonly from: Offset;
+  readonly to: Offset;
+}
+
+/** Spans by partition. */
+export type Spans = ReadonlyMap<number, readonly Span[]>;
+
+type Stored = Pick<ResponseOf<"offsetFetch">["partitions"][number], "offset" | "progress">;
+
+interface Topic {
+  readonly name: string;
+  readonly topicId: string;
+}
+
+/** A name that is too long is cut, and the topic's id keeps it unique. No topic name has a "~". */
+function groupOf({ name, topicId }: Topic): string {
+  const whole = GROUP_PREFIX + name;
+  return whole.length <= GROUP_ID_LENGTH_MAX
+    ? whole
+    : `${whole.slice(0, GROUP_ID_LENGTH_MAX - topicId.length - 1)}~${topicId}`;
+}
+
+export class DeadLetterMarks {
+  readonly #client: ClusterClient;
+  readonly #topic: Topic;
+  readonly #link: CoordinatorLink;
+  /** The finished offsets of each partition: sorted, and neither overlapping nor adjacent. */
+  readonly #done = new Map<number, readonly Span[]>();
+  /** The progress that this object stored last, which need not be decoded again. */
+  readonly #written = new Map<number, Stored>();
+
+  constructor(client: ClusterClient, topic: Topic) {
+    this.#client = client;
+    this.#topic = topic;
+    this.#link = new CoordinatorLink(client, groupOf(topic));
+  }
+
+  /** Returns the offset below which all letters of the partition are finished. */
+  firstOpen(partition: number): Offset {
+    const first = this.#done.get(partition)?.[0];
+    return first?.from === 0 ? first.to : 0;
+  }
+
+  isDone(partition: number, offset: Offset): boolean {
+    const spans = this.#done.get(partition) ?? [];
+    let [low, high] = [0, spans.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((spans[middle] as Span).to <= offset) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return (spans[low]?.from ?? Number.POSITIVE_INFINITY) <= offset;
+  }
+
+  /** Takes in the stored marks, including those that other programs have added. */
+  async load(signal?: AbortSignalLike): Promise<void> {
+    const request = { groupId: groupOf(this.#topic), partitions: null, withProgress: true };
+    const { partitions } = await this.#retry(
+      () => this.#link.request("offsetFetch", request, { signal }).then(throwRefusal),
+      signal,
+    );
+    for (const stored of partitions) {
+      const { partition, topicId } = stored;
+      if (topicId === this.#topic.topicId && !isSame(stored, this.#written.get(partition))) {
+        this.#done.set(partition, this.#merged(partition, decode(stored)));
+      }
+    }
+  }
+
+  /** @throws MillraceError `OFFSET_METADATA_TOO_LARGE` when these marks would not fit */
+  check(added: Spans): void {
+    this.#plan(added);
+  }
+
+  /** Stores these marks beside all earlier ones. @throws MillraceError as `check`, ... */
+  async add(added: Spans): Promise<void> {
+    await this.load();
+    const groupId = groupOf(this.#topic);
+    const plan = this.#plan(added);
+    for (const some of inRequests(plan)) {
+      const request = { groupId, memberId: null, partitions: some.map(entryOf) };
+      await this.#retry(() => this.#link.request("offsetCommit", request).then(throwRefusal));
+    }
+    for (const { owned, spans, ...stored } of plan) {
+      this.#done.set(owned.partition, this.#merged(owned.partition, spans));
+      this.#written.set(owned.partition, stored);
+    }
+  }
+
+  #plan(added: Spans) {
+    const { name, topicId } = this.#topic;
+    return [...added].map(([partition, spans]) => {
+      const all = this.#merged(partition, spans);
+      const stored = encode(all);
+      if ((stored.progress?.length ?? 0) > PROGRESS_BYTES_MAX) {
+        throw new MillraceError(
+          "OFFSET_METADATA_TOO_LARGE",
+          `${name}-${partition}: finished and open letters would alternate ${all.length} times, and about 21,000 such marks fit; choose the open letters between them as well, or finish those first`,
+          { details: { topic: name, partition } },
+        );
+      }
+      return { owned: { topicId, partition, epoch: -1 }, spans, ...stored };
+    });
+  }
+
+  #merged(partition: number, added: readonly Span[]): Span[] {
+    const all = [...(this.#done.get(partition) ?? []), ...added];
+    const merged: Span[] = [];
+    for (const span of all.sort((one, other) => one.from - other.from)) {
+      const last = merged.at(-1);
+      if (last !== undefined && span.from <= last.to) {
+        merged[merged.length - 1] = { from: last.from, to: Math.max(last.to, span.to) };
+      } else {
+        merged.push(span);
+      }
+    }
+    return merged;
+  }
+
+  #retry<T>(attempt: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
+    const operation = "accessing the marks of dead letters";
+    return this.#client.retry(attempt, { timeoutMs: TIMEOUT_MS, signal, operation });
+  }
+}
+
+function throwRefusal<
+  Answer extends { readonly partitions: readonly Parameters<typeof errorFromItem>[0][] },
+>(answer: Answer): Answer {
+  const refused = answer.partitions.find(({ errorCode }) => errorCode !== 0);
+  if (refused !== undefined) {
+    throw errorFromItem(refused);
+  }
+  return answer;
+}
+
+function isSame({ offset, progress }: Stored, other: Stored | undefined): boolean {
+  return (
+    offset === other?.offset &&
+    progress?.length === other.progress?.length &&
+    (progress?.every((byte, at) => byte === other.progress?.[at]) ?? true)
+  );
+}
+
+function decode({ offset, progress }: Stored): Span[] {
+  let at = offset;
+  const ranges = progress === null ? [] : decodeOffsetProgress(progress).done;
+  const spans = ranges.map(({ done, open }) => {
+    const from = at + open;
+    at = from + done;
+    return { from, to: at };
+  });
+  return [{ from: 0, to: offset }, ...spans];
+}
+
+function encode(spans: readonly Span[]): Stored {
+  const head = spans[0]?.from === 0 ? spans[0] : undefined;
+  const offset = head?.to ?? 0;
+  let at = offset;
+  const done = spans.slice(head === undefined ? 0 : 1).map(({ from, to }) => {
+    const range = { open: from - at, done: to - from };
+    at = to;
+    return range;
+  });
+  const progress = { done, attempts: [], isRunning: false };
+  return { offset, progress: done.length === 0 ? null : encodeOffsetProgress(progress) };
+}
