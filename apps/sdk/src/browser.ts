@@ -152,6 +152,7 @@ export type { ConsoleLike } from "./logger-option.js";
 // Tracing
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
 // Topics with types
+export { cbor } from "./typed/cbor-serde.js";
 export {
   bytes,
   InvalidDataError,

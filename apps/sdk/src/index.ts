@@ -150,6 +150,7 @@ export { Millrace } from "./node-millrace.js";
 // Tracing
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
 // Topics with types
+export { cbor } from "./typed/cbor-serde.js";
 export {
   bytes,
   InvalidDataError,

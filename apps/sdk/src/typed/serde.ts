@@ -38,7 +38,7 @@ function decode(bytes: Uint8Array): string {
   }
 }
 
-function present(bytes: Uint8Array | null): Uint8Array {
+export function present(bytes: Uint8Array | null): Uint8Array {
   if (bytes === null) {
     throw new InvalidDataError([{ message: "it is null; nullable() allows it" }]);
   }
@@ -65,7 +65,10 @@ export const bytes = (): Serde<Uint8Array> => ({
   deserialize: present,
 });
 
-/** JSON, trusted to be a `T`: give a Standard Schema validator instead where it has to be checked. */
+/**
+ * JSON, trusted to be a `T`: give a Standard Schema validator instead where it has to be checked.
+ * Values whose content JSON would lose (`Map`, `Set`, `NaN`, `Infinity`) are refused.
+ */
 export const json = <T>(): Serde<T> => ({
   serialize: writeJson,
   deserialize: (content) => readJson(present(content)) as T,
@@ -102,13 +105,34 @@ function checkedJson<In, Out>(schema: StandardSchema<In, Out>): Serde<In, Out> {
     serialize(data) {
       // Checked, but sent as it was given: whoever reads it applies the schema's transformations.
       validate(schema, data);
-      return writeJson(data);
+      const content = writeJson(data);
+      validateAsRead(schema, JSON.parse(content), JSON_ADVICE);
+      return content;
     },
     deserialize: (content) => validate(schema, readJson(present(content))),
   };
 }
 
-function validate<In, Out>(schema: StandardSchema<In, Out>, value: unknown): Out {
+const JSON_ADVICE =
+  "after the conversion to JSON; let the schema convert it back, as z.coerce.date() does, or use cbor(schema)";
+
+/** Checks a value as consumers will get it. `advice` is added to each issue. */
+export function validateAsRead(schema: StandardSchema, value: unknown, advice: string): void {
+  try {
+    validate(schema, value);
+  } catch (cause) {
+    if (!(cause instanceof InvalidDataError)) {
+      throw cause;
+    }
+    const issues = cause.issues.map(({ message, path }) => ({
+      message: `${message} ${advice}`,
+      path,
+    }));
+    throw new InvalidDataError(issues, { cause });
+  }
+}
+
+export function validate<In, Out>(schema: StandardSchema<In, Out>, value: unknown): Out {
   const result = schema["~standard"].validate(value);
   if ("then" in result) {
     throw new TypeError("the schema validates asynchronously; records need a synchronous one");
@@ -122,15 +146,43 @@ function validate<In, Out>(schema: StandardSchema<In, Out>, value: unknown): Out
 function writeJson(data: unknown): string {
   let content: string | undefined;
   try {
-    content = JSON.stringify(data);
+    content = JSON.stringify(data, refuseLoss);
   } catch (cause) {
-    throw new InvalidDataError([{ message: `not JSON: ${String(cause)}` }], { cause });
+    throw cause instanceof InvalidDataError
+      ? cause
+      : new InvalidDataError([{ message: `not JSON: ${String(cause)}` }], { cause });
   }
   if (content === undefined) {
     throw new InvalidDataError([{ message: `not JSON: ${typeof data}` }]);
   }
   return content;
 }
+
+/** The kinds of objects that `JSON.stringify` writes as `{}`, whatever they hold. */
+const opaqueKinds: ReadonlySet<string> = new Set([
+  "a Map",
+  "a Set",
+  "a RegExp",
+  "an ArrayBuffer",
+  "a Promise",
+]);
+
+function refuseLoss(key: string, value: unknown): unknown {
+  const isLost =
+    typeof value === "number"
+      ? !Number.isFinite(value)
+      : typeof value === "object" && mayBeOpaque(value) && opaqueKinds.has(kindOf(value));
+  if (isLost) {
+    const kind = typeof value === "number" ? String(value) : kindOf(value);
+    const message = `JSON cannot hold ${kind}; convert it, or use cbor()`;
+    throw new InvalidDataError([{ message, path: key === "" ? [] : [key] }]);
+  }
+  return value;
+}
+
+/** Spares plain objects and arrays the closer look. */
+const mayBeOpaque = (value: object | null): boolean =>
+  value !== null && value.constructor !== Object && !Array.isArray(value);
 
 function readJson(content: Uint8Array): unknown {
   try {

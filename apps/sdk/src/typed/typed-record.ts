@@ -2,6 +2,7 @@
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import { copyOptions, readArgument } from "@millrace/client-core";
+import { describeCauses } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import {
   isMillraceError,
@@ -60,7 +61,7 @@ function written<T>(topic: string, part: "key" | "value", work: () => T): T {
   try {
     return work();
   } catch (error) {
-    const issues = [{ message: reasonOf(error) }];
+    const issues = [{ message: [reasonOf(error), ...describeCauses(error)].join("; caused by ") }];
     const known = error instanceof InvalidDataError;
     throw misfit({ topic }, part, known ? error : new InvalidDataError(issues, { cause: error }));
   }

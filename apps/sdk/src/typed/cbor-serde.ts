@@ -1,0 +1,73 @@
+// Keys and values as CBOR (RFC 8949), through cbor-x. Bundlers drop this module when it is unused.
+
+import { describeError } from "@millrace/client-core/internal";
+import { createCborX } from "@millrace/protocol/internal";
+import { InvalidDataError, present, type Serde, validate, validateAsRead } from "./serde.js";
+import type { StandardSchema } from "./standard-schema.js";
+
+/** Plain CBOR with registered tags only, so that programs in other languages can read it. */
+const OPTIONS = {
+  useRecords: false,
+  mapsAsObjects: true,
+  variableMapSize: true,
+  tagUint8Array: false,
+  copyBuffers: true,
+};
+
+/**
+ * CBOR, trusted to be a `T`. Unlike JSON it keeps `Date`, `Map`, `Set`, `BigInt`, bytes, `undefined`
+ * and `NaN`. An instance of another class is read as a plain object.
+ */
+export function cbor<T>(): Serde<T>;
+/** CBOR that a Standard Schema validator checks when it is sent and when it is read. */
+export function cbor<In, Out>(schema: StandardSchema<In, Out>): Serde<In, Out>;
+export function cbor(schema?: StandardSchema): Serde<unknown> {
+  let codec = createCborX(OPTIONS);
+  const convert = <T>(work: () => T): T => {
+    try {
+      return work();
+    } catch (cause) {
+      // A failure can leave cbor-x in the middle of a `Map`, with its settings changed.
+      codec = createCborX(OPTIONS);
+      throw cause instanceof InvalidDataError
+        ? cause
+        : new InvalidDataError([{ message: `not CBOR: ${describeError(cause)}` }], { cause });
+    }
+  };
+  // cbor-x leaves a property on its input, so it gets a view of its own.
+  const read = (bytes: Uint8Array): unknown =>
+    convert(() => codec.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)));
+  return {
+    serialize(data) {
+      // The copy frees the buffer that all encoders share.
+      const bytes = convert(() => new Uint8Array(codec.encode(checked(data))));
+      if (schema !== undefined) {
+        validate(schema, data);
+        validateAsRead(schema, read(bytes), "after the conversion to CBOR");
+      }
+      return bytes;
+    },
+    deserialize(bytes) {
+      const value = read(present(bytes));
+      return schema === undefined ? value : validate(schema, value);
+    },
+  };
+}
+
+/** Refuses the two things that cbor-x would read back changed. */
+function checked(value: unknown): unknown {
+  if (typeof value === "string" && value.startsWith("\uFEFF")) {
+    throw new InvalidDataError([{ message: "a text begins with a byte-order mark; remove it" }]);
+  }
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) {
+    return value;
+  }
+  if (Object.hasOwn(value, "__proto__")) {
+    throw new InvalidDataError([{ message: "an object has the key __proto__; use a Map" }]);
+  }
+  const isCollection = Array.isArray(value) || value instanceof Map || value instanceof Set;
+  for (const member of isCollection ? value : Object.entries(value)) {
+    checked(member);
+  }
+  return value;
+}
