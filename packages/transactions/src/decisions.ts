@@ -191,14 +191,18 @@ export function end(
   if (epoch !== transaction.epoch || epoch === EPOCH_MAX) {
     return otherEpoch({ producerId, epoch }, transaction);
   }
-  if (command.keepsEpoch === true && transaction.state === "idle") {
+  // Kafka's clients may not commit nothing. Those that keep their epoch may not abort it either.
+  const needsOpen =
+    command.keepsEpoch === true || (command.transactionalId !== undefined && isCommit);
+  if (needsOpen && transaction.state === "idle") {
     return refused("INVALID_TXN_STATE", "no transaction is open");
   }
+  const keepsEpoch = transaction.keepsEpoch || command.keepsEpoch === true;
   return isEnding(transaction)
     ? afterEnding(state, producerId, at)
     : {
-        answer: { nextEpoch: transaction.keepsEpoch ? epoch : nextEpoch(epoch + 1) },
-        ...ended(state, { producerId, isCommit, keepsEpoch: transaction.keepsEpoch }, at),
+        answer: { nextEpoch: keepsEpoch ? epoch : nextEpoch(epoch + 1) },
+        ...ended(state, { producerId, isCommit, keepsEpoch }, at),
       };
 }
 

@@ -22,7 +22,7 @@ export const resourceTypes = {
 /** Kafka's `ConfigSource`. Its clients fail on a number that they do not know. */
 const sources = { topic: 1, broker: 4, default: 5 } as const;
 /** Kafka's `ConfigType`. */
-const types = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7 } as const;
+const types = { boolean: 1, string: 2, int: 3, short: 4, long: 5, double: 6, list: 7 } as const;
 const INT32_MAX = 2 ** 31 - 1;
 
 interface Synonym {
@@ -82,17 +82,23 @@ function brokerSynonyms(name: string, given: string | undefined, standard: strin
   return [...own, synonym(name, standard, sources.default)];
 }
 
-export const topicConfigEntries = (broker: BrokerServices, topic: string): ConfigEntry[] =>
-  topicConfigValues(broker, topic).map(({ documentation, key, source, value }) =>
-    entryOf({ name: key, readOnly: false, configType: topicKeyType(key), documentation }, [
-      ...(source === "topic" ? [synonym(key, value, sources.topic)] : []),
+/** `planned`: the own entries of a topic that does not exist yet. */
+export const topicConfigEntries = (
+  broker: BrokerServices,
+  topic: string,
+  planned?: ReadonlyMap<string, string>,
+): ConfigEntry[] =>
+  topicConfigValues(broker, topic).map(({ documentation, key, source, value }) => {
+    const own = planned?.get(key) ?? (source === "topic" ? value : undefined);
+    return entryOf({ name: key, readOnly: false, configType: topicKeyType(key), documentation }, [
+      ...(own === undefined ? [] : [synonym(key, own, sources.topic)]),
       ...brokerSynonyms(
         brokerKeyOf.get(key) ?? key,
         broker.config.topicDefaults[key],
         topicConfigKeys[key].default,
       ),
-    ]),
-  );
+    ]);
+  });
 
 function brokerKeyType({ max, words }: BrokerConfigKey): number {
   if (words !== undefined) {
@@ -135,8 +141,8 @@ function derivedEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] 
     derived("advertised.listeners", types.list, listener),
     derived("log.retention.hours", types.int, retentionMs < 0 ? -1 : retentionHours),
     derived("delete.topic.enable", types.boolean, "true"),
-    derived("offsets.topic.replication.factor", types.int, internal),
-    derived("transaction.state.log.replication.factor", types.int, internal),
+    derived("offsets.topic.replication.factor", types.short, internal),
+    derived("transaction.state.log.replication.factor", types.short, internal),
     ...(config["default.replication.factor"] === -1
       ? [derived("default.replication.factor", types.int, automatic)]
       : []),
@@ -171,6 +177,11 @@ export function brokerConfigEntries(broker: BrokerServices, call: KafkaCall): Co
 
 /** Every group has the broker's settings. */
 export const groupConfigEntries = ({ config }: BrokerServices): ConfigEntry[] =>
-  (["session.timeout.ms", "heartbeat.interval.ms"] as const).map((key) =>
-    derived(`consumer.${key}`, types.int, config[`group.consumer.${key}`]),
-  );
+  (["consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"] as const).map((name) => {
+    const brokerKey = `group.${name}` as const;
+    const { default: standard, documentation } = brokerConfigKeys[brokerKey];
+    return entryOf(
+      { name, readOnly: true, configType: types.int, documentation },
+      brokerSynonyms(brokerKey, config.entries[brokerKey], String(standard)),
+    );
+  });

@@ -2,7 +2,7 @@
 // one group.
 
 import type { RequestOf } from "@millrace/kafka-protocol";
-import type { TopicId } from "@millrace/protocol";
+import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import type { BrokerServices } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups.js";
@@ -47,6 +47,9 @@ export const consumerGroupHeartbeat: KafkaHandler<"consumerGroupHeartbeat"> = {
   async serve(broker, request, call) {
     const { groupId, memberEpoch, topicPartitions } = request;
     const intervalMs = broker.config["group.consumer.heartbeat.interval.ms"];
+    if (groupId === "") {
+      throw new MillraceError("INVALID_REQUEST", "a group.id has at least one character");
+    }
     if (memberEpoch === LEAVES || memberEpoch === LEAVES_FOR_A_MOMENT) {
       await leave(broker, request);
       return { errorCode: 0, memberId: request.memberId, memberEpoch, heartbeatIntervalMs: 0 };
@@ -54,17 +57,26 @@ export const consumerGroupHeartbeat: KafkaHandler<"consumerGroupHeartbeat"> = {
     // Members of version 0 are given their id.
     const memberId = request.memberId || randomUuid(broker.runtime.random);
     const subscription = await subscriptionAfter(broker, { ...request, memberId }, call);
-    const answer = await broker.groups.of(groupId).heartbeat(
-      {
-        groupId,
-        memberId,
-        memberEpoch,
-        partitions: memberEpoch === JOINS ? [] : topicPartitions,
-        maxWaitMs: 0,
-        ...subscription,
-      },
-      connectionOf(call),
-    );
+    const coordinator = broker.groups.of(groupId);
+    const answer = await coordinator
+      .heartbeat(
+        {
+          groupId,
+          memberId,
+          memberEpoch,
+          partitions: memberEpoch === JOINS ? [] : topicPartitions,
+          maxWaitMs: 0,
+          ...subscription,
+        },
+        connectionOf(call),
+      )
+      .catch((error: unknown) => {
+        // The native protocol has one code for an unknown member and for an epoch that it never had.
+        const isUnknown = isMillraceError(error) && error.code === "UNKNOWN_MEMBER_ID";
+        throw isUnknown && coordinator.subscriptionOf({ groupId, memberId }) !== undefined
+          ? new MillraceError("FENCED_MEMBER_EPOCH", `${memberId} has an earlier epoch; join again`)
+          : error;
+      });
     const assignedCount = countOf(answer.partitions);
     const hasAll =
       topicPartitions === null

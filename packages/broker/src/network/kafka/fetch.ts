@@ -33,14 +33,15 @@ const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): 
  * an answer with that field.
  */
 function partitionAnswer(fetched: Fetched, slice: Sent | undefined, isolation: Isolation) {
+  const code = kafkaCode(fetched.errorCode);
+  const hasList = code === 0 ? isolation === COMMITTED : code === UNKNOWN_TOPIC;
   return {
     partitionIndex: fetched.partition,
-    errorCode: kafkaCode(fetched.errorCode),
+    errorCode: code,
     highWatermark: fetched.highWatermark,
     lastStableOffset: fetched.lastStableOffset,
     logStartOffset: fetched.logStartOffset,
-    abortedTransactions:
-      isolation === COMMITTED && fetched.errorCode === 0 ? (slice?.aborted ?? []) : null,
+    abortedTransactions: hasList ? (slice?.aborted ?? []) : null,
     records: slice?.chunks ?? [],
   };
 }
@@ -51,7 +52,7 @@ const unknown = (partitionIndex: number, code: number) => ({
   partitionIndex,
   errorCode: code,
   highWatermark: -1,
-  abortedTransactions: null,
+  abortedTransactions: [],
   records: [],
 });
 
@@ -128,6 +129,10 @@ function wantedPartition(
 
 export const fetch: KafkaHandler<"fetch"> = {
   async serve(broker, request, call) {
+    if (request.sessionEpoch > 0) {
+      // An incremental request names only what has changed. The client starts over with all.
+      return { errorCode: errorCode("FETCH_SESSION_ID_NOT_FOUND"), responses: [] };
+    }
     const wanted = new Map<string, Wanted>();
     const hasIds = call.version >= IDS_FROM;
     const { topicsById } = broker.controller.image;

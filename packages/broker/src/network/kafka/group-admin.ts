@@ -33,6 +33,10 @@ const states: Readonly<Record<string, string>> = {
 };
 const stateOf = (state: string): string => states[state] ?? "Unknown";
 
+/** Kafka shows a group that only ever had offsets as a classic one without a protocol. */
+const isSimple = ({ epoch, state, type }: Pick<Described, "epoch" | "state" | "type">): boolean =>
+  type === "consumer" && state === "empty" && epoch === 0;
+
 /** An empty filter lets everything pass. Case does not matter. */
 function filterOf(wanted: readonly string[]): (value: string) => boolean {
   const names = new Set(wanted.map((name) => name.trim().toLowerCase()));
@@ -44,11 +48,11 @@ export const listGroups: KafkaHandler<"listGroups"> = {
     const hasState = filterOf(statesFilter);
     const hasType = filterOf(typesFilter);
     const all = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
-    const groups = shown(all, access).map(({ groupId, protocolType, state, type }) => ({
-      groupId,
-      protocolType,
-      groupState: stateOf(state),
-      groupType: type,
+    const groups = shown(all, access).map((group) => ({
+      groupId: group.groupId,
+      protocolType: isSimple(group) ? "" : group.protocolType,
+      groupState: stateOf(group.state),
+      groupType: isSimple(group) ? "classic" : group.type,
     }));
     return {
       errorCode: 0,
@@ -94,11 +98,14 @@ function describeOld(
     const { errorMessage } = group;
     return { ...nothing(groupId, code), errorMessage, groupState: isUnknown ? "Dead" : "" };
   }
+  if (isSimple(group)) {
+    return { ...nothing(groupId, 0), groupState: stateOf(state) };
+  }
   const classic = type === "classic" ? classicOf(group) : undefined;
   // What consumers wrote themselves names topics, also those that the caller may not know of.
   const isWhole = access.isUnbound || classic?.protocolType !== "consumer";
   const own = new Map(isWhole ? classic?.members.map((member) => [member.memberId, member]) : []);
-  return {
+  const described = {
     errorCode: 0,
     groupId,
     groupState: stateOf(state),
@@ -120,6 +127,13 @@ function describeOld(
         ),
     })),
   };
+  if (classic === undefined || state === "stable") {
+    return described;
+  }
+  // During a rebalance the protocol and the assignments are those of a former generation.
+  const blank = { memberMetadata: noBytes, memberAssignment: noBytes };
+  const blanked = described.members.map((member) => ({ ...member, ...blank }));
+  return { ...described, protocolData: "", members: blanked };
 }
 
 interface Classic {
@@ -152,14 +166,16 @@ export const describeGroups: KafkaHandler<"describeGroups"> = {
   async serve(broker, { groups, includeAuthorizedOperations }, call) {
     const described = await describeAll(broker, groups, call);
     return {
-      groups: described.map((group) => ({
-        ...describeOld(broker, group, call),
-        authorizedOperations: authorizedOperations(
-          call.access,
-          { type: "group", name: group.groupId },
-          includeAuthorizedOperations,
-        ),
-      })),
+      groups: described
+        .map((group) => describeOld(broker, group, call))
+        .map((group) => ({
+          ...group,
+          authorizedOperations: authorizedOperations(
+            call.access,
+            { type: "group", name: group.groupId },
+            includeAuthorizedOperations && group.errorCode === 0,
+          ),
+        })),
     };
   },
   refuse: ({ groups }, problem) => ({
@@ -186,9 +202,9 @@ export const consumerGroupDescribe: KafkaHandler<"consumerGroupDescribe"> = {
     return {
       groups: described.map((group) => {
         const { epoch, errorMessage, groupId, state, type } = group;
-        if (group.errorCode !== 0 || type === "classic") {
+        if (group.errorCode !== 0 || type === "classic" || isSimple(group)) {
           // Clients then ask for it as a classic one.
-          const code = type === "classic" ? NOT_FOUND : kafkaCode(group.errorCode);
+          const code = group.errorCode === 0 ? NOT_FOUND : kafkaCode(group.errorCode);
           return { ...unknown(groupId), errorCode: code, errorMessage };
         }
         return {

@@ -131,7 +131,7 @@ export const metadata: KafkaHandler<"metadata"> = {
         topicAuthorizedOperations: authorizedOperations(
           access,
           { type: "topic", name: topic.name ?? "" },
-          includeTopicAuthorizedOperations,
+          includeTopicAuthorizedOperations && topic.name !== null,
         ),
       })),
       clusterAuthorizedOperations: authorizedOperations(

@@ -110,7 +110,13 @@ async function epochEnd(
   if (problem !== undefined) {
     return refused(problem);
   }
-  const { endOffset, epoch } = lookup.partition.log.endOffsetForEpoch(leaderEpoch);
+  const { leaderEpoch: current, log } = lookup.partition;
+  if (leaderEpoch > log.latestEpoch && leaderEpoch <= current) {
+    // The log knows an epoch from its first record on. Epochs without a record end where it does.
+    const epoch = leaderEpoch === current || log.latestEpoch < 0 ? leaderEpoch : log.latestEpoch;
+    return { partition, errorCode: 0, leaderEpoch: epoch, endOffset: log.logEndOffset };
+  }
+  const { endOffset, epoch } = log.endOffsetForEpoch(leaderEpoch);
   return { partition, errorCode: 0, leaderEpoch: epoch, endOffset };
 }
 

@@ -67,9 +67,9 @@ const nothing = (transactionalId: string, code: number) => ({
   transactionalId,
   transactionState: "",
   transactionTimeoutMs: 0,
-  transactionStartTimeMs: -1,
-  producerId: -1,
-  producerEpoch: -1,
+  transactionStartTimeMs: 0,
+  producerId: 0,
+  producerEpoch: 0,
   topics: [],
 });
 

@@ -7,6 +7,7 @@ import {
   MillraceError,
   type ResponseOf,
   type TopicId,
+  type WireErrorName,
 } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { Answer } from "../../handlers/handler.js";
@@ -49,6 +50,41 @@ const refused = (code: number): Produced => ({
 
 const hasId = ({ topicId }: Topic): boolean => topicId !== NO_UUID;
 
+/** Java's producer repeats a batch with UNKNOWN_PRODUCER_ID until it hears the log's start. */
+const refusalsByLog: readonly WireErrorName[] = [
+  "UNKNOWN_PRODUCER_ID",
+  "OUT_OF_ORDER_SEQUENCE_NUMBER",
+  "INVALID_PRODUCER_EPOCH",
+  "INVALID_RECORD",
+  "INVALID_TIMESTAMP",
+];
+const ABORTABLE_FROM = 11;
+
+/** Gives a refusal the code and the fields that Kafka gives it. */
+function asKafkaRefuses(
+  { partitions }: BrokerServices,
+  produced: Produced,
+  {
+    call,
+    target,
+  }: {
+    readonly call: KafkaCall;
+    readonly target: { readonly topicId: TopicId; readonly partition: number };
+  },
+): Produced {
+  const error = errorName(produced.errorCode);
+  const lookup = partitions.find(target.topicId, target.partition);
+  if (lookup.ok && lookup.isInternal && error === "POLICY_VIOLATION") {
+    return { ...produced, errorCode: errorCode("INVALID_TOPIC_EXCEPTION") };
+  }
+  if (error === "INVALID_TXN_STATE" && call.version >= ABORTABLE_FROM) {
+    return { ...produced, errorCode: errorCode("TRANSACTION_ABORTABLE") };
+  }
+  return lookup.ok && refusalsByLog.includes(error)
+    ? { ...produced, logStartOffset: lookup.partition.logStartOffset }
+    : produced;
+}
+
 /** One partition. The batch takes its place in the append order before this function returns. */
 function append(
   broker: BrokerServices,
@@ -64,8 +100,10 @@ function append(
   }
   const target = { topicId, partition, recordsLength: records.length };
   const body = { acks: request.acks, timeoutMs: request.timeoutMs, partitions: [target] };
-  const first = (answer: Answer<"produce">): Produced =>
-    answer.body.partitions[0] ?? refused(errorCode("UNKNOWN_SERVER_ERROR"));
+  const first = (answer: Answer<"produce">): Produced => {
+    const produced = answer.body.partitions[0] ?? refused(errorCode("UNKNOWN_SERVER_ERROR"));
+    return produced.errorCode === 0 ? produced : asKafkaRefuses(broker, produced, { target, call });
+  };
   const answer = produceNatively(broker, body, {
     ...call,
     records,

@@ -1,5 +1,6 @@
 // Ids for idempotent producers, and for those that write transactions.
 
+import { MillraceError } from "@millrace/protocol";
 import { initProducerId as initNatively } from "../../handlers/init-producer-id.js";
 import type { KafkaHandler } from "./handler.js";
 import { takeOver } from "./transactions.js";
@@ -12,6 +13,9 @@ export const initProducerId: KafkaHandler<"initProducerId"> = {
       const plain = { transactionalId, producerId, producerEpoch, ...own };
       const { body } = await initNatively(broker, plain, call);
       return { errorCode: 0, ...body };
+    }
+    if (transactionalId === "") {
+      throw new MillraceError("INVALID_REQUEST", "a transactional.id has at least one character");
     }
     // @platformatic/kafka says 0 when it means none. Nobody has that id.
     const former = producerId > 0 ? { producerId, epoch: producerEpoch } : null;

@@ -3,12 +3,13 @@
 import type { ChosenReplicas } from "@millrace/controller";
 import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, type TopicId } from "@millrace/protocol";
+import { randomUuid } from "@millrace/runtime";
 import { createPartitions as createPartitionsNatively } from "../../handlers/create-partitions.js";
 import { createTopics as createTopicsNatively } from "../../handlers/create-topics.js";
 import { deleteTopics as deleteTopicsNatively } from "../../handlers/delete-topics.js";
 import { topicConfigEntries } from "./config-entries.js";
-import { kafkaCode } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import { kafkaCode, problemOf } from "./errors.js";
+import type { KafkaHandler, Problem } from "./handler.js";
 import { ask } from "./native.js";
 
 type Wished = RequestOf<"createTopics">["topics"][number];
@@ -37,27 +38,52 @@ function nativeTopic({ assignments, configs, ...topic }: Wished) {
   };
 }
 
+type NativeTopic = ReturnType<typeof nativeTopic>;
+
+/** Returns each name once, with the topic to create or with the reason why it is not. */
+function byName(topics: readonly Wished[]): Map<string, NativeTopic | Problem> {
+  const found = new Map<string, NativeTopic | Problem>();
+  for (const topic of topics) {
+    try {
+      if (found.has(topic.name)) {
+        throw new MillraceError("INVALID_REQUEST", "the request names this topic more than once");
+      }
+      found.set(topic.name, nativeTopic(topic));
+    } catch (error) {
+      found.set(topic.name, problemOf(error));
+    }
+  }
+  return found;
+}
+
 export const createTopics: KafkaHandler<"createTopics"> = {
   async serve(broker, { topics, timeoutMs, validateOnly }, call) {
-    const request = {
-      topics: topics.map(nativeTopic),
-      validateOnly,
-      timeoutMs,
-    };
-    const { topics: created } = await ask(
-      { name: "createTopics", handler: createTopicsNatively, request },
-      { broker, call },
-    );
+    const wishes = byName(topics);
+    const valid = [...wishes.values()].filter((wish) => "name" in wish);
+    const request = { topics: valid, validateOnly, timeoutMs };
+    const by = { name: "createTopics", handler: createTopicsNatively, request } as const;
+    const created = valid.length === 0 ? [] : (await ask(by, { broker, call })).topics;
+    const results = new Map(created.map((topic) => [topic.name, topic]));
     return {
-      topics: created.map((topic) => ({
-        name: topic.name,
-        topicId: topic.topicId ?? NO_UUID,
-        errorCode: kafkaCode(topic.errorCode),
-        errorMessage: topic.errorMessage,
-        numPartitions: topic.partitions,
-        replicationFactor: topic.replicationFactor,
-        configs: topic.errorCode === 0 ? topicConfigEntries(broker, topic.name) : [],
-      })),
+      topics: [...wishes].map(([name, wish]) => {
+        const topic = results.get(name);
+        if (topic === undefined || !("name" in wish)) {
+          return { name, ...(wish as Problem), configs: [] };
+        }
+        const isAccepted = topic.errorCode === 0;
+        const planned = validateOnly ? new Map(Object.entries<string>(wish.config)) : undefined;
+        // Kafka draws an id for a topic that it only validates, too.
+        const topicId = topic.topicId ?? (isAccepted ? randomUuid(broker.runtime.random) : NO_UUID);
+        return {
+          name,
+          topicId,
+          errorCode: kafkaCode(topic.errorCode),
+          errorMessage: topic.errorMessage,
+          numPartitions: topic.partitions,
+          replicationFactor: topic.replicationFactor,
+          configs: isAccepted ? topicConfigEntries(broker, name, planned) : [],
+        };
+      }),
     };
   },
   refuse: ({ topics }, problem) => ({

@@ -198,7 +198,7 @@ describe("an older client", () => {
         expect(await end(producer, sequence !== 1, 1)).toMatchObject({ errorCode: 0 });
         expect((await read(1))[1]).toBe(2 * sequence + 2);
       }
-      expect(await send(producer, 3)).toBe(code("INVALID_TXN_STATE"));
+      expect(await send(producer, 3)).toBe(code("TRANSACTION_ABORTABLE"));
       expect(await addPartitions(client, producer, "nowhere")).toEqual([55, 3]);
     }));
 

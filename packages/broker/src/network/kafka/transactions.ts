@@ -3,6 +3,7 @@
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {
+  errorCode,
   isMillraceError,
   MillraceError,
   type ProducerId,
@@ -101,6 +102,30 @@ async function add(
   );
 }
 
+/** Tells for each partition whether the open transaction has it, and adds none (KIP-890). */
+const verify: typeof add = async (broker, { epoch, producerId, topics, transactionalId }, call) => {
+  const coordinator = broker.groups.transactionsIn(broker.groups.partitionOf(transactionalId));
+  const [found] = await coordinator.submit<"list">({ kind: "list", transactionalId });
+  if (found?.producerId !== producerId || found.owner !== call.access.principal) {
+    throw new MillraceError(
+      "INVALID_PRODUCER_ID_MAPPING",
+      "the transactional id has another producer",
+    );
+  }
+  if (found.producerEpoch !== epoch) {
+    throw new MillraceError("INVALID_PRODUCER_EPOCH", "the transactional id has another epoch");
+  }
+  return topics.map(({ name, partitions }) => {
+    const topicId = found.state === "open" ? topicOf(broker, name)?.topicId : undefined;
+    const added = new Set(found.partitions.find((one) => one.topicId === topicId)?.partitions);
+    const resultsByPartition = partitions.map((partitionIndex) => ({
+      partitionIndex,
+      partitionErrorCode: added.has(partitionIndex) ? 0 : errorCode("TRANSACTION_ABORTABLE"),
+    }));
+    return { name, resultsByPartition };
+  });
+};
+
 const outcome = (name: string, partitions: readonly number[], partitionErrorCode: number) => ({
   name,
   resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode })),
@@ -146,9 +171,16 @@ export const addPartitionsToTxn: KafkaHandler<"addPartitionsToTxn"> = {
       return { resultsByTopicV3AndBelow: results };
     }
     const resultsByTransaction = [];
-    for (const { producerEpoch, producerId, topics, transactionalId } of request.transactions) {
+    for (const {
+      producerEpoch,
+      producerId,
+      topics,
+      transactionalId,
+      verifyOnly,
+    } of request.transactions) {
+      const work = verifyOnly ? verify : add;
       const topicResults = await coordinated(call, ADD_PARTITIONS, () =>
-        add(broker, { ...nameOf(producerId, producerEpoch), transactionalId, topics }, call),
+        work(broker, { ...nameOf(producerId, producerEpoch), transactionalId, topics }, call),
       ).catch((error: unknown) => {
         const { errorCode: code } = problemOf(error);
         return topics.map((topic) => outcome(topic.name, topic.partitions, code));
@@ -195,7 +227,7 @@ export const txnOffsetCommit: KafkaHandler<"txnOffsetCommit"> = {
     const name = nameOf(producerId, producerEpoch);
     const partitions = await offsetsOf(broker, groupId);
     const join = { kind: "join", ...name, partitions, owner: call.access.principal } as const;
-    await coordinated(call, { fenced: 3, abortable: 4 }, () =>
+    await coordinated(call, { fenced: Number.POSITIVE_INFINITY, abortable: 4 }, () =>
       broker.groups.transactions.submit<"join">(producerId, join),
     );
     return { topics: await commitOffsets(broker, request, { call, transaction: name }) };
