@@ -33,6 +33,8 @@ export interface NodeConfig {
   readonly clusterId?: string | undefined;
   /** `ws://host:port` that clients are told; absent: what each of them used. */
   readonly advertisedUrl?: string | undefined;
+  /** Further ports for clients in other networks, each with its own advertised address. */
+  readonly listeners?: BrokerListenerOptions["listeners"];
   /** What the nodes of the cluster share; absent: the node stays alone. */
   readonly clusterSecret?: string | undefined;
   /** Addresses of nodes. With a new data directory the node joins their cluster; the first of them founds it. */
@@ -119,23 +121,8 @@ export async function startNode(options: StartNodeOptions): Promise<Node> {
 
 async function assemble(options: StartNodeOptions, closings: Closing[]): Promise<Node> {
   const { runtime, config, changeBroker = (parts) => parts } = options;
-  const startedAtMs = runtime.clock.monotonicMs();
   const figures = new BrokerFigures();
-  const listener = await BrokerListener.open({
-    runtime,
-    config: config.broker,
-    host: config.host,
-    port: config.port,
-    advertisedUrl: config.advertisedUrl,
-    allowedOrigins: config.allowedOrigins ?? [],
-    hasNodes: config.clusterSecret !== undefined,
-    figures,
-    servesKafka: config.servesKafka,
-    tls: config.tls,
-    requiresLogin: config.requiresLogin,
-    page: options.page,
-    healthWhileStarting: () => startingHealth(config, runtime.clock.monotonicMs() - startedAtMs),
-  });
+  const listener = await openListener(options, figures);
   closings.push(() => listener.close(0));
   const membership = new Membership({ runtime, config, listener, signal: options.signal });
   const logs = await openLogs(options, { figures, identify: membership.identify });
@@ -193,6 +180,27 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
       return new StorageFailedError(error.message, { cause: error });
     }),
   };
+}
+
+function openListener(options: StartNodeOptions, figures: BrokerFigures): Promise<BrokerListener> {
+  const { runtime, config } = options;
+  const startedAtMs = runtime.clock.monotonicMs();
+  return BrokerListener.open({
+    runtime,
+    config: config.broker,
+    host: config.host,
+    port: config.port,
+    advertisedUrl: config.advertisedUrl,
+    listeners: config.listeners,
+    allowedOrigins: config.allowedOrigins ?? [],
+    hasNodes: config.clusterSecret !== undefined,
+    figures,
+    servesKafka: config.servesKafka,
+    tls: config.tls,
+    requiresLogin: config.requiresLogin,
+    page: options.page,
+    healthWhileStarting: () => startingHealth(config, runtime.clock.monotonicMs() - startedAtMs),
+  });
 }
 
 /** @throws MillraceError with what to do when the metadata log is damaged */

@@ -2,6 +2,7 @@
 // and how a text becomes its value. The bin and `millrace start` build their flags from this table.
 
 import { allowedOriginProblem, certificateUserProblem } from "@millrace/broker";
+import { isBrokerUrl, listenersProblem } from "./listener-option.js";
 
 /** What a server can be told; all of it is optional. */
 export interface ServerSettings {
@@ -12,6 +13,8 @@ export interface ServerSettings {
   readonly clusterId?: string;
   readonly rack?: string;
   readonly advertise?: string;
+  /** Further ports, each as `NAME:PORT=URL`. */
+  readonly listeners?: readonly string[];
   /** Addresses of nodes of the cluster; each may hold several, with commas. */
   readonly join?: readonly string[];
   readonly nodeUrl?: string;
@@ -77,9 +80,7 @@ const oneOf = (values: readonly string[]) => (value: unknown) =>
   values.includes(String(value)) ? undefined : `expected one of ${values.join(", ")}`;
 
 function urlProblem(value: unknown): string | undefined {
-  return /^wss?:\/\/(\[[0-9a-f:.]+\]|[a-z0-9._-]+)(:\d{1,5})?(\/[^?#\s]*)?$/i.test(String(value))
-    ? undefined
-    : "expected ws://HOST:PORT, perhaps with a path";
+  return isBrokerUrl(String(value)) ? undefined : "expected ws://HOST:PORT, perhaps with a path";
 }
 
 function urlsProblem(value: unknown): string | undefined {
@@ -158,6 +159,15 @@ export const serverOptions: readonly ServerOption[] = [
     description:
       "ws://HOST:PORT that clients are told, with a path if a proxy needs one; without it the address they used",
     problem: urlProblem,
+  },
+  {
+    name: "listeners",
+    kind: "list",
+    flag: "--listener <name:port=url...>",
+    environment: "MILLRACE_LISTENERS",
+    description:
+      "a further port whose clients are told another address, as outside:19092=ws://localhost:29092; all brokers use the same name",
+    problem: listenersProblem,
   },
   {
     name: "join",

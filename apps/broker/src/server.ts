@@ -13,6 +13,7 @@ import { EventLoopWatch } from "./event-loop-watch.js";
 import type { FirstUser } from "./first-user.js";
 import type { IdentityProvider } from "./identity-provider.js";
 import { refuseUnknown } from "./known-options.js";
+import { parseListeners } from "./listener-option.js";
 import { type Node, type NodeConfig, startNode } from "./node.js";
 import { type OwnAuthority, ownAuthority } from "./own-authority.js";
 import { createPinoLogger } from "./pino-logger.js";
@@ -143,9 +144,11 @@ function authorityFor(options: ServerOptions): Promise<OwnAuthority> | undefined
   if (secure !== true || tlsCert !== undefined || tlsKey !== undefined) {
     return undefined;
   }
-  const named = [advertise, nodeUrl].flatMap((url) =>
-    url === undefined ? [] : new URL(url).hostname,
-  );
+  const named = [
+    advertise,
+    nodeUrl,
+    ...parseListeners(options.listeners).map(({ url }) => url),
+  ].flatMap((url) => (url === undefined ? [] : new URL(url).hostname));
   const hosts = [...named, ...(host === undefined || host === "::" ? [] : [host])];
   return ownAuthority({
     dataDirectory: dataDirectory ?? serverDefaults.dataDirectory,
@@ -232,6 +235,7 @@ async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
     nodeId: options.nodeId,
     clusterId: options.clusterId,
     advertisedUrl: options.advertise?.replace(/\/$/, ""),
+    listeners: parseListeners(options.listeners),
     join: options.join?.flatMap((text) => text.split(",")).map(plainUrl),
     nodeUrl: options.nodeUrl === undefined ? undefined : plainUrl(options.nodeUrl),
     clusterSecret: await clusterSecret(options),

@@ -184,6 +184,7 @@ export class Broker {
           options.nodeUrl ?? controller.image.brokers.get(logs.nodeId)?.nodeUrl ?? null,
         ),
         takesPlain: options.listener.takesPlain,
+        listeners: options.listener.namedUrls,
         rack: options.rack ?? null,
         softwareVersion: options.softwareVersion,
         isAfterUncleanStop: !logs.wasCleanShutdown,
@@ -336,14 +337,16 @@ export class Broker {
     this.#currentStatus = "running";
     this.#services.logins.warnOfGaps();
     this.#options.listener.serve({
-      onConnection: (connection) => this.#connections.accept(connection, ClientConnection),
-      onKafkaConnection: (connection) => this.#connections.accept(connection, KafkaConnection),
+      onConnection: (connection, name) =>
+        this.#connections.accept(connection, ClientConnection, name),
+      onKafkaConnection: (connection, name) =>
+        this.#connections.accept(connection, KafkaConnection, name),
       hasSeat: () => this.#connections.hasSeat,
       queuedBytes: () => this.#connections.queuedBytes,
       health: () => this.health(),
       metrics: (withPartitions) => this.#metrics(withPartitions),
       guards: this.#services,
-      otherUrls: () => clientUrls(this.#options.controller.image),
+      otherUrls: (name) => clientUrls(this.#options.controller.image, name),
     });
   }
 

@@ -13,7 +13,11 @@ export {
   isBrokerConfigKey,
   parseBrokerConfig,
 } from "./broker-config.js";
-export { BrokerListener, type BrokerListenerOptions } from "./network/listener.js";
+export {
+  BrokerListener,
+  type BrokerListenerOptions,
+  type NamedListener,
+} from "./network/listener.js";
 export { Lobby } from "./network/lobby.js";
 export { findController, findNewestLog } from "./nodes/find-controller.js";
 export { assertSameCluster, findCluster, type JoinOptions, type Membership } from "./nodes/join.js";

@@ -73,6 +73,7 @@ export function clusterProblems(
     ...refusals.map((message) => ({ severity: "warning", message }) as const),
     ...stalls,
     ...catchingUp(image, partitions, outage),
+    ...missingListeners(image),
     ...withoutSpare(image, partitions),
     ...moving(partitions, stalls.length > 0),
     ...single(image, partitions),
@@ -231,6 +232,22 @@ function* catchingUp(
     const nodes = brokerNames(found.flatMap(lateOf), "and");
     const message = `Replicas of ${counted(found.length, "partition")} are catching up on ${nodes} (${examples(found)}): wait; if it does not end, look at the disk and the log of the broker there, and whether the leader's copy is damaged (millrace topics describe ${found[0]?.topic}).`;
     yield { severity: "warning", message };
+  }
+}
+
+function* missingListeners({ brokers }: MetadataImage): Iterable<ClusterProblem> {
+  const namesOf = ({ listeners = [] }: BrokerImage): string[] => listeners.map(({ name }) => name);
+  const running = [...brokers.values()].filter(({ isFenced }) => !isFenced);
+  for (const name of new Set(running.flatMap(namesOf))) {
+    const lacking = running.filter((broker) => !namesOf(broker).includes(name));
+    if (lacking.length > 0) {
+      const nodes = brokerNames(
+        lacking.map(({ nodeId }) => nodeId),
+        "and",
+      );
+      const message = `The listener ${name} is missing on ${nodes}, so its clients are sent to the main address there: start every broker with --listener ${name}:PORT=URL.`;
+      yield { severity: "warning", message };
+    }
   }
 }
 

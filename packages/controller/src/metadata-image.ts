@@ -21,6 +21,8 @@ export interface BrokerImage {
   readonly nodeUrl: string | null;
   /** It has TLS, and takes connections without it from other machines, too. */
   readonly takesPlain: boolean;
+  /** Its further ports by name, each with the address that clients of that port are told. */
+  readonly listeners?: readonly { readonly name: string; readonly url: string }[];
   /** The newest `metadata.version` that the node understands. */
   readonly maxMetadataVersion: number;
   /** It was not heard of for `broker.session.timeout.ms`, or its connection broke: it leads nothing and is in sync nowhere. */

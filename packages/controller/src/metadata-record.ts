@@ -84,6 +84,8 @@ export const recordKinds = {
       nodeUrl: sparse(nullable(text(2048)), null),
       /** It has TLS, and takes connections without it from other machines, too. */
       takesPlain: sparse(boolean, false),
+      /** Its further ports by name, each with the address that clients of that port are told. */
+      listeners: sparse(array(map({ name: text(64), url: text(2048) }), 16), []),
       /** The newest `metadata.version` that the node understands. */
       maxMetadataVersion: sparse(integer(1, 32767), 1),
       ...brokerState,
@@ -161,9 +163,14 @@ export const recordKinds = {
 } as const;
 
 export type MetadataRecordKind = keyof typeof recordKinds;
-export type MetadataRecordBody<K extends MetadataRecordKind> = Infer<
-  (typeof recordKinds)[K]["body"]
+export type MetadataRecordBody<K extends MetadataRecordKind> = WithOptional<
+  Infer<(typeof recordKinds)[K]["body"]>,
+  "listeners"
 >;
+/** A field that came after a release stays optional, so that code which builds the record compiles. */
+type WithOptional<Body, Name extends string> = Name extends keyof Body
+  ? Omit<Body, Name> & Partial<Pick<Body, Name>>
+  : Body;
 export type MetadataRecord = {
   [K in MetadataRecordKind]: { readonly kind: K; readonly body: MetadataRecordBody<K> };
 }[MetadataRecordKind];

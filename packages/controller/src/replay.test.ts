@@ -99,6 +99,7 @@ const broker = {
   softwareVersion: "1.0.0",
   nodeUrl: null,
   takesPlain: false,
+  listeners: [],
   maxMetadataVersion: 2,
   isFenced: false,
   isShuttingDown: false,

@@ -23,6 +23,8 @@ export interface LogConfig {
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly maxMessageBytes: number;
+  /** The bound of a compressed batch's records. Default: none of its own. */
+  readonly maxDecompressedBytes?: number;
   readonly cleanupPolicy: CleanupPolicy;
   readonly deleteRetentionMs: number;
   readonly minCompactionLagMs: number;
@@ -125,6 +127,7 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
     retentionMs: keepsAll ? -1 : number("retention.ms"),
     retentionBytes: keepsAll ? -1 : Math.max(-1, number("retention.bytes")),
     maxMessageBytes: number("max.message.bytes"),
+    maxDecompressedBytes: number("max.decompressed.message.bytes"),
     cleanupPolicy: cleanupPolicy(text("cleanup.policy")),
     deleteRetentionMs: number("delete.retention.ms"),
     minCompactionLagMs: number("min.compaction.lag.ms"),

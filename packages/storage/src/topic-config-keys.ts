@@ -137,6 +137,7 @@ export const topicConfigKeys = {
     { default: 86_400_000, min: 0, unit: "ms", example: 3_600_000 },
     "How long a compacted log keeps a tombstone after the first cleaning that finds it.",
   ),
+  "errors.deadletterqueue.group.enable": withoutEffect(flag("there are no share groups.")),
   "file.delete.delay.ms": integer(
     { default: 60_000, min: 0, unit: "ms", example: 10_000 },
     "How long a removed segment's file stays on disk, renamed to .deleted, for readers that still use it.",
@@ -168,6 +169,10 @@ export const topicConfigKeys = {
   "max.compaction.lag.ms": integer(
     { default: UNLIMITED, min: 1, unit: "ms", example: 86_400_000, unlimited: "no limit" },
     "How long a record may stay uncompacted. A segment whose first record is older is cleaned, whatever min.cleanable.dirty.ratio says.",
+  ),
+  "max.decompressed.message.bytes": integer(
+    { default: 2_147_483_639, min: 1, max: INT32_MAX, unit: "bytes", example: 8_388_608 },
+    "The largest decompressed size of a compressed batch that the topic takes. More than 64 MiB means 64 MiB.",
   ),
   "max.message.bytes": integer(
     {
@@ -208,6 +213,12 @@ export const topicConfigKeys = {
     "How many replicas must have a batch before acks=all is answered.",
   ),
   preallocate: withoutEffect(flag("segment files grow as they are written.")),
+  "remote.copy.lag.bytes": withoutEffect(
+    integer({ default: -1, min: -1, example: 1_073_741_824 }, NO_REMOTE_STORAGE),
+  ),
+  "remote.copy.lag.ms": withoutEffect(
+    integer({ default: 0, min: -1, example: 3_600_000 }, NO_REMOTE_STORAGE),
+  ),
   "remote.log.copy.disable": withoutEffect(flag(NO_REMOTE_STORAGE)),
   "remote.log.delete.on.disable": withoutEffect(flag(NO_REMOTE_STORAGE)),
   "remote.storage.enable": {

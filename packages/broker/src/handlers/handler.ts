@@ -28,6 +28,8 @@ export interface Steps {
 export interface Credentials {
   /** The page that a browser opened it for; undefined: no browser. */
   readonly origin: string | undefined;
+  /** The named listener by which it came; undefined: the main port. */
+  readonly listenerName?: string | undefined;
   /** It may do nothing else yet. */
   readonly mustAuthenticate: boolean;
   /** What `authenticate` keeps between its steps: of a node, and of a user. */

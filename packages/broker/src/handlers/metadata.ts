@@ -134,14 +134,21 @@ export function brokerEntries(
 }
 
 /**
- * Where the caller reaches a broker: this one under the address that the caller uses. A caller without TLS is sent to others
+ * A caller that came by a named listener is sent to each broker's listener of that name.
+ *
+ * Where other callers reach a broker: this one under the address that the caller uses. A caller without TLS is sent to others
  * without it as long as they take that: it may not know the authority of their certificates yet. null: it has told none.
  */
 export function urlOf(
   broker: BrokerServices,
-  { nodeId, url, nodeUrl, takesPlain }: BrokerImage,
+  { nodeId, url, nodeUrl, takesPlain, listeners }: BrokerImage,
   { connection }: Call,
 ): string | null {
+  const { listenerName } = connection.credentials;
+  const named = listeners?.find(({ name }) => name === listenerName);
+  if (named !== undefined) {
+    return named.url;
+  }
   if (nodeId === broker.nodeId) {
     return broker.advertisedUrl(connection);
   }

@@ -92,6 +92,7 @@ export class Connections {
   accept(
     connection: AcceptedConnection,
     Client: typeof ClientConnection | typeof KafkaConnection,
+    listenerName?: string,
   ): ConnectionEvents {
     const { broker, isStopping, logger } = this.#options;
     broker.figures.openedConnections += 1;
@@ -113,6 +114,7 @@ export class Connections {
     }
     const credentials = new Peer({
       origin: connection.origin,
+      listenerName,
       mustAuthenticate,
       certified,
       refusal,

@@ -1,4 +1,4 @@
-// The broker's one port. Open from the first moment of a start, so that a taken port is known before any log is
+// The broker's ports: the main one, and any named listeners. Open from the first moment of a start, so that a taken port is known before any log is
 // touched and `GET /health` answers while logs are recovered; connections are let in when the broker serves.
 
 import { PRE_HELLO_FRAME_BYTES_MAX } from "@millrace/protocol";
@@ -31,6 +31,15 @@ import { STRANGERS_MAX } from "./connections.js";
 import type { Lobby } from "./lobby.js";
 import { RepeatedWarnings } from "./repeated-warnings.js";
 
+/** A further port for clients in another network, such as those outside a container. */
+export interface NamedListener {
+  /** The same on all brokers: a client is sent to each broker's listener of this name. */
+  readonly name: string;
+  readonly port: number;
+  /** The address that its clients are told; `ws://host:port`. */
+  readonly url: string;
+}
+
 export interface BrokerListenerOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "network" | "logger">;
   readonly config: BrokerConfig;
@@ -39,6 +48,8 @@ export interface BrokerListenerOptions {
   readonly port: number;
   /** What metadata reports instead of the address a client used; `ws://host:port`. */
   readonly advertisedUrl: string | undefined;
+  /** Further ports on the same host, which serve the same as the main one. Default none. */
+  readonly listeners?: readonly NamedListener[] | undefined;
   /** Origins of web pages let in besides loopback and this listener's own hosts. */
   readonly allowedOrigins: readonly string[];
   /** Other nodes may come: they have seats beyond `connections.max`. */
@@ -58,9 +69,9 @@ export interface BrokerListenerOptions {
 
 /** What the listener is for, once the broker is ready. */
 export interface BrokerDoor {
-  onConnection(connection: AcceptedConnection): ConnectionEvents;
+  onConnection(connection: AcceptedConnection, listenerName?: string): ConnectionEvents;
   /** A client that speaks Kafka's protocol. */
-  onKafkaConnection(connection: AcceptedConnection): ConnectionEvents;
+  onKafkaConnection(connection: AcceptedConnection, listenerName?: string): ConnectionEvents;
   /** Whether one more client may come; nodes may all the same. */
   hasSeat(): boolean;
   /** Bytes of requests without an answer. */
@@ -69,7 +80,7 @@ export interface BrokerDoor {
   /** As `GET /metrics` answers it. */
   metrics(withPartitions: boolean): Promise<string>;
   /** Where clients reach the cluster's other brokers. */
-  otherUrls(): readonly string[];
+  otherUrls(listenerName?: string): readonly string[];
   /** Who may see what is answered to plain HTTP. */
   readonly guards: HttpGuards;
 }
@@ -91,7 +102,8 @@ export class BrokerListener {
   readonly #options: BrokerListenerOptions;
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
-  #listener: Listener | undefined;
+  /** The main port first. */
+  readonly #ports: Listener[] = [];
   #door: BrokerDoor | undefined;
   #lobby: Lobby | undefined;
   /** Why the request that is refused right now is; undefined: for the runtime's own reasons. */
@@ -109,20 +121,32 @@ export class BrokerListener {
       ...options,
       config: effectiveBrokerConfig(options.config),
     });
-    opened.#listener = await opened.#listen();
+    try {
+      for (const named of [undefined, ...(options.listeners ?? [])]) {
+        opened.#ports.push(await opened.#listen(named));
+      }
+    } catch (error) {
+      await opened.close(0);
+      throw error;
+    }
     return opened;
   }
 
   get host(): string {
-    return this.#listener?.host ?? this.#options.host;
+    return this.#ports[0]?.host ?? this.#options.host;
   }
 
   get port(): number {
-    return this.#listener?.port ?? this.#options.port;
+    return this.#ports[0]?.port ?? this.#options.port;
   }
 
   get connectionCount(): number {
-    return this.#listener?.connectionCount ?? 0;
+    return this.#ports.reduce((sum, { connectionCount }) => sum + connectionCount, 0);
+  }
+
+  /** The advertised address of each named listener. */
+  get namedUrls(): readonly Pick<NamedListener, "name" | "url">[] {
+    return (this.#options.listeners ?? []).map(({ name, url }) => ({ name, url }));
   }
 
   /** Where this node is reached: as advertised, else as listening. */
@@ -178,19 +202,19 @@ export class BrokerListener {
   }
 
   async stopAccepting(): Promise<void> {
-    await this.#listener?.stopAccepting();
+    await Promise.all(this.#ports.map((port) => port.stopAccepting()));
   }
 
   async close(graceMs?: number): Promise<void> {
-    await this.#listener?.close(graceMs);
+    await Promise.all(this.#ports.map((port) => port.close(graceMs)));
   }
 
-  #listen(): Promise<Listener> {
+  #listen(named: NamedListener | undefined): Promise<Listener> {
     const { config, runtime, hasNodes, host, port, requiresLogin, servesKafka, tls } =
       this.#options;
     return runtime.network.listen({
       host,
-      port,
+      port: named?.port ?? port,
       limits: {
         maxFrameBytes: PRE_HELLO_FRAME_BYTES_MAX,
         maxPartialBytes: config["queued.max.request.bytes"],
@@ -201,15 +225,15 @@ export class BrokerListener {
           (requiresLogin === true ? STRANGERS_MAX : 0),
         handshakeTimeoutMs: config["connection.hello.timeout.ms"],
       },
-      allowUpgrade: (request) => this.#upgradeProblem(request) ?? true,
-      onConnection: (connection) => this.#accept(connection, "onConnection"),
+      allowUpgrade: (request) => this.#upgradeProblem(request, named) ?? true,
+      onConnection: (connection) => this.#accept(connection, "onConnection", named),
       onSizedConnection: (connection) =>
         servesKafka === false
           ? this.#refuseKafka(connection)
-          : this.#accept(connection, "onKafkaConnection"),
+          : this.#accept(connection, "onKafkaConnection", named),
       tls,
       queuedBytes: () => this.#door?.queuedBytes() ?? 0,
-      onHttpRequest: (request) => this.#answer(request),
+      onHttpRequest: (request) => this.#answer(request, named),
       onViolation: (violation) => this.#wasRefused(violation),
     });
   }
@@ -241,11 +265,10 @@ export class BrokerListener {
     return turnedAway(connection);
   }
 
-  #upgradeProblem({
-    headers: { origin },
-    path,
-    remoteAddress,
-  }: HttpRequest): string | UpgradeRefusal | undefined {
+  #upgradeProblem(
+    { headers: { origin }, path, remoteAddress }: HttpRequest,
+    named: NamedListener | undefined,
+  ): string | UpgradeRefusal | undefined {
     const mayEnterLobby = path.endsWith(NODE_QUERY);
     const isNode = mayEnterLobby || path.endsWith(RUNNING_QUERY);
     if (this.#door === undefined && !(mayEnterLobby && this.#lobby !== undefined)) {
@@ -256,7 +279,7 @@ export class BrokerListener {
       return { status: 503, reason: "too many connections" };
     }
     // The page that one broker serves talks to all of them.
-    const others = origin === undefined ? [] : (this.#door?.otherUrls() ?? []);
+    const others = origin === undefined ? [] : (this.#door?.otherUrls(named?.name) ?? []);
     const problem = originProblem(origin, {
       ownHosts: [...this.#ownHosts(), ...others.flatMap(hostOf)],
       allowedOrigins: this.#options.allowedOrigins,
@@ -271,7 +294,7 @@ export class BrokerListener {
     return problem;
   }
 
-  async #answer(request: HttpRequest): Promise<HttpResponse> {
+  async #answer(request: HttpRequest, named: NamedListener | undefined): Promise<HttpResponse> {
     const { allowedOrigins, healthWhileStarting, page } = this.#options;
     const host = request.headers["host"];
     const allowedHosts = allowedOrigins.map((origin) => origin.replace(/^https?:\/\//, ""));
@@ -286,8 +309,8 @@ export class BrokerListener {
       health,
       metrics: door && ((withPartitions) => door.metrics(withPartitions)),
       page,
-      url: this.advertisedUrl(host, request),
-      otherUrls: door?.otherUrls() ?? [],
+      url: named?.url ?? this.advertisedUrl(host, request),
+      otherUrls: door?.otherUrls(named?.name) ?? [],
     };
     const isOpen = this.#options.requiresLogin !== true;
     if (door === undefined || (isOpen && isOpenToAll(door.guards))) {
@@ -298,15 +321,17 @@ export class BrokerListener {
   }
 
   #ownHosts(): string[] {
-    return [this.#options.host, ...hostOf(this.#options.advertisedUrl ?? "")];
+    const { advertisedUrl = "", host } = this.#options;
+    return [host, ...[advertisedUrl, ...this.namedUrls.map(({ url }) => url)].flatMap(hostOf)];
   }
 
   #accept(
     connection: AcceptedConnection,
     by: "onConnection" | "onKafkaConnection",
+    named: NamedListener | undefined,
   ): ConnectionEvents {
     if (this.#door !== undefined) {
-      return this.#door[by](connection);
+      return this.#door[by](connection, named?.name);
     }
     if (this.#lobby !== undefined && by === "onConnection") {
       return this.#lobby.accept(connection);

@@ -8,6 +8,7 @@ import type { Caller } from "./admission.js";
 
 export interface PeerOptions {
   readonly origin: string | undefined;
+  readonly listenerName?: string | undefined;
   readonly mustAuthenticate: boolean;
   /** Whom its certificate stands for, unless it logs in as somebody else. */
   readonly certified?: User | undefined;
@@ -35,6 +36,10 @@ export class Peer implements Credentials {
     this.origin = options.origin;
     this.user = options.certified;
     this.standing = options.mustAuthenticate ? "stranger" : "client";
+  }
+
+  get listenerName(): string | undefined {
+    return this.#options.listenerName;
   }
 
   get refusal(): MillraceError | undefined {

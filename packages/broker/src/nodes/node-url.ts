@@ -18,6 +18,12 @@ export const dialedUrl = (nodeUrl: string, query = NODE_QUERY): string =>
 export const WAITING_NODE_ID = -1;
 export const FOUNDING_NODE_ID = -2;
 
-/** Where clients reach the brokers, as far as those say it. */
-export const clientUrls = ({ brokers }: Pick<MetadataImage, "brokers">): string[] =>
-  [...brokers.values()].flatMap(({ nodeUrl, url }) => url ?? nodeUrl ?? []);
+/** Where clients of the main port, or of the named listener, reach the brokers that state it. */
+export const clientUrls = (
+  { brokers }: Pick<MetadataImage, "brokers">,
+  listenerName?: string,
+): string[] =>
+  [...brokers.values()].flatMap(
+    ({ listeners, nodeUrl, url }) =>
+      listeners?.find(({ name }) => name === listenerName)?.url ?? url ?? nodeUrl ?? [],
+  );

@@ -143,6 +143,16 @@ describe("the contents of compressed batches", () => {
       expect(await sendZeros(20 * 1024 * 1024)).toMatchObject({ errorCode: 0, baseOffset: 0 });
     }));
 
+  it("are refused when they expand beyond the topic's own bound", () =>
+    World.run(async ({ world, client }) => {
+      const config = { "max.decompressed.message.bytes": "100" };
+      const topicId = await createTopic(client, "t", { config });
+      const send = async (count: number) =>
+        produce(client, topicId, await compressed(world.clientRuntime, "lz4", count));
+      expect(await send(20)).toMatchObject({ errorCode: MESSAGE_TOO_LARGE });
+      expect(await send(2)).toMatchObject({ errorCode: 0 });
+    }));
+
   it("wait for those of the same client only, and are dropped when it hangs up", () =>
     World.run(
       async ({ world, running }) => {

@@ -28,6 +28,8 @@ export interface Look {
   readonly batch: Uint8Array;
   readonly header: BatchHeader;
   readonly limits: RecordLimits;
+  /** The topic's `max.decompressed.message.bytes`. */
+  readonly maxBytes: number | undefined;
   /** Whose batches wait for each other. */
   readonly client: string;
   /** Whether its client has hung up meanwhile: it sends the batch again, if it likes. */
@@ -90,19 +92,19 @@ export class CompressedContents {
   }
 
   async #look(look: Look): Promise<TimestampMs> {
-    const { batch, header, limits } = look;
+    const { batch, header, limits, maxBytes = DECOMPRESSED_BYTES_MAX } = look;
     if (look.isUnwanted()) {
       throw new ProtocolError("NETWORK_EXCEPTION", "the client is gone");
     }
-    const records = new RecordCheck(header, await this.#decompress(batch), limits);
+    const payload = await this.#decompress(batch, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
+    const records = new RecordCheck(header, payload, limits);
     while (!records.advance(RECORDS_PER_TURN)) {
       await this.#turn();
     }
     return records.maxTimestamp;
   }
 
-  async #decompress(batch: Uint8Array): Promise<Uint8Array> {
-    const maxDecompressedBytes = DECOMPRESSED_BYTES_MAX;
+  async #decompress(batch: Uint8Array, maxDecompressedBytes: number): Promise<Uint8Array> {
     try {
       const options = { compute: this.#compute, maxDecompressedBytes };
       return (await readBatch(batch, 0, options)).payload;

@@ -225,7 +225,8 @@ export class Partition {
     const { client } = sender;
     try {
       const header = validateProducedBatch(batch, 0, limits);
-      const check = { batch, header, isUnwanted, limits, client };
+      const maxBytes = this.log.config.maxDecompressedBytes;
+      const check = { batch, header, isUnwanted, limits, maxBytes, client };
       const maxTimestamp = await this.#checks.contents.check(check);
       return this.#appendNow(request, withMaxTimestamp(batch, { header, maxTimestamp }, limits));
     } catch (error) {

@@ -50,6 +50,8 @@ export interface RegisterBrokerRequest {
   readonly nodeUrl?: string | null;
   /** It has TLS, and takes connections without it from other machines, too. Default false. */
   readonly takesPlain?: boolean;
+  /** Its further ports. Default none. */
+  readonly listeners?: BrokerImage["listeners"];
   /** The newest `metadata.version` that the node understands. Default: that of the last release that did not say. */
   readonly maxMetadataVersion?: number;
   /**
@@ -104,6 +106,7 @@ export function registerBroker(
     softwareVersion: request.softwareVersion,
     nodeUrl: request.nodeUrl ?? null,
     takesPlain: request.takesPlain ?? false,
+    listeners: request.listeners ?? [],
     maxMetadataVersion,
     // A node that asks for an id will come back with it.
     isFenced: request.nodeId === -1,
