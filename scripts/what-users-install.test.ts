@@ -46,7 +46,7 @@ function installedWith(folder: string, seen = new Set<string>()): ReadonlySet<st
 describe("installing Millrace", () => {
   it("runs no install script, whatever package it is", () => {
     const ours = Object.keys(packages).filter((place) => /^(packages|apps)\/[^/]+$/.test(place));
-    const all = ours.flatMap((folder) => [...installedWith(folder)]);
+    const all = ["", ...ours].flatMap((folder) => [...installedWith(folder)]);
     expect(ours).toContain("packages/cli");
     expect(all).toContain("node_modules/ws");
     expect(all.filter((place) => packages[place]?.hasInstallScript === true)).toEqual([]);

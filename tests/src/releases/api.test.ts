@@ -1,0 +1,35 @@
+// Promise 1: every public name of a release still exists. It reads the built packages.
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, expect, it } from "vitest";
+import { type Api, apiOf, parseReport, vanished } from "./api-report.js";
+import { ownRoot, recordedFiles, recordsFolder } from "./checkout.js";
+
+const read = (path: string) => parseReport(readFileSync(join(recordsFolder, path), "utf8"));
+const exceptions = read("exceptions.txt").map((path) => path.join(" "));
+let api: Api;
+
+beforeAll(async () => {
+  api = await apiOf(ownRoot);
+});
+
+it.each(recordedFiles("api.txt"))("every name in %s still exists", (report) => {
+  const recorded = read(report);
+  expect(recorded.length).toBeGreaterThan(1000);
+  // Bring a name back as a deprecated alias: see CONTRIBUTING.md, "Release".
+  expect(vanished(recorded, api).filter((name) => !exceptions.includes(name))).toEqual([]);
+});
+
+it("notices each kind of name that is missing", () => {
+  const report = `millrace -> value:Millrace value:Gone
+millrace type:MillraceOptions -> bootstrap gone
+command millrace topics create -> --partitions --gone
+environment -> MILLRACE_PORT MILLRACE_GONE
+route -> /health /gone
+broker-key -> num.partitions gone
+metric -> millrace_ready millrace_gone`;
+  const missing = vanished(parseReport(report), api);
+  expect(missing).toHaveLength(7);
+  expect(missing.filter((name) => !/gone$/i.test(name))).toEqual([]);
+});

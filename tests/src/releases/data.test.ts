@@ -1,0 +1,55 @@
+// Promise 2: the data directories of every release open whole. It runs the built packages.
+
+import { join } from "node:path";
+import { verifyDirectory } from "@millrace/storage";
+import { expect, it } from "vitest";
+import { ownRoot, recordedFiles, recordsFolder } from "./checkout.js";
+import { ADMIN, DATA_DIRECTORY, loadCode, SampleCluster } from "./sample-cluster.js";
+import { sendIdempotentBatch } from "./sample-content.js";
+import { readFacts } from "./sample-facts.js";
+import { loadSample } from "./samples.js";
+
+const code = await loadCode(ownRoot);
+
+async function findingsOf({ machines }: SampleCluster) {
+  const findings = [];
+  for (const machine of machines) {
+    machine.crash();
+    for await (const item of verifyDirectory(machine.runtime(), { path: DATA_DIRECTORY })) {
+      if (item.kind === "finding") {
+        findings.push(item.finding);
+      }
+    }
+    machine.crash();
+  }
+  return findings;
+}
+
+it.each(recordedFiles(".json"))("%s opens whole, and takes new records", (path) => {
+  const sample = loadSample(join(recordsFolder, path.replace(/\.json$/, "")));
+  const cluster = new SampleCluster(code, sample.brokers);
+  const { clock } = cluster.clientRuntime;
+  return cluster.simulation.run(async () => {
+    await cluster.putFiles(sample.directories);
+    if (sample.ending === "stopped") {
+      // A start would rebuild an index that it cannot read, and so hide a change of its form.
+      expect(await findingsOf(cluster)).toEqual([]);
+    }
+    // The sample was written in the first minutes of its own simulation.
+    await clock.sleep(10 * 60_000);
+    await cluster.start();
+    if (sample.ending === "stopped" && sample.brokers === 1) {
+      expect(cluster.complaints).toEqual([]);
+    }
+    await clock.sleep(10_000);
+    expect(await readFacts(cluster, sample.scope)).toEqual(sample.facts);
+    expect((await sendIdempotentBatch(cluster, sample.scope, sample.producerId)).offset).toBe(0);
+
+    const client = cluster.client(sample.scope === "everything" ? ADMIN : undefined);
+    const sent = await client.producer().send({ topic: "trimmed", value: "new" });
+    expect(sent.offset).toBe(20);
+    await client.close();
+    await cluster.stop();
+    expect(await findingsOf(cluster)).toEqual([]);
+  });
+});

@@ -1,0 +1,48 @@
+// npm run record-release -- NAME [CHECKOUT] [--data-only]
+//
+// Records a release in tests/releases/NAME: the report of its public API, and data directories that it
+// wrote. CHECKOUT is a built checkout of the release; the default is this one.
+
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { apiOf, formatReport } from "./api-report.js";
+import { ownRoot, recordsFolder } from "./checkout.js";
+import { loadCode } from "./sample-cluster.js";
+import { saveSample, writeSample } from "./samples.js";
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { "data-only": { type: "boolean" } },
+});
+const [name, checkout = ownRoot] = positionals;
+if (name === undefined || existsSync(join(recordsFolder, name))) {
+  console.error("cannot record the release: give a NAME that tests/releases does not have yet");
+  process.exit(64);
+}
+
+const root = resolve(checkout);
+const code = await loadCode(root);
+const hasCluster = code.server.serverOptions.some((option) => option.name === "join");
+const scope =
+  "transaction" in code.sdk.Millrace.prototype ? "everything" : hasCluster ? "groups" : "topics";
+const samples = [];
+for (const brokers of hasCluster ? [1, 3] : [1]) {
+  for (const ending of ["stopped", "killed"] as const) {
+    samples.push(await writeSample(code, { brokers, scope, ending }));
+  }
+}
+const report = values["data-only"] === true ? undefined : formatReport((await apiOf(root)).paths());
+
+const folder = join(recordsFolder, name);
+mkdirSync(folder, { recursive: true });
+for (const sample of samples) {
+  saveSample(
+    join(folder, `${sample.brokers === 1 ? "broker" : "cluster"}-${sample.ending}`),
+    sample,
+  );
+}
+if (report !== undefined) {
+  writeFileSync(join(folder, "api.txt"), report);
+}
+console.log(`Recorded ${name} in ${folder}.`);

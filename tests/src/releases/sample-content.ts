@@ -1,0 +1,213 @@
+// Stores one of everything that a release can store.
+
+import type { Millrace } from "millrace";
+import { ADMIN, type SampleCluster } from "./sample-cluster.js";
+import { DEAD_LETTERS, type Scope } from "./sample-facts.js";
+
+const NEW_PRODUCER = {
+  transactionalId: null,
+  producerId: -1,
+  producerEpoch: -1,
+  transactionTimeoutMs: 0,
+  groupId: null,
+};
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
+
+async function writeTopics(cluster: SampleCluster, client: Millrace): Promise<void> {
+  const admin = client.admin();
+  const producer = client.producer();
+  const create = (name: string, config: Record<string, string> = {}, partitions = 1) =>
+    admin.createTopic(name, { partitions, replicationFactor: cluster.urls.length, config });
+  const sendMany = (topic: string, count: number) =>
+    producer.send(
+      numbers(count).map((n) => ({ topic, key: `key-${n % 5}`, value: `value ${n} `.repeat(20) })),
+    );
+
+  await create("codecs");
+  for (const compression of ["none", "gzip", "snappy", "lz4", "zstd"] as const) {
+    const records = numbers(3).map((n) => ({
+      topic: "codecs",
+      value: `${compression} ${n} `.repeat(100),
+    }));
+    await client.producer({ compression }).send(records);
+  }
+
+  await create("shapes");
+  await client.producer({ idempotent: false }).send([
+    { topic: "shapes", key: null, value: null },
+    { topic: "shapes", key: "", value: "" },
+    {
+      topic: "shapes",
+      value: new Uint8Array([0, 255]),
+      headers: [
+        { key: "trace", value: "ü" },
+        { key: "trace", value: null },
+      ],
+    },
+  ]);
+
+  await create("compacted", { "cleanup.policy": "compact", "segment.ms": "1000" });
+  await create("segments", { "segment.ms": "1000" });
+  await create("trimmed");
+  for (const round of numbers(4)) {
+    await sendMany("compacted", 10);
+    await producer.send({ topic: "compacted", key: `key-${round}`, value: null });
+    await sendMany("segments", 10);
+    await sendMany("trimmed", 5);
+    await cluster.clientRuntime.clock.sleep(3000);
+  }
+  await admin.deleteRecords("trimmed", [{ partition: 0, beforeOffset: 7 }]);
+
+  await create("grown", { "retention.bytes": "1000000", "max.message.bytes": "50000" }, 2);
+  await sendMany("grown", 10);
+  await admin.createPartitions("grown", 3);
+  await admin.alterConfig(
+    { topic: "grown" },
+    { set: { "retention.ms": "-1" }, delete: ["retention.bytes"] },
+  );
+
+  await create("recreated");
+  await sendMany("recreated", 3);
+  await admin.deleteTopic("recreated");
+  await create("recreated", {}, 2);
+  await client.producer().send({ topic: "recreated", partition: 1, value: "second life" });
+
+  await create("idempotent");
+  await create("journaled", {}, 4);
+}
+
+async function writeGroups(cluster: SampleCluster, client: Millrace): Promise<void> {
+  const admin = client.admin();
+  await admin.alterGroupOffsets("billing", [
+    { topic: "segments", partition: 0, offset: 12, metadata: "a note" },
+  ]);
+  await admin.createTopic("jobs");
+  const jobs = ["fine", "dead 1", "dead 2", "retried", "fine too"];
+  await client.producer().send(jobs.map((value) => ({ topic: "jobs", key: value, value })));
+  const stop = new AbortController();
+  const running = client.consumer({ group: "workers", topics: "jobs", from: "earliest" }).run(
+    (record) => {
+      if (!record.text()?.startsWith("fine")) {
+        throw new Error(record.text() ?? "");
+      }
+    },
+    {
+      orderBy: "key",
+      concurrency: 4,
+      retry: {
+        attempts: 5,
+        backoffMs: 60_000,
+        isRetriable: (error) => String(error).includes("retried"),
+      },
+      deadLetter: DEAD_LETTERS,
+      signal: stop.signal,
+    },
+  );
+  await cluster.clientRuntime.clock.sleep(15_000);
+  stop.abort();
+  await running;
+}
+
+async function writeTransactions(client: Millrace): Promise<void> {
+  const topic = "transactions";
+  await client.admin().createTopic(topic);
+  await client.transaction((tx) => tx.send({ topic, value: "committed" }));
+  const aborted = client.transaction(async (tx) => {
+    await tx.send({ topic, value: "aborted" });
+    throw new Error("rolled back on purpose");
+  });
+  await aborted.catch(() => undefined);
+  await client.producer().send({ topic, value: "plain" });
+}
+
+async function writeAccess(cluster: SampleCluster, client: Millrace): Promise<void> {
+  const letters = await client.deadLetters(DEAD_LETTERS);
+  await letters.finish(letters.open.slice(0, 1));
+  await client.admin().users.create(ADMIN.username, ADMIN.password);
+  await client.admin().users.create("billing", "another-password");
+  const loggedIn = cluster.client(ADMIN);
+  const admin = loggedIn.admin();
+  const all = {
+    principal: "admin",
+    effect: "allow",
+    operation: "all",
+    patternType: "literal",
+    name: "*",
+  } as const;
+  await admin.acls.add([
+    { ...all, resourceType: "everything", name: "" },
+    {
+      principal: "billing",
+      effect: "deny",
+      operation: "write",
+      resourceType: "topic",
+      patternType: "prefixed",
+      name: "job",
+    },
+  ]);
+  await admin.quotas.alter({ user: "billing" }, { producer_byte_rate: 1_000_000 });
+  await admin.tokens.create({ owner: "billing" });
+  await admin.acls.enforce();
+  await loggedIn.close();
+}
+
+/**
+ * Sends the one batch of an idempotent producer, and returns its offset. A broker that has kept its
+ * producer state returns 0 every time.
+ * @param knownId the producer id of the first call
+ */
+export async function sendIdempotentBatch(cluster: SampleCluster, scope: Scope, knownId?: number) {
+  const { clientRuntime: runtime, code, urls } = cluster;
+  const core = new code.core.ClusterClient({
+    runtime,
+    bootstrap: urls,
+    ...(scope === "everything" && { auth: ADMIN }),
+  });
+  const producerId =
+    knownId ?? (await core.request("any", "initProducerId", NEW_PRODUCER)).body.producerId;
+  const { topicId, partitions: known } = await core.metadata.topic("idempotent");
+  const leader = { nodeId: known[0]?.leaderId ?? 0 };
+  const builder = new code.protocol.RecordBatchBuilder();
+  builder.append({ key: null, value: "once", timestamp: runtime.clock.nowMs() });
+  const batch = builder.build({
+    compute: runtime.compute,
+    producerId,
+    producerEpoch: 0,
+    baseSequence: 0,
+  });
+  const partitions = [{ topicId, partition: 0, recordsLength: batch.length }];
+  const { body } = await core.request(
+    leader,
+    "produce",
+    { acks: -1, timeoutMs: 5000, partitions },
+    { records: [batch] },
+  );
+  await core.close();
+  return { producerId, offset: body.partitions[0]?.baseOffset };
+}
+
+/** Writes to several logs at once, so that the commit journal holds the newest batches. */
+export async function writeThroughJournal(cluster: SampleCluster, scope: Scope): Promise<void> {
+  const client = cluster.client(scope === "everything" ? ADMIN : undefined);
+  const producer = client.producer();
+  for (const round of numbers(5)) {
+    await producer.send(
+      numbers(4).map((partition) => ({ topic: "journaled", partition, value: `round ${round}` })),
+    );
+  }
+  await client.close();
+}
+
+export async function writeContent(cluster: SampleCluster, scope: Scope): Promise<void> {
+  const client = cluster.client();
+  await writeTopics(cluster, client);
+  if (scope !== "topics") {
+    await writeGroups(cluster, client);
+  }
+  if (scope === "everything") {
+    await writeTransactions(client);
+    await writeAccess(cluster, client);
+  }
+  await client.close();
+}
