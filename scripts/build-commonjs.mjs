@@ -2,12 +2,53 @@
 // entry in `exports` that has a `require` condition. Jest loads these. Node itself takes the ES module
 // through the condition `module-sync`, so a process never holds two copies of a class.
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, isAbsolute } from "node:path";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire, isBuiltin } from "node:module";
+import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { build } from "rolldown";
 
-/** Dependencies without a CommonJS build of their own. They become lazily loaded chunks. */
-const INLINED = new Set(["@hpcc-js/wasm-zstd"]);
+const require = createRequire(resolve("package.json"));
+
+/** The licence text of each dependency that was copied into the output, by name. */
+const licences = new Map();
+
+/**
+ * Returns whether an import stays a `require()`. Jest cannot require a dependency that has only ES
+ * modules, so the output holds a copy of it.
+ * @param {string} id
+ */
+function isExternal(id) {
+  if (id.startsWith(".") || isAbsolute(id)) {
+    return false;
+  }
+  if (isBuiltin(id) || /^@?millrace(\/|$)/.test(id)) {
+    return true;
+  }
+  const file = require.resolve(id);
+  const [folder, name] = /^.*node_modules[/]((?:@[^/]+[/])?[^/]+)/.exec(file);
+  if (!isModule(file)) {
+    return true;
+  }
+  const licence = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
+  const text =
+    licence === undefined
+      ? manifestOf(folder).license
+      : readFileSync(join(folder, licence), "utf8");
+  licences.set(name, text);
+  return false;
+}
+
+/** @param {string} folder */
+const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+
+/** @param {string} file */
+function isModule(file) {
+  let folder = dirname(file);
+  while (!existsSync(join(folder, "package.json"))) {
+    folder = dirname(folder);
+  }
+  return file.endsWith(".mjs") || (file.endsWith(".js") && manifestOf(folder).type === "module");
+}
 
 /** @param {unknown} exported @returns {string[]} every CommonJS target, as a path below `dist` without ending */
 function entriesOf(exported) {
@@ -17,14 +58,14 @@ function entriesOf(exported) {
   return Object.values(exported).flatMap(entriesOf);
 }
 
-const entries = entriesOf(JSON.parse(readFileSync("package.json", "utf8")).exports);
+const entries = entriesOf(manifestOf(".").exports);
 for (const name of readdirSync("dist").filter((file) => file.endsWith(".chunk.cjs"))) {
   rmSync(`dist/${name}`);
 }
 await build({
   input: Object.fromEntries(entries.map((entry) => [entry, `./dist/${entry}.js`])),
   platform: "node",
-  external: (id) => !id.startsWith(".") && !isAbsolute(id) && !INLINED.has(id),
+  external: isExternal,
   output: {
     dir: "dist",
     format: "cjs",
@@ -40,4 +81,10 @@ for (const entry of entries) {
   // One set of declarations serves both formats, so that their classes are the same types.
   const declarations = `// @ts-ignore\nexport * from "./${basename(entry)}.js";\n`;
   writeFileSync(`dist/${entry}.d.cts`, declarations);
+}
+if (licences.size > 0) {
+  const notices = [...licences]
+    .sort()
+    .map(([name, text]) => `The CommonJS files include ${name}:\n\n${text}`);
+  writeFileSync("dist/commonjs-licenses.txt", notices.join("\n\n"));
 }
