@@ -1,0 +1,2 @@
+// Without a configuration of its own, vitest would use that of the repository.
+export default {};
