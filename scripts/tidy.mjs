@@ -88,7 +88,9 @@ const TEST_FOLDERS = new Set(["test-support", "testdata", "testing", "contract"]
 export function folderProblem(layout, from, to) {
   const folderOf = (path) => (path.includes("/") ? path.split("/")[0] : undefined);
   const [source, target] = [folderOf(from), folderOf(to)];
-  if (layout === undefined || source === undefined || TEST_FOLDERS.has(source)) {
+  // The entry `/internal` re-exports from every folder, as the index does.
+  const isEntry = source === undefined || source === "internal";
+  if (layout === undefined || isEntry || TEST_FOLDERS.has(source)) {
     return undefined;
   }
   const place = layout.order.indexOf(source);

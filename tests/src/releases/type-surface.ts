@@ -49,6 +49,12 @@ function isPublicMember(member: ts.Symbol): boolean {
   return !/^(#|prototype$)/.test(member.name) && !(member.declarations ?? []).some(isHidden);
 }
 
+/** The text of a constant, such as an example in a table of settings, is a value and not a name. */
+const isConstantText = (path: readonly string[], step: string): boolean =>
+  step.startsWith('"') &&
+  path[1]?.startsWith("value:") === true &&
+  !path.some((each) => each.endsWith(")"));
+
 /** The steps that lead on from one place, each with the types that it may reach. */
 type Steps = Map<string, ts.Type[]>;
 
@@ -91,7 +97,9 @@ export class TypeSurface {
         .filter((type) => !above.includes(type) && (isExport || !this.#isExported(type)));
       if (path.length < 2 + DEPTH_MAX) {
         for (const [step, next] of this.#stepsFrom(open)) {
-          visit([...path, step], next, [...above, ...open]);
+          if (!isConstantText(path, step)) {
+            visit([...path, step], next, [...above, ...open]);
+          }
         }
       }
     };
