@@ -38,6 +38,7 @@ const served = {
   DeleteAcls: 3,
   DescribeConfigs: 4,
   AlterConfigs: 2,
+  AlterReplicaLogDirs: 2,
   DescribeLogDirs: 4,
   SaslAuthenticate: 2,
   CreatePartitions: 3,

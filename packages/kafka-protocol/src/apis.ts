@@ -5,6 +5,7 @@ import { addPartitionsToTxn } from "./messages/add-partitions-to-txn.js";
 import { alterClientQuotas } from "./messages/alter-client-quotas.js";
 import { alterConfigs } from "./messages/alter-configs.js";
 import { alterPartitionReassignments } from "./messages/alter-partition-reassignments.js";
+import { alterReplicaLogDirs } from "./messages/alter-replica-log-dirs.js";
 import { alterUserScramCredentials } from "./messages/alter-user-scram-credentials.js";
 import { apiVersions } from "./messages/api-versions.js";
 import { consumerGroupDescribe } from "./messages/consumer-group-describe.js";
@@ -81,6 +82,7 @@ export const apis = {
   deleteAcls,
   describeConfigs,
   alterConfigs,
+  alterReplicaLogDirs,
   describeLogDirs,
   saslAuthenticate,
   createPartitions,

@@ -48,10 +48,10 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "APIs",
     behaviour:
-      "Share groups, streams groups, delegation tokens, WriteTxnMarkers, AlterReplicaLogDirs, ListConfigResources, DescribeTopicPartitions and the APIs that change features or voters are not advertised.",
+      "Share groups, streams groups, delegation tokens, WriteTxnMarkers, ListConfigResources, DescribeTopicPartitions and the APIs that change features or voters are not advertised.",
     reason:
       "Millrace lacks these features, or has its own commands for them. A share consumer fails with `UnsupportedVersionException`.",
-    covers: at(/^apiVersions: ranges: \/(27|34|3[89]|4[01]|57|64|7[4-9]|[89]\d)$/, onlyKafkaHas),
+    covers: at(/^apiVersions: ranges: \/(27|3[89]|4[01]|57|64|7[4-9]|[89]\d)$/, onlyKafkaHas),
   },
   {
     topic: "newest versions",

@@ -358,6 +358,9 @@ const kafkaRequests: { readonly [N in KafkaGuarded]: (place: Place) => object } 
     operation: 1,
     permissionType: 1,
   }),
+  alterReplicaLogDirs: () => ({
+    dirs: [{ path: "data", topics: [{ name: "other", partitions: [0] }] }],
+  }),
   describeUserScramCredentials: () => ({ users: null }),
   alterUserScramCredentials: () => ({
     deletions: [{ name: "carol", mechanism: 1 }],

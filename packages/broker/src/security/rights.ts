@@ -310,6 +310,7 @@ export const kafkaRights: { readonly [N in KafkaApiName]: KafkaRight<N> } = {
   electLeaders: altersCluster,
   alterPartitionReassignments: altersCluster,
   listPartitionReassignments: describesCluster,
+  alterReplicaLogDirs: altersCluster,
   describeLogDirs: describesCluster,
   describeQuorum: describesCluster,
   describeCluster: open,

@@ -91,6 +91,22 @@ export const clusterScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: "moving between log directories",
+    apis: ["alterReplicaLogDirs"],
+    async run(s) {
+      const { name } = await createTopic(s);
+      const { results } = await s.send("describeLogDirs", { topics: [] });
+      const own = results[0]?.logDir ?? "";
+      const move = (step: string, path: string, topic: string) =>
+        s.compare(step, "alterReplicaLogDirs", {
+          dirs: [{ path, topics: [{ name: topic, partitions: [0] }] }],
+        });
+      await move("where it is", own, name);
+      await move("unknown directory", "/nowhere", name);
+      await move("unknown topic", own, missingTopic(s).name);
+    },
+  },
+  {
     name: "leaders and replicas",
     apis: ["electLeaders", "alterPartitionReassignments"],
     async run(s) {

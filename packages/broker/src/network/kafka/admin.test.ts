@@ -241,3 +241,17 @@ describe("committed offsets", () => {
       expect([await commit(-1), await commit(-2)]).toEqual([2, 0]);
     }));
 });
+
+it("every broker shows how far the voters are, as the controller knows it", () =>
+  SimulatedCluster.run(async ({ simulation }) => {
+    await simulation.sleep(5_000);
+    const { network } = simulation.node("client").runtime();
+    const topics = [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }];
+    for (const nodeId of [0, 1, 2]) {
+      const kafka = await KafkaClient.open(network, `tcp://node-${nodeId}:9092`);
+      const answer = await kafka.request("describeQuorum", { topics });
+      const voters = answer.topics[0]?.partitions[0]?.currentVoters ?? [];
+      expect(voters.length).toBeGreaterThan(0);
+      expect(voters.filter(({ lastFetchTimestamp }) => lastFetchTimestamp < 0)).toEqual([]);
+    }
+  }));

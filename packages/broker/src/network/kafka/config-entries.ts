@@ -7,8 +7,8 @@ import type { BrokerServices } from "../../broker-services.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../../topic-default-keys.js";
 import { brokerAddresses } from "./addresses.js";
-import { LOG_DIRECTORY } from "./cluster.js";
 import type { KafkaCall } from "./handler.js";
+import { LOG_DIRECTORY } from "./log-directories.js";
 
 /** Kafka's `ConfigResource.Type`. */
 export const resourceTypes = {

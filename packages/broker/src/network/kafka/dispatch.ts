@@ -19,7 +19,7 @@ import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.js";
 import { apiVersions } from "./api-versions.js";
 import { audited } from "./audited.js";
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./classic-groups.js";
-import { describeCluster, describeLogDirs, describeQuorum } from "./cluster.js";
+import { describeCluster } from "./cluster.js";
 import { consumerGroupHeartbeat } from "./consumer-groups.js";
 import { findCoordinator } from "./coordinators.js";
 import { describeConfigs } from "./describe-configs.js";
@@ -33,12 +33,14 @@ import {
   offsetDelete,
 } from "./group-admin.js";
 import type { KafkaCall, KafkaHandler } from "./handler.js";
+import { alterReplicaLogDirs, describeLogDirs } from "./log-directories.js";
 import { metadata } from "./metadata.js";
 import { offsetCommit, offsetFetch } from "./offsets.js";
 import { deleteRecords, listOffsets, offsetForLeaderEpoch } from "./offsets-in-logs.js";
 import { describeProducers, describeTransactions, listTransactions } from "./open-transactions.js";
 import { produce } from "./produce.js";
 import { initProducerId } from "./producer-ids.js";
+import { describeQuorum } from "./quorum.js";
 import { alterClientQuotas, describeClientQuotas } from "./quotas.js";
 import {
   alterPartitionReassignments,
@@ -81,6 +83,7 @@ const handlers: { readonly [N in ApiName]?: KafkaHandler<N> } = {
   deleteAcls,
   describeConfigs,
   alterConfigs,
+  alterReplicaLogDirs,
   describeLogDirs,
   saslAuthenticate,
   createPartitions,

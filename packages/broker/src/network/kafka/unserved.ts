@@ -9,7 +9,6 @@ const unservedApis: readonly {
   readonly remedy: string;
 }[] = [
   { names: { 27: "writeTxnMarkers" }, remedy: "use millrace transactions abort" },
-  { names: { 34: "alterReplicaLogDirs" }, remedy: "a broker has one log directory" },
   {
     names: {
       38: "createDelegationToken",
