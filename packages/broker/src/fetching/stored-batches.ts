@@ -2,7 +2,7 @@
 // stores them, with a list of the aborted transactions (ADR 18). Batches without records are left
 // out: Kafka's log cleaner leaves gaps in their place, and several clients mishandle them.
 
-import { batchHeaders } from "@millrace/protocol";
+import { batchHeaders, readBatchHeader } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
 import { COMMITTED, type Partition } from "../partitions/partition.js";
 import type { ReadRange } from "./fetch-reader.js";
@@ -21,34 +21,42 @@ export interface AbortedTransaction {
 export interface StoredSlice extends LogSlice {
   /** Empty for a reader of uncommitted records. */
   readonly aborted: readonly AbortedTransaction[];
-  /** The slice is one batch without records, and the reader may read nothing behind it yet. */
+  /** The slice is one batch that would be left out, and the reader may read nothing behind it yet. */
   readonly isEmptyTail: boolean;
 }
 
 type AbortedRanges = Partition["log"]["producers"]["transactions"]["aborted"];
 
-/** Returns whole batches with records, or the empty tail. @throws MillraceError */
+/**
+ * Returns whole batches with records, or the empty tail. `withoutAborted`: a reader of committed
+ * records gets gaps in place of aborted batches, as in a log that Kafka has compacted.
+ * @throws MillraceError
+ */
 export function readStoredBatches(
   partition: Partition,
   range: ReadRange,
+  withoutAborted = false,
 ): StoredSlice | Promise<StoredSlice> {
   const { isolation, maxBytes, minOneBatch, offset } = range;
   const endOffset = partition.readableEnd(isolation);
   const { aborted, areUsed } = partition.log.producers.transactions;
+  const mayHaveAborted = areUsed && isolation === COMMITTED;
+  const dropped = mayHaveAborted && withoutAborted ? aborted : undefined;
   const finish = (slice: LogSlice): StoredSlice | Promise<StoredSlice> => {
-    const chunks = slice.chunks.some(hasEmptyBatch) ? withRecords(slice.chunks) : slice.chunks;
+    const isWhole = dropped === undefined && !slice.chunks.some(hasEmptyBatch);
+    const chunks = isWhole ? slice.chunks : withRecords(slice.chunks, dropped);
     if (chunks.length > 0 || slice.sizeBytes === 0) {
       return {
         ...slice,
         chunks,
-        sizeBytes: chunks === slice.chunks ? slice.sizeBytes : sizeOf(chunks),
-        aborted: areUsed && isolation === COMMITTED ? abortedIn(chunks, aborted) : [],
+        sizeBytes: isWhole ? slice.sizeBytes : sizeOf(chunks),
+        aborted: mayHaveAborted ? abortedIn(chunks, aborted) : [],
         isEmptyTail: false,
       };
     }
     if (slice.nextOffset < endOffset) {
       slice.release?.();
-      return readStoredBatches(partition, { ...range, offset: slice.nextOffset });
+      return readStoredBatches(partition, { ...range, offset: slice.nextOffset }, withoutAborted);
     }
     const last = slice.chunks.flatMap(batchesOf).slice(-1);
     return { ...slice, chunks: last, sizeBytes: sizeOf(last), aborted: [], isEmptyTail: true };
@@ -77,8 +85,17 @@ const batchesOf = (chunk: Uint8Array): Uint8Array[] =>
     chunk.subarray(position, position + header.sizeBytes),
   );
 
-const withRecords = (chunks: readonly Uint8Array[]): Uint8Array[] =>
-  chunks.flatMap(batchesOf).filter((batch) => !hasEmptyBatch(batch));
+/** Returns the batches that have records and lie in none of the `dropped` transactions. */
+const withRecords = (
+  chunks: readonly Uint8Array[],
+  dropped: AbortedRanges | undefined,
+): Uint8Array[] =>
+  chunks.flatMap(batchesOf).filter((batch) => {
+    const { baseOffset, isControl, isTransactional, producerId, recordCount } =
+      readBatchHeader(batch);
+    const isDropped = isTransactional && !isControl && dropped?.has(producerId, baseOffset);
+    return recordCount > 0 && !isDropped;
+  });
 
 /** Lists each aborted transaction that has records in the chunks, with the first of these. */
 function abortedIn(chunks: readonly Uint8Array[], ranges: AbortedRanges): AbortedTransaction[] {

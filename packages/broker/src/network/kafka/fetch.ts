@@ -3,9 +3,11 @@
 import type { RequestOf as KafkaRequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
+import type { ReadRange } from "../../fetching/fetch-reader.js";
 import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
 import { longPoll, releaseAll } from "../../handlers/fetch.js";
-import { COMMITTED, type Isolation } from "../../partitions/partition.js";
+import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
+import { dropsAbortedRecords } from "./client-faults.js";
 import { kafkaCode } from "./errors.js";
 import type { KafkaCall, KafkaHandler } from "./handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
@@ -61,6 +63,8 @@ interface Bounds {
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly isolation: Isolation;
+  /** The broker drops aborted records, because the client would not. */
+  readonly withoutAborted: boolean;
 }
 
 /**
@@ -81,7 +85,8 @@ async function read(
       maxWaitMs: Math.max(0, Math.min(bounds.maxWaitMs, endMs - clock.monotonicMs())),
       wanted: [...wanted.values()],
       session: undefined,
-      read: readStoredBatches,
+      read: (partition: Partition, range: ReadRange) =>
+        readStoredBatches(partition, range, bounds.withoutAborted),
     };
     const { answers: all, slices } = await longPoll(broker, poll, call);
     const answers = new Map<string, PartitionAnswer>();
@@ -93,7 +98,7 @@ async function read(
       if (slice?.isEmptyTail) {
         hasPassed = true;
         wanted.set(key, { ...(wanted.get(key) as Wanted), fetchOffset: slice.nextOffset });
-        if (call.version >= EMPTY_TAIL_FROM) {
+        if (call.version >= EMPTY_TAIL_FROM && !bounds.withoutAborted) {
           const chunks = slice.chunks.map((chunk) => Uint8Array.from(chunk));
           emptyTails.set(key, { chunks, aborted: [] });
         }
@@ -158,6 +163,7 @@ export const fetch: KafkaHandler<"fetch"> = {
       minBytes: request.minBytes,
       maxBytes: Math.max(0, request.maxBytes),
       isolation: request.isolationLevel,
+      withoutAborted: !dropsAbortedRecords(request, call),
     };
     const answers = await read(broker, { wanted, bounds }, call);
     return {

@@ -13,6 +13,7 @@ import type { BrokerServices } from "../../broker-services.js";
 import type { Answer } from "../../handlers/handler.js";
 import { produce as produceNatively } from "../../handlers/produce.js";
 import { brokerAddresses } from "./addresses.js";
+import { readsLeaderHints } from "./client-faults.js";
 import { kafkaCode } from "./errors.js";
 import type { KafkaCall, KafkaHandler } from "./handler.js";
 import { logReady, topicOf, UNKNOWN_TOPIC } from "./topics.js";
@@ -115,13 +116,6 @@ function append(
 const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
 const UNKNOWN_TOPIC_ID = errorCode("UNKNOWN_TOPIC_ID");
 
-/**
- * Whether the client may hear who leads instead (KIP-951). @platformatic/kafka 1 loses its place in an answer that says it, and
- * introduces itself on its first connection only.
- */
-const hearsLeaders = ({ connection: { facts } }: KafkaCall): boolean =>
-  facts.software !== "" && !facts.software.startsWith("platformatic-kafka 1.");
-
 /** `leaders` gets who leads instead. */
 function answerOf(topic: Topic, produced: Produced, leaders: Set<number> | undefined) {
   const { baseOffset, currentLeader, errorCode: code, errorMessage, logStartOffset } = produced;
@@ -151,7 +145,7 @@ export const produce: KafkaHandler<"produce"> = {
         return { index, produced: append(broker, batch, { request, call }) };
       }),
     }));
-    const leaders = hearsLeaders(call) ? new Set<number>() : undefined;
+    const leaders = readsLeaderHints(call) ? new Set<number>() : undefined;
     const responses = [];
     for (const { topic, partitions } of started) {
       const partitionResponses = [];
