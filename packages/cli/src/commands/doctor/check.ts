@@ -62,7 +62,6 @@ export class Examination {
       if (!(error instanceof Unhealthy)) {
         throw error;
       }
-      this.#hasFailed = true;
       const { message, next } = error;
       this.add({ step: name, verdict: "failed", message, next, ms: elapsed() });
       return undefined;
@@ -70,6 +69,7 @@ export class Examination {
   }
 
   add(check: Check): void {
+    this.#hasFailed ||= check.verdict === "failed";
     this.checks.push(check);
     this.#onCheck(check);
   }

@@ -94,6 +94,32 @@ async function examineProtocol(
   });
 }
 
+/** Clients need one of the addresses. Beside a working one, another's failure is a warning. */
+async function examineAddresses(
+  examination: Examination,
+  addresses: readonly Address[],
+  options: DoctorOptions,
+): Promise<void> {
+  const examine = async (address: Address, own: Examination): Promise<Examination> => {
+    await examineNetwork(own, address, options);
+    await examineProtocol(own, address, options);
+    return own;
+  };
+  const [only] = addresses;
+  if (only !== undefined && addresses.length === 1) {
+    await examine(only, examination);
+    return;
+  }
+  const results = await Promise.all(
+    addresses.map((address) => examine(address, new Examination(() => undefined))),
+  );
+  const isOneWorking = results.some(({ hasFailed }) => !hasFailed);
+  for (const check of results.flatMap(({ checks }) => checks)) {
+    const isTolerated = isOneWorking && check.verdict === "failed";
+    examination.add(isTolerated ? { ...check, verdict: "warning" } : check);
+  }
+}
+
 /** Whether clients can talk to the broker at its address. @throws Unhealthy */
 async function examineBehind(
   address: Address,
@@ -136,6 +162,10 @@ async function examineAdvertised(
           await examineBehind(address, { broker, cluster, timeoutMs });
         }
       } catch (error) {
+        if (error instanceof Unhealthy && broker.state === "fenced") {
+          // The cluster sends no client there.
+          return { found: false, message: `${broker.url}: ${error.message}`, warning: advice };
+        }
         if (error instanceof Unhealthy) {
           throw new Unhealthy(`${broker.url}: ${error.message}`, advice, { cause: error });
         }
@@ -221,10 +251,7 @@ async function doctor(context: CommandContext, options: DoctorOptions): Promise<
     const texts = found.map(({ host, port }) => `host ${host}, port ${port}`);
     return { found, message: texts.join("; ") };
   });
-  for (const address of addresses ?? []) {
-    await examineNetwork(examination, address, options);
-    await examineProtocol(examination, address, options);
-  }
+  await examineAddresses(examination, addresses ?? [], options);
   if (!examination.hasFailed) {
     await examineCluster(context, examination, options);
   }

@@ -6,6 +6,7 @@ import { request as httpRequest } from "node:http";
 import { Admin, type ClusterDescription } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
 import { apis, decodeResponseFrame, encodeRequest, type ResponseOf } from "@millrace/protocol";
+import type { Connection } from "@millrace/runtime";
 import { SUB_PROTOCOL } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { describeError } from "../../describe-error.js";
@@ -103,7 +104,12 @@ export async function sayHello(address: Address, timeoutMs: number): Promise<Hel
   const answered = new Promise<Uint8Array>((resolve, reject) => {
     const fail = (message: string): void =>
       reject(new Unhealthy(message, "Look at the broker's own output for the reason."));
-    const timer = setTimeout(() => fail("hello is not answered"), timeoutMs);
+    let dialed: Connection | undefined;
+    const timer = setTimeout(() => {
+      fail("hello is not answered");
+      // An open socket to a frozen broker would keep the command from ending.
+      dialed?.terminate();
+    }, timeoutMs);
     const limits = { maxFrameBytes: HELLO_FRAME_BYTES_MAX, connectTimeoutMs: timeoutMs };
     createNodeRuntime({ tls: address.trust })
       .network.dial(address.url, limits, (connection) => ({
@@ -117,7 +123,8 @@ export async function sayHello(address: Address, timeoutMs: number): Promise<Hel
           fail(`the connection is closed during hello: ${code} ${reason}`);
         },
       }))
-      .then((connection) =>
+      .then((connection) => {
+        dialed = connection;
         connection.send(
           encodeRequest("hello", 1, {
             software: "millrace-doctor",
@@ -125,8 +132,8 @@ export async function sayHello(address: Address, timeoutMs: number): Promise<Hel
             clientId: "millrace-doctor",
             clusterId: null,
           }),
-        ),
-      )
+        );
+      })
       .catch((error: unknown) => {
         clearTimeout(timer);
         fail(error instanceof Error ? error.message : String(error));

@@ -1,0 +1,17 @@
+import { createTestCluster } from "@millrace/testing";
+import { expect, it } from "vitest";
+import { millrace } from "./millrace.js";
+
+it("doctor warns of a frozen broker, and finds that clients can work with the others", async () => {
+  await using cluster = await createTestCluster();
+  const admin = cluster.client({ bootstrap: cluster.urls.slice(1) }).admin();
+  await cluster.brokers[0]?.freeze();
+  const stateOfFirst = async () => (await admin.describeCluster()).brokers[0]?.state;
+  await expect.poll(stateOfFirst, { timeout: 30_000 }).toBe("fenced");
+  const { code, stdout } = await millrace(["doctor", "--json", "-b", cluster.urls.join(",")]);
+  expect(JSON.parse(stdout).checks).toContainEqual(
+    expect.objectContaining({ step: "advertised", verdict: "warning" }),
+  );
+  expect(code).toBe(0);
+  await cluster.heal();
+});
