@@ -36,14 +36,20 @@ interface Clients {
 }
 
 export function createOutlet(client: Clients): DeadLetterOutlet {
-  let producer: Producer | undefined;
+  let quick: Producer | undefined;
+  let patient: Producer | undefined;
   const write = (letter: DeadLetter): Promise<unknown> => {
-    producer ??= client.producer({
+    if (RecordBatchBuilder.estimateBytes(letter) > MAX_MESSAGE_BYTES_DEFAULT) {
+      // Compressing and uploading a large letter may take longer than `ATTEMPT_MS`, every time.
+      patient ??= client.producer({ compressToFit: true });
+      return patient.send(letter);
+    }
+    quick ??= client.producer({
       requestTimeoutMs: ATTEMPT_MS / 2,
       deliveryTimeoutMs: ATTEMPT_MS,
       compressToFit: true,
     });
-    return producer.send(letter);
+    return quick.send(letter);
   };
   return {
     prepare: (topic, sources) => createTopic(client, topic, sources),

@@ -79,6 +79,11 @@ it("follows a source topic whose limit is raised during the run", async () => {
   await expectBuried(randomBytes(2_000_000));
 });
 
+it("buries a record that only a codec with a long window makes small enough", async () => {
+  work();
+  await expectBuried(Buffer.concat(Array(8).fill(randomBytes(300_000))));
+});
+
 it("keeps the chain of causes", async () => {
   work();
   await expectBuried("bad");

@@ -7,15 +7,20 @@ import type { ProducerConfig } from "../producer-config.js";
 interface Method {
   readonly codec: CompressionCodec;
   readonly level: number | undefined;
+  /** The method is slow, and is tried only when another has come close to the limit. */
+  readonly isSlow?: boolean;
 }
 
 /** The order in which `compressToFit` tries. Every client reads gzip, so it comes first. */
 const fittingMethods: readonly Method[] = [
   { codec: "gzip", level: 9 },
-  { codec: "zstd", level: 15 },
+  { codec: "zstd", level: undefined },
   { codec: "lz4", level: undefined },
   { codec: "snappy", level: undefined },
+  { codec: "zstd", level: 19, isSlow: true },
 ];
+/** "Close to the limit" means at most this multiple of it. */
+const CLOSE_RATIO = 2;
 
 type Config = Pick<ProducerConfig, "compression" | "compressionLevel" | "compressToFit">;
 
@@ -34,12 +39,15 @@ export async function compress(
   { compute, maxBytes }: { readonly compute: Compute; readonly maxBytes: number },
 ): Promise<void> {
   const { sequence } = batch;
-  const methods = [
+  const methods: readonly Method[] = [
     { codec: config.compression, level: config.compressionLevel },
     ...(config.compressToFit ? fittingMethods : []),
   ].filter(({ codec }) => codec !== "none" && compute.codecs.includes(codec));
   let best: Uint8Array | undefined;
-  for (const method of methods) {
+  for (const { isSlow = false, ...method } of methods) {
+    if (isSlow && best !== undefined && best.length > CLOSE_RATIO * maxBytes) {
+      break;
+    }
     const builder = best === undefined ? batch.builder : batch.copyBuilder(best);
     const bytes = await builder.buildCompressed({ compute, ...method, ...sequence });
     best = best === undefined || bytes.length < best.length ? bytes : best;
