@@ -175,8 +175,6 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     reason: "Millrace syncs before it acknowledges, and has one broker key for each topic key.",
     covers: either(
       at(/^describeConfigs: empty list of keys: \/flush$/),
-      at(/^describeConfigs: empty list of keys: \/[a-z4.]+$/, onlyKafkaHas),
-      at(/^describeConfigs: empty list of keys: \/file.delete.delay.ms\/configType$/),
       at(/^describeConfigs: .*\/retention\.ms\/synonyms$/),
     ),
   },

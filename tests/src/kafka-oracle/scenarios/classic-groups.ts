@@ -161,6 +161,30 @@ export const classicGroupScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: "a member's offsets in a transaction",
+    apis: [],
+    async run(s) {
+      const place = await placeOf(s);
+      const member = new Member(s, place);
+      const transactionalId = await coordinated(s, "id", 1);
+      const producer = await s.send("initProducerId", {
+        transactionalId,
+        transactionTimeoutMs: 60_000,
+      });
+      joined(s, "join", await member.join());
+      const commit = (step: string, generationIdOrMemberEpoch: number) =>
+        s.compare(step, "txnOffsetCommit", {
+          ...member.name,
+          ...producer,
+          transactionalId,
+          generationIdOrMemberEpoch,
+          topics: offsetsOf(place.topic, 1),
+        });
+      await commit("while the leader assigns", member.name.generationId);
+      await commit("of an old generation", 0);
+    },
+  },
+  {
     name: "refused joins",
     apis: ["joinGroup"],
     async run(s) {

@@ -82,6 +82,35 @@ describe("a member of a KIP-848 group", () => {
     }));
 });
 
+it("a static member's restart starts a rebalance only if it subscribes to other topics", () =>
+  World.run(
+    async ({ world }) => {
+      const kafka = await connect(world);
+      const generationAfter = async (topic: string, userData: number) => {
+        const metadata = Uint8Array.of(0, 0, 0, 0, 0, 1, 0, 1, topic.charCodeAt(0), userData);
+        const name = { groupId, groupInstanceId: "a" };
+        const { generationId, memberId: given } = await kafka.request("joinGroup", {
+          ...name,
+          memberId: "",
+          sessionTimeoutMs: 10_000,
+          protocolType: "consumer",
+          protocols: [{ name: "range", metadata }],
+        });
+        await kafka.request("syncGroup", {
+          ...name,
+          memberId: given,
+          generationId,
+          assignments: [],
+        });
+        return generationId;
+      };
+      expect(await generationAfter("x", 1)).toBe(1);
+      expect(await generationAfter("x", 2)).toBe(1);
+      expect(await generationAfter("y", 2)).toBe(2);
+    },
+    { "group.initial.rebalance.delay.ms": "0" },
+  ));
+
 describe("a subscription by regular expression", () => {
   it("covers whole names, also of topics that are created after a restart of the broker", () =>
     World.run(async ({ client, running, world }) => {
