@@ -56,7 +56,7 @@ it("listOffsets answers several times of one partition", async () => {
       currentLeaderEpoch: -1,
       timestamp,
     }));
-    return client.request("any", "listOffsets", { partitions });
+    return client.request("any", "listOffsets", { isolationLevel: 0, partitions });
   });
   expect(body.partitions.map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 0]);
 });

@@ -1,6 +1,7 @@
 // The brokers of a checkout on simulated machines. Every simulation starts at the same date and has
 // the same host names, so stored data neither expires nor refers to a port that is taken.
 
+import type { ClusterClient } from "@millrace/client-core";
 import type { FileSystem, Logger, ServerRuntime } from "@millrace/runtime";
 import type { Node } from "@millrace/server";
 import type { SimNode, Simulation } from "@millrace/simulation";
@@ -100,6 +101,15 @@ export class SampleCluster {
 
   client(auth?: typeof ADMIN): Millrace {
     return new this.code.sdk.Millrace({
+      runtime: this.clientRuntime,
+      bootstrap: this.urls,
+      ...(auth && { auth }),
+    });
+  }
+
+  /** Returns a client for requests that the SDK does not offer. */
+  protocolClient(auth?: typeof ADMIN): ClusterClient {
+    return new this.code.core.ClusterClient({
       runtime: this.clientRuntime,
       bootstrap: this.urls,
       ...(auth && { auth }),

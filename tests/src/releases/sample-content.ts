@@ -1,5 +1,7 @@
 // Stores one of everything that a release can store.
 
+import type { ClusterClient } from "@millrace/client-core";
+import type { BuildOptions } from "@millrace/protocol";
 import type { Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 import { DEAD_LETTERS, type Scope } from "./sample-facts.js";
@@ -109,15 +111,36 @@ async function writeGroups(cluster: SampleCluster, client: Millrace): Promise<vo
   await running;
 }
 
-async function writeTransactions(client: Millrace): Promise<void> {
+/** Sends the first batch of a producer to partition 0, and returns its offset. */
+async function produceBatch(
+  { clientRuntime: { clock, compute }, code }: SampleCluster,
+  core: ClusterClient,
+  topic: string,
+  producer: BuildOptions,
+): Promise<number | undefined> {
+  const { topicId, partitions: known } = await core.metadata.topic(topic);
+  const builder = new code.protocol.RecordBatchBuilder();
+  builder.append({ key: null, value: "once", timestamp: clock.nowMs() });
+  const batch = builder.build({ ...producer, compute, baseSequence: 0 });
+  const partitions = [{ topicId, partition: 0, recordsLength: batch.length }];
+  const request = { acks: -1, timeoutMs: 5000, partitions };
+  const { body } = await core.request({ nodeId: known[0]?.leaderId ?? 0 }, "produce", request, {
+    records: [batch],
+  });
+  return body.partitions[0]?.baseOffset;
+}
+
+async function writeTransactions(cluster: SampleCluster, client: Millrace): Promise<void> {
   const topic = "transactions";
   await client.admin().createTopic(topic);
   await client.transaction((tx) => tx.send({ topic, value: "committed" }));
-  const aborted = client.transaction(async (tx) => {
-    await tx.send({ topic, value: "aborted" });
-    throw new Error("rolled back on purpose");
-  });
-  await aborted.catch(() => undefined);
+  // The SDK sends nothing of a transaction that throws, so this one speaks the protocol.
+  const core = cluster.protocolClient();
+  const request = { ...NEW_PRODUCER, transactionTimeoutMs: 60_000 };
+  const { producerId, producerEpoch } = (await core.request("any", "initProducerId", request)).body;
+  await produceBatch(cluster, core, topic, { producerId, producerEpoch, isTransactional: true });
+  await client.admin().transactions.abort({ producerId, producerEpoch });
+  await core.close();
   await client.producer().send({ topic, value: "plain" });
 }
 
@@ -158,33 +181,12 @@ async function writeAccess(cluster: SampleCluster, client: Millrace): Promise<vo
  * @param knownId the producer id of the first call
  */
 export async function sendIdempotentBatch(cluster: SampleCluster, scope: Scope, knownId?: number) {
-  const { clientRuntime: runtime, code, urls } = cluster;
-  const core = new code.core.ClusterClient({
-    runtime,
-    bootstrap: urls,
-    ...(scope === "everything" && { auth: ADMIN }),
-  });
+  const core = cluster.protocolClient(scope === "everything" ? ADMIN : undefined);
   const producerId =
     knownId ?? (await core.request("any", "initProducerId", NEW_PRODUCER)).body.producerId;
-  const { topicId, partitions: known } = await core.metadata.topic("idempotent");
-  const leader = { nodeId: known[0]?.leaderId ?? 0 };
-  const builder = new code.protocol.RecordBatchBuilder();
-  builder.append({ key: null, value: "once", timestamp: runtime.clock.nowMs() });
-  const batch = builder.build({
-    compute: runtime.compute,
-    producerId,
-    producerEpoch: 0,
-    baseSequence: 0,
-  });
-  const partitions = [{ topicId, partition: 0, recordsLength: batch.length }];
-  const { body } = await core.request(
-    leader,
-    "produce",
-    { acks: -1, timeoutMs: 5000, partitions },
-    { records: [batch] },
-  );
+  const offset = await produceBatch(cluster, core, "idempotent", { producerId, producerEpoch: 0 });
   await core.close();
-  return { producerId, offset: body.partitions[0]?.baseOffset };
+  return { producerId, offset };
 }
 
 /** Writes to several logs at once, so that the commit journal holds the newest batches. */
@@ -206,7 +208,7 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
     await writeGroups(cluster, client);
   }
   if (scope === "everything") {
-    await writeTransactions(client);
+    await writeTransactions(cluster, client);
     await writeAccess(cluster, client);
   }
   await client.close();

@@ -62,8 +62,7 @@ async function topicFacts(client: Millrace, admin: Admin, name: string) {
 }
 
 async function groupFacts(cluster: SampleCluster, admin: Admin, auth: typeof ADMIN | undefined) {
-  const { clientRuntime: runtime, code, urls } = cluster;
-  const core = new code.core.ClusterClient({ runtime, bootstrap: urls, ...(auth && { auth }) });
+  const core = cluster.protocolClient(auth);
   const groups: Record<string, unknown> = {};
   for (const groupId of GROUPS) {
     const offsets = await admin.listGroupOffsets(groupId);
