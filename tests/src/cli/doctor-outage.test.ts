@@ -1,10 +1,10 @@
-import { createTestCluster } from "@millrace/testing";
+import { createTestCluster, type TestBroker } from "@millrace/testing";
 import { expect, it } from "vitest";
 import { millrace } from "./millrace.js";
 
 it("doctor warns of a frozen broker, and finds that clients can work with the others", async () => {
   await using cluster = await createTestCluster();
-  const admin = cluster.client({ bootstrap: cluster.urls.slice(1) }).admin();
+  const admin = (cluster.brokers[1] as TestBroker).client().admin();
   await cluster.brokers[0]?.freeze();
   const stateOfFirst = async () => (await admin.describeCluster()).brokers[0]?.state;
   await expect.poll(stateOfFirst, { timeout: 30_000 }).toBe("fenced");
