@@ -1,0 +1,65 @@
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Properties;
+import java.util.concurrent.Future;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+public class Client {
+  static final String TOPIC = System.getenv("TOPIC");
+
+  public static void main(String[] arguments) throws Exception {
+    String codecs = System.getenv("CODECS");
+    if (codecs == null) {
+      consume();
+    } else {
+      for (String codec : codecs.split(",")) {
+        produce(codec);
+      }
+    }
+  }
+
+  static Properties login() {
+    Properties properties = new Properties();
+    properties.put("bootstrap.servers", System.getenv("BOOTSTRAP"));
+    properties.put("security.protocol", "SASL_PLAINTEXT");
+    properties.put("sasl.mechanism", "SCRAM-SHA-256");
+    properties.put("sasl.jaas.config", String.format(
+        "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"%s\" password=\"%s\";",
+        System.getenv("KAFKA_USER"), System.getenv("KAFKA_PASSWORD")));
+    return properties;
+  }
+
+  static void produce(String codec) throws Exception {
+    Properties properties = login();
+    properties.put("compression.type", codec);
+    try (var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer())) {
+      List<Future<?>> sends = new ArrayList<>();
+      for (int index = 0; index < 20; index++) {
+        sends.add(producer.send(new ProducerRecord<>(TOPIC, codec + "-" + index + ".".repeat(500))));
+      }
+      for (Future<?> send : sends) {
+        send.get();
+      }
+    }
+  }
+
+  static void consume() {
+    Properties properties = login();
+    properties.put("group.id", TOPIC);
+    properties.put("auto.offset.reset", "earliest");
+    properties.put("isolation.level", "read_committed");
+    var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer());
+    consumer.subscribe(List.of(TOPIC));
+    while (true) {
+      for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(200))) {
+        System.out.println("RECORD " + record.value());
+      }
+    }
+  }
+}
