@@ -22,6 +22,7 @@ export interface ToolCheck {
   readonly run: () => Promise<void>;
 }
 
+const MIRROR_MAKER_VERSION = "4.3.1";
 const TRANSACTIONS = 1_000;
 const RECORDS_PER_TRANSACTION = 40;
 const MIRRORED_RECORDS = 100;
@@ -95,8 +96,8 @@ async function fillKafka(address: string): Promise<void> {
 
 async function mirror(): Promise<void> {
   const [program, ...parameters] = await java(
-    `org.apache.kafka:connect-mirror:${KAFKA_VERSION}`,
-    `org.apache.kafka:connect-runtime:${KAFKA_VERSION}`,
+    `org.apache.kafka:connect-mirror:${MIRROR_MAKER_VERSION}`,
+    `org.apache.kafka:connect-runtime:${MIRROR_MAKER_VERSION}`,
   );
   const source = await startKafka({});
   const target = await createTestBroker();
@@ -153,7 +154,7 @@ export const toolChecks: readonly ToolCheck[] = [
   },
   {
     name: "mirror-maker",
-    version: KAFKA_VERSION,
+    version: MIRROR_MAKER_VERSION,
     about: "copies a topic with `compression.type=lz4` from Apache Kafka",
     run: mirror,
   },
