@@ -41,4 +41,9 @@ export interface Compute {
 export interface ServerCompute extends Compute {
   sha256(bytes: Uint8Array): Uint8Array;
   hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array;
+  /** For SCRAM-SHA-512, which a broker refuses without it. */
+  readonly sha512?: {
+    readonly digest: (bytes: Uint8Array) => Uint8Array;
+    readonly hmac: (key: Uint8Array, message: Uint8Array) => Uint8Array;
+  };
 }

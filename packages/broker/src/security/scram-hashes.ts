@@ -1,9 +1,8 @@
 // The hash functions of the two SCRAM mechanisms. Millrace's own clients use SHA-256 only.
 
 import { SCRAM_MECHANISM } from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
 import type { ServerCompute } from "@millrace/runtime";
-import { hmac } from "@noble/hashes/hmac.js";
-import { sha512 } from "@noble/hashes/sha2.js";
 
 export const SCRAM_SHA_512_MECHANISM = "SCRAM-SHA-512";
 
@@ -17,12 +16,17 @@ export interface ScramHash {
   hmac(key: Uint8Array, message: Uint8Array): Uint8Array;
 }
 
+/** @throws MillraceError `UNSUPPORTED_SASL_MECHANISM` when the runtime lacks the hash function */
 export function scramHash(mechanism: string, compute: ServerCompute): ScramHash {
-  return mechanism === SCRAM_SHA_512_MECHANISM
-    ? { sizeBytes: 64, digest: sha512, hmac: (key, message) => hmac(sha512, key, message) }
-    : {
-        sizeBytes: 32,
-        digest: (bytes) => compute.sha256(bytes),
-        hmac: (key, message) => compute.hmacSha256(key, message),
-      };
+  if (mechanism !== SCRAM_SHA_512_MECHANISM) {
+    return {
+      sizeBytes: 32,
+      digest: (bytes) => compute.sha256(bytes),
+      hmac: (key, message) => compute.hmacSha256(key, message),
+    };
+  }
+  if (compute.sha512 === undefined) {
+    throw new MillraceError("UNSUPPORTED_SASL_MECHANISM", "this broker's runtime has no SHA-512");
+  }
+  return { sizeBytes: 64, ...compute.sha512 };
 }

@@ -99,6 +99,11 @@ function isOneZstdFrame(bytes: Uint8Array): boolean {
 class NodeCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
   readonly crc32c = fastestCrc32c();
+  readonly sha512 = {
+    digest: (bytes: Uint8Array): Uint8Array => plain(createHash("sha512").update(bytes).digest()),
+    hmac: (key: Uint8Array, message: Uint8Array): Uint8Array =>
+      plain(createHmac("sha512", key).update(message).digest()),
+  };
   readonly #zstd: NodeZstd | undefined;
   #compressor: Promise<ZstdCompressor> | undefined;
 

@@ -35,6 +35,13 @@ export const sha256 = (bytes: Uint8Array): Uint8Array =>
 export const hmacSha256 = (key: Uint8Array, message: Uint8Array): Uint8Array =>
   new Uint8Array(createHmac("sha256", key).update(message).digest());
 
+export const sha512 = {
+  digest: (bytes: Uint8Array): Uint8Array =>
+    new Uint8Array(createHash("sha512").update(bytes).digest()),
+  hmac: (key: Uint8Array, message: Uint8Array): Uint8Array =>
+    new Uint8Array(createHmac("sha512", key).update(message).digest()),
+};
+
 export const pbkdf2Sha256 = (
   password: Uint8Array,
   salt: Uint8Array,

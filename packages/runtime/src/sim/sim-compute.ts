@@ -14,13 +14,14 @@ import {
   ZSTD_LEVEL_DEFAULT,
 } from "../codecs/index.js";
 import { type CompressionCodec, crc32c, type ServerCompute } from "../index.js";
-import { hmacSha256, pbkdf2Sha256, sha256 } from "./hashes.js";
+import { hmacSha256, pbkdf2Sha256, sha256, sha512 } from "./hashes.js";
 import { gunzip, gzip } from "./zlib.js";
 
 const compressZstd = await loadZstdCompressor();
 
 export class SimCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
+  readonly sha512 = sha512;
 
   crc32c(bytes: Uint8Array, seed = 0): number {
     return crc32c(bytes, seed);

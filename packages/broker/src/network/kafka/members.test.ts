@@ -6,6 +6,10 @@ import { describe, expect, it } from "vitest";
 import { KafkaClient } from "../../testing/kafka-client.js";
 import { createTopic, World } from "../../testing/simulated-broker.js";
 import { createUsers, logInByKafka } from "../../testing/users.js";
+import { compileRegex } from "./regular-expressions.js";
+
+// Virtual time does not wait for a module to load.
+await compileRegex("");
 
 const groupId = "billing";
 const memberId = "member-1";

@@ -33,7 +33,9 @@ const knownStates = [
 export const listTransactions: KafkaHandler<"listTransactions"> = {
   async serve(broker, request, { connection }) {
     const { durationFilter, producerIdFilters, stateFilters, transactionalIdPattern } = request;
-    const matches = transactionalIdPattern ? compileRegex(transactionalIdPattern) : () => true;
+    const matches = transactionalIdPattern
+      ? await compileRegex(transactionalIdPattern)
+      : () => true;
     const producerIds = new Set(producerIdFilters);
     const wantedStates = new Set(stateFilters);
     const openedBefore = broker.runtime.clock.nowMs() - durationFilter;

@@ -33,7 +33,7 @@ async function matchingTopics(
 ): Promise<string[]> {
   let matcher = matchers.get(connection);
   if (matcher?.source !== source) {
-    matcher = { source, test: compileRegex(source), known: new Map() };
+    matcher = { source, test: await compileRegex(source), known: new Map() };
     matchers.set(connection, matcher);
   }
   const steps = connection.steps();
