@@ -74,7 +74,8 @@ spec:
               valueFrom: { secretKeyRef: { name: millrace, key: secret } }
           # A long recovery is not to be killed: only a process that answers nothing is.
           livenessProbe: { httpGet: { path: /livez, port: ws }, periodSeconds: 10, failureThreshold: 6 }
-          readinessProbe: { httpGet: { path: /readyz, port: ws }, periodSeconds: 5 }
+          # A rolling update stops the next broker only when this one has caught up.
+          readinessProbe: { httpGet: { path: /caughtupz, port: ws }, periodSeconds: 5 }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

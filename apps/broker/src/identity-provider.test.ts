@@ -1,11 +1,14 @@
 // What a provider did not say is not believed: forged, broken and misused tokens, each by name.
 
 import { constants, createHmac, generateKeyPairSync, type KeyObject, sign } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
-import { IdentityProvider } from "./identity-provider.js";
+import { IdentityProvider, type IdentityProviderOptions } from "./identity-provider.js";
 import { issuerProblem } from "./server-options.js";
 
 type Json = Readonly<Record<string, unknown>>;
@@ -29,6 +32,7 @@ const usual: readonly Json[] = [
 ];
 let published = usual;
 let description: Json = {};
+let status = 200;
 const asked: string[] = [];
 
 let server: Server;
@@ -37,7 +41,8 @@ let issuer = "";
 beforeAll(async () => {
   server = createServer((request, response) => {
     asked.push(request.url ?? "");
-    const isKeys = request.url === "/keys";
+    const isKeys = request.url?.split("?")[0] === "/keys";
+    response.statusCode = status;
     response.setHeader("content-type", "application/json");
     response.end(JSON.stringify(isKeys ? { keys: published } : description));
   });
@@ -49,10 +54,11 @@ afterAll(() => server.close());
 afterEach(() => {
   vi.useRealTimers();
   published = usual;
+  status = 200;
   asked.length = 0;
 });
 
-const provider = (rest: { issuer?: string; claim?: string } = {}): IdentityProvider =>
+const provider = (rest: Partial<IdentityProviderOptions> = {}): IdentityProvider =>
   new IdentityProvider({
     issuer,
     audience: "millrace",
@@ -172,6 +178,7 @@ const forgeries: Readonly<Record<string, () => string>> = {
     const [head, , signature] = tokenOf().split(".");
     return [head, encode(claims({ sub: "admin" })), signature].join(".");
   },
+  "a logout token of the plain type": () => saying({ events: {} }),
   // Who said it, and to whom
   "another issuer": () => saying({ iss: "https://evil.example" }),
   "the issuer and a slash": () => saying({ iss: `${issuer}/` }),
@@ -267,6 +274,62 @@ describe("a token of the provider", () => {
     const token = saying({ email: "ann@example.com" });
     expect(await byMail.check(token)).toMatchObject({ name: "ann@example.com" });
     await expect(byMail.check(tokenOf())).rejects.toThrow('"email"');
+  });
+
+  it("may be signed by a key that was published a moment after the last request", async () => {
+    const one = provider();
+    await one.check(tokenOf());
+    published = [...usual, jwk(next.publicKey, "next")];
+    const tokens = Array.from({ length: 20 }, () =>
+      headed({ kid: "next" }, byRsa(next.privateKey)),
+    );
+    await Promise.all(tokens.map((token) => one.check(token)));
+    expect(asked.filter((path) => path === "/keys")).toHaveLength(2);
+  });
+
+  it("is checked with the last keys for ten minutes of an outage, which may begin at the start", async () => {
+    vi.useFakeTimers({ toFake: ["Date"] });
+    const one = provider();
+    await one.warmUp();
+    status = 503;
+    for (const minutes of [60, 9]) {
+      vi.setSystemTime(Date.now() + minutes * 60_000);
+      expect(await one.check(tokenOf())).toMatchObject({ name: "shop" });
+    }
+    vi.setSystemTime(Date.now() + 2 * 60_000);
+    await expect(one.check(tokenOf())).rejects.toMatchObject({ code: "BROKER_NOT_AVAILABLE" });
+  });
+
+  it("may hold its audience in client_id, as Cognito's do, if that is configured", async () => {
+    const token = saying({ aud: undefined, client_id: "millrace" });
+    await expect(provider().check(token)).rejects.toThrow("--oidc-audience-claim client_id");
+    const cognito = provider({ audienceClaim: "client_id" });
+    expect(await cognito.check(token)).toMatchObject({ name: "shop" });
+    await expect(cognito.check(saying({ client_id: "other" }))).rejects.toThrow('"client_id"');
+  });
+
+  it("may have a subject in padded base64", async () => {
+    expect(await provider().check(saying({ sub: "c2hvcA==" }))).toMatchObject({ name: "c2hvcA==" });
+  });
+
+  it("is checked with keys at an address of their own, or in a file that may change", async () => {
+    expect(await provider({ keys: `${issuer}/keys?appid=1` }).check(tokenOf())).toBeDefined();
+    expect(asked).toEqual(["/keys?appid=1"]);
+    const keys = join(mkdtempSync(join(tmpdir(), "millrace-keys-")), "keys.json");
+    writeFileSync(keys, JSON.stringify({ keys: usual }));
+    const one = provider({ keys });
+    expect(await one.check(tokenOf())).toBeDefined();
+    writeFileSync(keys, JSON.stringify({ keys: [jwk(next.publicKey, "next")] }));
+    expect(await one.check(headed({ kid: "next" }, byRsa(next.privateKey)))).toBeDefined();
+    rmSync(join(keys, ".."), { recursive: true });
+    expect(asked).toHaveLength(1);
+  });
+
+  it("cannot be checked when discovery needs a login, and the log says what to do", async () => {
+    status = 403;
+    const warn = vi.fn();
+    await provider({ logger: { ...silentLogger, warn } }).warmUp();
+    expect(warn.mock.calls[0]?.[0].reason).toMatch(/status 403.*--oidc-keys/);
   });
 
   it("may be signed by a new key, and not by one that was taken back", async () => {

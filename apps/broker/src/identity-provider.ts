@@ -1,23 +1,21 @@
 // Tokens of an identity provider (OpenID Connect): whom it vouches for. `jose` checks signatures and dates; the rest that must hold
-// is here. Keys come from where the provider's own description says, never from where a token says.
+// is here.
 
 import { type Identity, isPrincipalName, type TokenChecker } from "@millrace/broker";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger } from "@millrace/runtime";
-import {
-  createRemoteJWKSet,
-  errors,
-  type JWTVerifyGetKey,
-  type JWTVerifyResult,
-  jwtVerify,
-} from "jose";
-import { issuerProblem } from "./server-options.js";
+import { errors, type JWTVerifyResult, jwtVerify } from "jose";
+import { ProviderKeys } from "./provider-keys.js";
 
 export interface IdentityProviderOptions {
   /** Exactly as its tokens have it in `iss`. */
   readonly issuer: string;
   /** What its tokens must have in `aud`: they may be for other services, too. */
   readonly audience: string;
+  /** The claim that holds the audience. Default `aud`; Amazon Cognito's access tokens have `client_id`. */
+  readonly audienceClaim?: string | undefined;
+  /** The URL or file of its keys. Default: the `jwks_uri` of its discovery document. */
+  readonly keys?: string | undefined;
   /** The claim with the user's name. Default `sub`. */
   readonly claim?: string | undefined;
   readonly clock: Pick<Clock, "nowMs">;
@@ -40,10 +38,12 @@ const ALGORITHMS = [
 ];
 /** Clocks differ. */
 const SKEW_S = 30;
-const TIMEOUT_MS = 5_000;
 const LOGIN_MS_MAX = 366 * 86_400_000;
 /** The types of tokens that name a user. The broker refuses the provider's other tokens, such as those for a logout. */
 const types = /^(application\/)?(at\+)?jwt$/i;
+
+/** Some providers' subjects are base64. */
+const BASE64_PADDING = /={1,2}$/;
 
 /** What `fetch` says of a wrong answer or of none is not what is wrong with a token. */
 const isAboutTheToken = (error: unknown): boolean =>
@@ -61,33 +61,36 @@ const isAboutTheToken = (error: unknown): boolean =>
 
 export class IdentityProvider implements TokenChecker {
   readonly #options: IdentityProviderOptions;
-  #keys: Promise<JWTVerifyGetKey> | undefined;
+  readonly #keys: ProviderKeys;
 
   constructor(options: IdentityProviderOptions) {
     this.#options = options;
+    this.#keys = new ProviderKeys(options);
   }
 
   /** Asks the provider for its keys before anybody needs them. Never rejects: logins try again. */
   async warmUp(): Promise<void> {
     const { issuer, logger } = this.#options;
     try {
-      await this.#getKeys();
+      await this.#keys.load();
     } catch (error) {
       const reason = reasonOf(error);
-      logger.warn({ issuer, reason }, "the identity provider does not answer; logins try again");
+      logger.warn(
+        { issuer, reason },
+        "the identity provider's keys cannot be loaded; logins try again",
+      );
     }
   }
 
   /** As `TokenChecker.check`. */
   async check(token: string): Promise<Identity> {
-    const { audience, claim = "sub", clock, issuer } = this.#options;
+    const { audience, audienceClaim = "aud", claim = "sub", clock, issuer } = this.#options;
     const nowMs = clock.nowMs();
     let verified: JWTVerifyResult;
     try {
-      verified = await jwtVerify(token, await this.#getKeys(), {
+      verified = await jwtVerify(token, this.#keys.find, {
         algorithms: ALGORITHMS,
         issuer,
-        audience,
         requiredClaims: ["exp", claim],
         clockTolerance: SKEW_S,
         currentDate: new Date(nowMs),
@@ -98,41 +101,27 @@ export class IdentityProvider implements TokenChecker {
     const { payload, protectedHeader } = verified;
     const { crit, typ = "JWT" } = protectedHeader;
     const name = payload[claim];
-    if (crit !== undefined || !types.test(typ)) {
+    if (![payload[audienceClaim]].flat().includes(audience)) {
+      const isCognitos = payload[audienceClaim] === undefined && payload["client_id"] !== undefined;
+      const remedy = isCognitos
+        ? "; to check its client_id, start the broker with --oidc-audience-claim client_id"
+        : "";
+      throw refused(`its claim "${audienceClaim}" does not name this broker's audience${remedy}`);
+    }
+    // A logout token or another security event (RFC 8417) may have the plain type, too.
+    if (crit !== undefined || !types.test(typ) || payload["events"] !== undefined) {
       throw refused("it is none for logging in");
     }
     if (payload["cnf"] !== undefined) {
       throw refused("it is bound to a key, which this way of logging in cannot check");
     }
-    if (typeof name !== "string" || !isPrincipalName(name)) {
-      throw refused(`its claim "${claim}" is no user's name`);
+    if (typeof name !== "string" || !isPrincipalName(name.replace(BASE64_PADDING, ""))) {
+      throw refused(
+        `its claim "${claim}" is no user name: 1 to 249 printable ASCII characters without space, "*" and ",", and "=" only at the end`,
+      );
     }
     const endsAtMs = ((payload.exp ?? 0) + SKEW_S) * 1_000;
     return { name, expiresAtMs: Math.round(Math.min(endsAtMs, nowMs + LOGIN_MS_MAX)) };
-  }
-
-  #getKeys(): Promise<JWTVerifyGetKey> {
-    this.#keys ??= this.#discover().catch((error: unknown) => {
-      this.#keys = undefined;
-      throw error;
-    });
-    return this.#keys;
-  }
-
-  /** OpenID Connect Discovery 1.0, section 4. */
-  async #discover(): Promise<JWTVerifyGetKey> {
-    const { issuer } = this.#options;
-    const url = `${issuer.replace(/\/$/, "")}/.well-known/openid-configuration`;
-    const answer = await fetch(url, {
-      redirect: "error",
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
-    const description = (await answer.json()) as Readonly<Record<string, unknown>>;
-    const { issuer: named, jwks_uri: keysUrl } = description;
-    if (!answer.ok || named !== issuer || issuerProblem(keysUrl) !== undefined) {
-      throw new Error(`${url} does not describe ${issuer}`);
-    }
-    return createRemoteJWKSet(new URL(String(keysUrl)), { timeoutDuration: TIMEOUT_MS });
   }
 
   #unavailable(error: unknown): MillraceError {

@@ -35,7 +35,10 @@ export interface ServerSettings {
   /** An identity provider whose tokens log in. */
   readonly oidcIssuer?: string;
   readonly oidcAudience?: string;
+  readonly oidcAudienceClaim?: string;
   readonly oidcClaim?: string;
+  /** The URL or file of the provider's JSON Web Key Set. */
+  readonly oidcKeys?: string;
   readonly newAdminPassword?: boolean;
   readonly allowInsecureListen?: boolean;
   readonly allowedOrigins?: readonly string[];
@@ -102,6 +105,11 @@ export const issuerProblem = (issuer: unknown): string | undefined =>
   /^http:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?(\/[^\s?#]*)?$/.test(String(issuer))
     ? undefined
     : "expected https://... as the provider's tokens have it in `iss`";
+
+/** As `issuerProblem`, but the address of the keys may have a query. */
+export const keysUrlProblem = (url: unknown): string | undefined =>
+  issuerProblem(String(url).replace(/\?[^\s#]*$/, "")) &&
+  "expected https://... or the path of a file";
 
 export const serverOptions: readonly ServerOption[] = [
   {
@@ -279,6 +287,23 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--oidc-audience <name>",
     environment: "MILLRACE_OIDC_AUDIENCE",
     description: "what those tokens must have in `aud`",
+  },
+  {
+    name: "oidcAudienceClaim",
+    kind: "text",
+    flag: "--oidc-audience-claim <name>",
+    environment: "MILLRACE_OIDC_AUDIENCE_CLAIM",
+    description: "the claim that holds the audience; client_id for Amazon Cognito's access tokens",
+    default: "aud",
+  },
+  {
+    name: "oidcKeys",
+    kind: "text",
+    flag: "--oidc-keys <url-or-file>",
+    environment: "MILLRACE_OIDC_KEYS",
+    description:
+      "the provider's JSON Web Key Set, if its discovery document does not name the right one",
+    problem: (value) => (/^\w+:\/\//.test(String(value)) ? keysUrlProblem(value) : undefined),
   },
   {
     name: "oidcClaim",

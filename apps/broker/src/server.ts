@@ -198,10 +198,12 @@ function openTls(
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
 async function openIdentityProvider(
-  { oidcAudience: audience, oidcClaim: claim, oidcIssuer: issuer }: ServerOptions,
+  options: ServerOptions,
   { clock, logger }: ServerRuntime,
 ): Promise<IdentityProvider | undefined> {
-  if (issuer === undefined && audience === undefined) {
+  const { oidcAudience: audience, oidcIssuer: issuer } = options;
+  const { oidcAudienceClaim: audienceClaim, oidcClaim: claim, oidcKeys: keys } = options;
+  if ([issuer, audience, audienceClaim, keys].every((value) => value === undefined)) {
     return undefined;
   }
   if (issuer === undefined || audience === undefined) {
@@ -213,7 +215,7 @@ async function openIdentityProvider(
   }
   // Loaded by those who need it.
   const { IdentityProvider: Provider } = await import("./identity-provider.js");
-  const provider = new Provider({ issuer, audience, claim, clock, logger });
+  const provider = new Provider({ issuer, audience, audienceClaim, claim, keys, clock, logger });
   void provider.warmUp();
   return provider;
 }

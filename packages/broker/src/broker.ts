@@ -25,6 +25,7 @@ import { type NodeRequests, noNodes } from "./nodes/node-requests.js";
 import { clientUrls } from "./nodes/node-url.js";
 import { Audit } from "./operations/audit.js";
 import { BrokerFigures, type ProcessFigures, unknownProcess } from "./operations/broker-figures.js";
+import { CaughtUp } from "./operations/caught-up.js";
 import {
   ClusterStalls,
   describeStall,
@@ -95,6 +96,7 @@ export class Broker {
   #maxFrameBytes = 0;
   #stopping: Promise<void> | undefined;
   readonly #groupAges = new GroupAges();
+  readonly #caughtUp: CaughtUp;
 
   private constructor(
     options: MonitoredOptions,
@@ -104,6 +106,7 @@ export class Broker {
     const { runtime, config, controller, logs, listener, nodes = noNodes } = options;
     this.#options = options;
     this.#logger = runtime.logger.child({ component: "broker", nodeId: logs.nodeId });
+    this.#caughtUp = new CaughtUp(controller);
     this.#startedAtMs = runtime.clock.monotonicMs();
     this.#housekeeping = new Housekeeping({ ...runtime, logger: this.#logger });
     const figures = options.figures ?? new BrokerFigures();
@@ -239,6 +242,7 @@ export class Broker {
       disk: logs.isDiskFull ? "full" : "ok",
       quarantined: namesOf((log) => log.state === "quarantined"),
       uncleanable: namesOf((log) => log.uncleanable !== undefined),
+      replicasBehind: this.#caughtUp.replicasBehind,
       stalls: runtime.stalls.list().map(describeStall),
       connections: listener.connectionCount,
       cleaner: logs.cleaner.totals,

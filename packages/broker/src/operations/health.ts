@@ -20,6 +20,8 @@ export interface Health {
   readonly uncleanable: readonly string[];
   /** Background work that keeps failing, each with its cause. Absent while the broker starts. */
   readonly stalls?: readonly string[];
+  /** Replicas here that have not caught up since the start. Absent while the broker starts. */
+  readonly replicasBehind?: number;
   readonly connections: number;
   /** What the log cleaner has done since the start. */
   readonly cleaner: CleanerTotals;

@@ -51,6 +51,13 @@ async function route(request: HttpRequest, sources: HttpSources): Promise<HttpRe
         body: `${status}\n`,
       };
     }
+    case "/caughtupz": {
+      const { status, replicasBehind = 0 } = sources.health();
+      const isCaughtUp = status === "running" && replicasBehind === 0;
+      const state = status === "running" ? `${replicasBehind} replicas are catching up` : status;
+      const body = `${isCaughtUp ? "caught up" : state}\n`;
+      return { status: isCaughtUp ? 200 : 503, headers: textHeaders, body };
+    }
     case "/health": {
       const health = sources.health();
       return json(health.status === "running" ? 200 : 503, health);
@@ -82,7 +89,7 @@ function welcome({ health, page, url }: HttpSources): string {
   return [
     `Millrace ${version} is ${status}.`,
     `Clients connect to ${url}`,
-    `${inBrowser}Others: /health /metrics /livez /readyz`,
+    `${inBrowser}Others: /health /metrics /livez /readyz /caughtupz`,
     "",
   ].join("\n");
 }

@@ -113,11 +113,12 @@ export class Logins {
 
   /** For the operator who turned logins on, and is not done with that. */
   warnOfGaps(): void {
-    const { controller, runtime } = this.#options;
+    const { certificates, controller, identityProvider, runtime } = this.#options;
     if (!this.isRequired) {
       return;
     }
-    if (userNames(controller.image).length === 0) {
+    const hasOtherLogins = identityProvider !== undefined || certificates !== undefined;
+    if (userNames(controller.image).length === 0 && !hasOtherLogins) {
       runtime.logger.warn(
         {},
         "nobody can log in: there are no users. Start without --require-login, and let `millrace users create NAME` make one",
