@@ -5,3 +5,15 @@
 export { describeCauses, describeError } from "../error-text.js";
 export { LASTING_MS, logRetry, type RetriedWork } from "../retry-log.js";
 export { checkUnknown, nearMissOf, type Warn, warnerOf } from "../unknown-options.js";
+export { formatMoment } from "./calendar-time.js";
+export { parseDuration, tryParseDuration } from "./duration.js";
+export { InputError, quoteInput } from "./input-error.js";
+export {
+  type DecodedRecord,
+  decodeRecordLine,
+  encodeRecordLine,
+  type JsonBytes,
+  jsonBytes,
+  type StoredRecord,
+} from "./record-json.js";
+export { parseMoment, parseStartPosition, type StartPosition } from "./start-position.js";
