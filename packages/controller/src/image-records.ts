@@ -3,6 +3,7 @@
 
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from "./metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "./metadata-record.js";
+import { firstReleaseBarrier, METADATA_VERSION_FEATURE } from "./metadata-version.js";
 
 export type TopicName = Pick<TopicImage, "name" | "topicId" | "isInternal">;
 
@@ -46,6 +47,9 @@ export function* imageRecords(
 ): Generator<MetadataRecord, void, undefined> {
   for (const [name, level] of image.features) {
     yield { kind: "featureLevel", body: { name, level } };
+    if (name === METADATA_VERSION_FEATURE && level > 1) {
+      yield firstReleaseBarrier;
+    }
   }
   for (const body of image.brokers) {
     yield { kind: "registerBroker", body };

@@ -39,6 +39,15 @@ export const versionRecord = (level: number): MetadataRecord => ({
   body: { name: METADATA_VERSION_FEATURE, level },
 });
 
+/**
+ * The first release ignores the version, but refuses a record type that it lacks. This record has such
+ * a type and changes nothing, so it stands beside every version above 1 that data raised.
+ */
+export const firstReleaseBarrier: MetadataRecord = {
+  kind: "unregisterBroker",
+  body: { nodeId: -1, brokerEpoch: -1 },
+};
+
 /** What every broker of the cluster understands, and this release. */
 export function commonVersion(brokers: Iterable<Pick<BrokerImage, "maxMetadataVersion">>): number {
   return Math.min(NEWEST_KNOWN, ...Array.from(brokers, (broker) => broker.maxMetadataVersion));

@@ -3,8 +3,9 @@ import { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { applyRecord } from "./apply.js";
 import { Controller } from "./controller.js";
+import { freezeImage, imageRecords } from "./image-records.js";
 import type { MetadataRecord } from "./metadata-record.js";
-import { hasVoters, metadataVersion } from "./metadata-version.js";
+import { firstReleaseBarrier, hasVoters, metadataVersion } from "./metadata-version.js";
 import { withRequiredVersion } from "./required-version.js";
 import { TestCluster } from "./test-support/cluster.js";
 
@@ -59,6 +60,7 @@ describe("metadata.version rises with data that an older release would misread",
   it("in front of the first user, token, ACL or quota", () => {
     expect(withRequiredVersion(TestCluster.of(1).image, [userRecord])).toMatchObject([
       { kind: "featureLevel", body: { level: 2 } },
+      firstReleaseBarrier,
       userRecord,
     ]);
   });
@@ -68,6 +70,8 @@ describe("metadata.version rises with data that an older release would misread",
     applyRecord(cluster.image, userRecord);
     cluster.register(0);
     expect(metadataVersion(cluster.image)).toBe(2);
+    expect(cluster.records).toContainEqual(firstReleaseBarrier);
+    expect([...imageRecords(freezeImage(cluster.image))]).toContainEqual(firstReleaseBarrier);
   });
 
   it("only when every broker knows the version", () => {

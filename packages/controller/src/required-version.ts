@@ -5,7 +5,7 @@
 import { configResourceKey, type MetadataImage } from "./metadata-image.js";
 import type { MetadataRecord } from "./metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC } from "./metadata-topic.js";
-import { metadataVersion, versionRecord } from "./metadata-version.js";
+import { firstReleaseBarrier, metadataVersion, versionRecord } from "./metadata-version.js";
 
 /** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
 const SECURITY_AND_TRANSACTIONS = 2;
@@ -84,7 +84,7 @@ export function withRequiredVersion(
     const message = `${subject} needs metadata.version ${level}, and broker ${older.nodeId} runs an older release: upgrade all brokers first`;
     return { error: "POLICY_VIOLATION", message };
   }
-  return [versionRecord(level), ...records];
+  return [versionRecord(level), firstReleaseBarrier, ...records];
 }
 
 /** Raises the version of data that an earlier release stored without doing so. */
@@ -94,5 +94,5 @@ export function missingVersionRecords(image: MetadataImage): readonly MetadataRe
     metadataVersion(image) < SECURITY_AND_TRANSACTIONS &&
     (image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.isInternal === true ||
       [...image.configs.keys()].some((resource) => !resource.startsWith(topicPrefix)));
-  return isRequired ? [versionRecord(SECURITY_AND_TRANSACTIONS)] : [];
+  return isRequired ? [versionRecord(SECURITY_AND_TRANSACTIONS), firstReleaseBarrier] : [];
 }
