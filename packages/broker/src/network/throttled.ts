@@ -58,7 +58,15 @@ export async function throttled<
   const isFetch = api === "fetch";
   // Before there are records that would have to be kept meanwhile.
   const patience = isInOrder ? { maxMs: IN_ORDER_WAIT_MAX_MS } : {};
-  const onCancel = (end: () => void): (() => void) => call.connection.whenClosed(end);
+  const onCancel = (end: () => void): (() => void) => {
+    if (!isInOrder) {
+      return call.connection.whenClosed(end);
+    }
+    // The client's next request would wait behind this one, so it ends the wait.
+    const { waits } = call.connection;
+    waits.add(end);
+    return () => waits.delete(end);
+  };
   const turn = isFetch ? quotas.wait([read, own, time], { ...patience, onCancel }) : undefined;
   if (turn !== undefined) {
     const isPaid = await turn;
