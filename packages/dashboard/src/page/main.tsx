@@ -5,5 +5,6 @@ import { App } from "./app.js";
 
 const root = document.getElementById("app");
 if (root !== null) {
+  root.replaceChildren();
   render(<App />, root);
 }

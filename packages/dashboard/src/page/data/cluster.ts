@@ -2,12 +2,19 @@
 // records.ts has the rest. Both take it from the packages that the SDK consists of.
 
 import { ClusterClient } from "@millrace/client-core";
-import { createBrowserRuntime } from "@millrace/runtime/browser";
+import { type BrowserRuntimeOptions, createBrowserRuntime } from "@millrace/runtime/browser";
 import { signal } from "@preact/signals";
 import { Admin, isMillraceError } from "millrace";
+import { brokerUrlOf, reachableUrl } from "./addresses.js";
 
 /** Where the broker is: this page's own address. */
-export const brokerUrl = `${location.protocol === "https:" ? "wss" : "ws"}://${location.host}${location.pathname.replace(/\/(index\.html)?$/, "")}`;
+export const brokerUrl = brokerUrlOf(location);
+
+class ProxyAwareSocket extends WebSocket {
+  constructor(url: string, protocols?: string | string[]) {
+    super(reachableUrl(url, location), protocols);
+  }
+}
 
 /** The page shows by itself when the broker is away. */
 const silent = {
@@ -22,7 +29,10 @@ const silent = {
 
 type Auth = { readonly username: string; readonly password: string };
 
-const runtime = createBrowserRuntime({ logger: silent });
+const runtime = createBrowserRuntime({
+  logger: silent,
+  webSocket: ProxyAwareSocket as NonNullable<BrowserRuntimeOptions["webSocket"]>,
+});
 const connect = (auth?: Auth): ClusterClient =>
   new ClusterClient({ runtime, bootstrap: brokerUrl, clientId: "dashboard", auth });
 const adminOf = (client: ClusterClient): Admin => new Admin({ client, timeoutMs: 10_000 });

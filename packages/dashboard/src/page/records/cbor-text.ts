@@ -3,9 +3,11 @@
 class Reader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
+  readonly #isJson: boolean;
   at = 0;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, isJson: boolean) {
+    this.#isJson = isJson;
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
@@ -19,7 +21,8 @@ class Reader {
       throw new RangeError("too deep");
     }
     if (major === 7) {
-      return this.#simple(low);
+      const text = this.#simple(low);
+      return this.#isJson && /^(undefined|NaN|-?Infinity)$/.test(text) ? `"${text}"` : text;
     }
     const value = this.#argument(low);
     const length = Number(value);
@@ -29,19 +32,27 @@ class Reader {
       case 1:
         return String(-1n - value);
       case 2:
-        return `h'${hex(this.#take(length))}'`;
+        return this.#isJson ? `"0x${hex(this.#take(length))}"` : `h'${hex(this.#take(length))}'`;
       case 3:
         return JSON.stringify(new TextDecoder("utf-8", { fatal: true }).decode(this.#take(length)));
       case 4:
         return `[${this.#items(length, depth).join(", ")}]`;
       case 5:
         return `{${this.#items(length * 2, depth)
-          .map((item, index) => item + (index % 2 === 0 ? ": " : ", "))
+          .map((item, index) => (index % 2 === 0 ? `${this.#name(item)}: ` : `${item}, `))
           .join("")
           .slice(0, -2)}}`;
       default:
-        return `${value}(${this.item(depth + 1)})`;
+        return this.#isJson ? this.item(depth + 1) : `${value}(${this.item(depth + 1)})`;
     }
+  }
+
+  /** JSON allows only strings as names. */
+  #name(item: string): string {
+    if (!this.#isJson || item.startsWith('"')) {
+      return item;
+    }
+    return /^[[{]/.test(item) ? '""' : `"${item}"`;
   }
 
   #items(length: number, depth: number): string[] {
@@ -88,9 +99,14 @@ export const hex = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** undefined: the bytes are not exactly one CBOR item. */
-export function cborText(bytes: Uint8Array): string | undefined {
+export const cborText = (bytes: Uint8Array): string | undefined => readWhole(bytes, false);
+
+/** Returns the item as JSON for searching: tags are dropped, and integers keep their digits. */
+export const cborAsJson = (bytes: Uint8Array): string | undefined => readWhole(bytes, true);
+
+function readWhole(bytes: Uint8Array, isJson: boolean): string | undefined {
   try {
-    const reader = new Reader(bytes);
+    const reader = new Reader(bytes, isJson);
     const text = reader.item();
     return reader.at === bytes.length ? text : undefined;
   } catch {

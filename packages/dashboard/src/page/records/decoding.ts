@@ -8,16 +8,20 @@ export type Format = "JSON" | "Text" | "CBOR" | "Hex" | "Null";
 /** So much is shown at once; more would freeze the page. */
 export const SHOWN_BYTES = 64 * 1024;
 
-const strict = new TextDecoder("utf-8", { fatal: true });
+const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const lenient = new TextDecoder();
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
-const binary = /[\u0000-\u0008\u000b\u000c\u000e-\u001a\u001c-\u001f]/;
+const unusualControls = /[\u0000-\u0008\u000b\u000c\u000e-\u001a\u001c-\u001f]/g;
+/** Text may have this share of unusual control characters, such as a bell in a log line. */
+const CONTROL_SHARE_MAX = 0.1;
 
 /** The text, if the bytes are one that people can read. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     const text = strict.decode(bytes);
-    return binary.test(text.slice(0, 1000)) ? undefined : text;
+    const head = text.slice(0, 1000);
+    const controlCount = head.match(unusualControls)?.length ?? 0;
+    return head.includes("\0") || controlCount > head.length * CONTROL_SHARE_MAX ? undefined : text;
   } catch {
     return undefined;
   }
@@ -51,12 +55,12 @@ export function readable(bytes: Uint8Array, format: Format): readonly Token[] {
   return [{ kind: "space", text }];
 }
 
-/** Offset, sixteen bytes, and what of them is readable. */
+/** Offset, eight bytes, and what of them is readable. */
 export function hexDump(bytes: Uint8Array): string {
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; at += 16) {
-    const row = bytes.subarray(at, at + 16);
-    const pairs = hex(row).replace(/../g, "$& ").padEnd(49);
+  for (let at = 0; at < bytes.length; at += 8) {
+    const row = bytes.subarray(at, at + 8);
+    const pairs = hex(row).replace(/../g, "$& ").padEnd(25);
     const text = Array.from(row, (byte) =>
       byte >= 32 && byte < 127 ? String.fromCharCode(byte) : "·",
     );
@@ -65,15 +69,37 @@ export function hexDump(bytes: Uint8Array): string {
   return lines.join("\n");
 }
 
-/** One line for a table. */
-export function preview(bytes: Uint8Array | null, length = 300): string {
-  if (bytes === null) {
-    return "";
+/** Returns binary data in CBOR's diagnostic notation if it is CBOR, else as `0x00ff`. */
+export const binaryText = (bytes: Uint8Array): string => cborText(bytes) ?? `0x${hex(bytes)}`;
+
+export interface Preview {
+  readonly text: string;
+  /** True when `text` is a notation for binary data. */
+  readonly isBinary: boolean;
+}
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
+const controls = /[\u0000-\u001f]/g;
+const CONTROL_PICTURES = 0x2400;
+/** A table cell decodes CBOR up to this size. */
+const PREVIEW_CBOR_BYTES = 16 * 1024;
+
+/** Returns one line for a table. Control characters appear as their symbols, such as ␛. */
+export function preview(bytes: Uint8Array, length = 300): Preview {
+  let end = Math.min(bytes.length, length * 4);
+  // The cut moves back to the start of a UTF-8 sequence.
+  for (let step = 0; step < 3 && ((bytes[end] ?? 0) & 0xc0) === 0x80; step++) {
+    end -= 1;
   }
-  const head = bytes.subarray(0, length * 2);
-  const text = bytes.length > head.length ? lenient.decode(head) : textOf(bytes);
-  if (text === undefined || binary.test(text)) {
-    return bytes.length < 400 ? (cborText(bytes) ?? hex(head)) : hex(head);
+  const head = bytes.subarray(0, end);
+  const text = textOf(head);
+  if (text === undefined) {
+    const shown = binaryText(bytes.length <= PREVIEW_CBOR_BYTES ? bytes : head);
+    return { text: shown.slice(0, length), isBinary: true };
   }
-  return text.replace(/\s+/g, " ").slice(0, length);
+  const line = text
+    .replace(/\s+/g, " ")
+    .slice(0, length)
+    .replace(controls, (control) => String.fromCharCode(CONTROL_PICTURES + control.charCodeAt(0)));
+  return { text: line, isBinary: false };
 }

@@ -7,7 +7,7 @@ export interface Token {
 }
 
 /** Strings, marks, and what is between them. Only for text that is JSON. */
-const tokenShape = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
+const tokenShape = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
 /** The tokens without white space; undefined when the text is no JSON. */
 export function tokensOf(text: string): readonly Token[] | undefined {

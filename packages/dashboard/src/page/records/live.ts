@@ -1,6 +1,7 @@
 // Records as they arrive: the newest 2,000 are kept, the page is painted a few times a second, and what is left out is said.
 
-import type { ConsumerRecord, Millrace } from "millrace";
+import type { Consumer, ConsumerRecord, Millrace } from "millrace";
+import type { ReadFailure } from "./read-ranges.js";
 import type { Matcher } from "./search.js";
 
 export interface LiveState {
@@ -9,12 +10,15 @@ export interface LiveState {
   readonly perSecond: number;
   /** New ones wait: somebody reads further down. */
   readonly isHeld?: boolean;
+  /** The partitions that cannot be read at the moment. */
+  readonly failures: readonly ReadFailure[];
+  /** True once the tab was hidden: records of that time were not read. */
+  readonly hasGap: boolean;
   readonly error?: unknown;
 }
 
 const KEPT = 2_000;
-/** Of one batch: nobody reads more of them between two looks. */
-const KEPT_OF_BATCH = 200;
+const HEALTH_INTERVAL_MS = 1_000;
 const PAINT_INTERVAL_MS = 250;
 
 export interface LiveOptions {
@@ -35,15 +39,24 @@ export function watchLive(options: LiveOptions): () => void {
   let seen = 0;
   let isDirty = true;
   let rate = 0;
+  let status: Pick<LiveState, "failures" | "hasGap" | "error"> = { failures: [], hasGap: false };
+  const update = (change: Partial<typeof status>): void => {
+    status = { ...status, ...change };
+    isDirty = true;
+  };
   let stop: AbortController | undefined;
   const begin = (): void => {
     stop?.abort();
     stop = new AbortController();
-    void follow(options, stop.signal, (fresh, count) => {
-      seen += count;
-      found = [...fresh, ...found].slice(0, KEPT);
-      isDirty = true;
-    });
+    update({ failures: [], error: undefined });
+    follow(options, stop.signal, {
+      onFailures: (failures) => update({ failures }),
+      onRecords: (fresh, count) => {
+        seen += count;
+        found = [...fresh, ...found].slice(0, KEPT);
+        isDirty = true;
+      },
+    }).catch((error: unknown) => update({ error }));
   };
   const paint = setInterval(() => {
     const now = seen / (PAINT_INTERVAL_MS / 1000);
@@ -53,12 +66,13 @@ export function watchLive(options: LiveOptions): () => void {
       const isStill = shown.length > 0 && isHeld();
       shown = isStill ? shown : found;
       isDirty = isStill;
-      onState({ found: shown, perSecond: rate, isHeld: isStill });
+      onState({ ...status, found: shown, perSecond: rate, isHeld: isStill });
     }
   }, PAINT_INTERVAL_MS);
   const onVisibility = (): void => {
     if (document.hidden) {
       stop?.abort();
+      update({ hasGap: true });
     } else {
       begin();
     }
@@ -72,40 +86,42 @@ export function watchLive(options: LiveOptions): () => void {
   };
 }
 
+interface Listeners {
+  /** Gets the matches of a batch, newest first, and the number of its records. */
+  readonly onRecords: (fresh: readonly ConsumerRecord[], seen: number) => void;
+  readonly onFailures: (failures: readonly ReadFailure[]) => void;
+}
+
 async function follow(
-  { client, matches, onState, partitions, topic }: LiveOptions,
+  { client, matches, partitions, topic }: LiveOptions,
   signal: AbortSignal,
-  onRecords: (fresh: readonly ConsumerRecord[], seen: number) => void,
+  { onFailures, onRecords }: Listeners,
 ): Promise<void> {
   const consumer = client.consumer({
-    topics: topic,
+    partitions: partitions.map((partition) => ({ topic, partition })),
     from: "latest",
     onCorrupt: "skip",
     // The page shows a few records of many: checking all of them would be most of its work.
     checkCrcs: false,
   });
-  const wanted = new Set(partitions);
+  const timer = setInterval(() => onFailures(failuresOf(consumer, partitions)), HEALTH_INTERVAL_MS);
   try {
     for await (const batch of consumer.batches({ signal })) {
-      if (!wanted.has(batch.partition)) {
-        continue;
-      }
-      const fresh: ConsumerRecord[] = [];
-      const skipped = batch.recordCount - KEPT_OF_BATCH;
-      let index = 0;
-      for (const record of batch) {
-        if (index >= skipped && matches(record)) {
-          fresh.push(record.copy());
-        }
-        index += 1;
-      }
-      onRecords(fresh.reverse(), batch.recordCount);
-    }
-  } catch (error) {
-    if (!signal.aborted) {
-      onState({ found: [], perSecond: 0, error });
+      const fresh = [...batch].filter(matches).slice(-KEPT);
+      onRecords(fresh.map((record) => record.copy()).reverse(), batch.recordCount);
     }
   } finally {
+    clearInterval(timer);
     await consumer.close();
   }
+}
+
+function failuresOf(consumer: Consumer, all: readonly number[]): readonly ReadFailure[] {
+  return consumer.health().partitions.flatMap((health) => {
+    if (health.state !== "stalled" || health.stalledMs < HEALTH_INTERVAL_MS) {
+      return [];
+    }
+    const partitions = health.partition === null ? all : [health.partition];
+    return partitions.map((partition) => ({ partition, reason: health.reason }));
+  });
 }

@@ -1,8 +1,7 @@
 // Where to begin, in the words of the command line's `--from`, and the stretches of the partitions that this means.
 
-import { partitionForKey } from "millrace";
-import { admin } from "../data/cluster.js";
-import type { Range } from "./record-search.js";
+import { admin, cluster, reason } from "../data/cluster.js";
+import type { Range, ReadFailure } from "./read-ranges.js";
 
 export type From =
   | { readonly kind: "latest" | "earliest" | "live" }
@@ -28,28 +27,47 @@ export function parseFrom(text: string, nowMs = Date.now()): From {
   return Number.isNaN(atMs) ? { kind: "latest" } : { kind: "time", atMs };
 }
 
-export interface Where {
-  readonly topic: string;
-  readonly partitionCount: number;
-  /** Undefined: all. */
-  readonly partition: number | undefined;
-  /** Records of one key share a partition: no other is read. */
-  readonly key: string;
+export interface Ranges {
+  readonly ranges: readonly Range[];
+  /** The partitions whose offsets are unknown. */
+  readonly failures: readonly ReadFailure[];
 }
 
-export function partitionsOf({ key, partition, partitionCount }: Where): readonly number[] {
-  if (partition !== undefined) {
-    return [partition];
+const OFFSETS_TIMEOUT_MS = 6_000;
+
+/** Asks each leader separately, so that a dead broker costs only its own partitions. */
+export async function rangesOf(
+  topic: string,
+  partitions: readonly number[],
+  from: From,
+): Promise<Ranges> {
+  const metadata = await cluster().metadata.topic(topic);
+  const byLeader = new Map<number | undefined, number[]>();
+  for (const partition of partitions) {
+    const leaderId = metadata.partitions[partition]?.leaderId;
+    const led = byLeader.get(leaderId) ?? [];
+    byLeader.set(leaderId, led);
+    led.push(partition);
   }
-  return key === ""
-    ? Array.from({ length: partitionCount }, (_, index) => index)
-    : [partitionForKey(new TextEncoder().encode(key), partitionCount)];
+  const failures: ReadFailure[] = [];
+  const lists = await Promise.all(
+    [...byLeader.values()].map((led) =>
+      askLeader(topic, led, from).catch((error: unknown) => {
+        failures.push(...led.map((partition) => ({ partition, reason: reason(error) })));
+        return [];
+      }),
+    ),
+  );
+  return { ranges: lists.flat(), failures };
 }
 
-export async function rangesOf(where: Where, from: From): Promise<readonly Range[]> {
-  const partitions = partitionsOf(where);
+async function askLeader(
+  topic: string,
+  partitions: readonly number[],
+  from: From,
+): Promise<readonly Range[]> {
   const ask = (at: Parameters<typeof admin.listOffsets>[1]) =>
-    admin.listOffsets(where.topic, at, { partitions });
+    admin.listOffsets(topic, at, { partitions, timeoutMs: OFFSETS_TIMEOUT_MS });
   const [starts, ends, times] = await Promise.all([
     ask("earliest"),
     ask("latest"),

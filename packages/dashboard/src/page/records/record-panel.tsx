@@ -6,8 +6,8 @@ import { brokerUrl } from "../data/cluster.js";
 import { count, fullTime } from "../data/format.js";
 import { link } from "../data/router.js";
 import { Button, CopyButton } from "../ui/bits.js";
+import { BytesPreview } from "./bytes-preview.js";
 import { asCommand, asJson } from "./copies.js";
-import { preview } from "./decoding.js";
 import { ValueView } from "./value-view.js";
 
 export const placeOf = ({ offset, partition }: ConsumerRecord): string => `${partition}:${offset}`;
@@ -78,7 +78,9 @@ export function RecordPanel({
               {headers.map((header, index) => (
                 <div key={index}>
                   <dt>{header.key}</dt>
-                  <dd>{header.value === null ? "null" : preview(header.value, 2_000)}</dd>
+                  <dd>
+                    <BytesPreview bytes={header.value} length={2_000} absent="null" />
+                  </dd>
                 </div>
               ))}
             </dl>

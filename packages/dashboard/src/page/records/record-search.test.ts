@@ -1,6 +1,8 @@
 import type { Consumer, ConsumerOptions, ConsumerRecord } from "millrace";
 import { expect, test } from "vitest";
-import { type Range, RecordSearch, type SearchState } from "./record-search.js";
+import { coverageOf, isComplete } from "./coverage.js";
+import type { Range } from "./read-ranges.js";
+import { RecordSearch, type SearchOptions, type SearchState } from "./record-search.js";
 
 interface Stored {
   readonly partition: number;
@@ -9,7 +11,7 @@ interface Stored {
 }
 
 /** A topic in memory: `times[partition][offset]` are the records' timestamps. */
-function topicOf(times: readonly (readonly number[])[]) {
+function topicOf(times: readonly (readonly number[])[], dead?: number) {
   let readRecords = 0;
   const recordAt = (partition: number, offset: number): ConsumerRecord => {
     const timestamp = times[partition]?.[offset] ?? 0;
@@ -18,9 +20,9 @@ function topicOf(times: readonly (readonly number[])[]) {
   };
   const consumer = ({ partitions = [] }: ConsumerOptions): Consumer =>
     ({
-      async *batches() {
+      async *batches({ signal }: { signal: AbortSignal }) {
         for (const { offset: from = 0, partition } of partitions) {
-          const end = times[partition]?.length ?? 0;
+          const end = partition === dead ? 0 : (times[partition]?.length ?? 0);
           // A batch ends where the producer ended it, not where the reader wants.
           for (let offset = from; offset < end; offset += 7) {
             const lastOffset = Math.min(end, offset + 7) - 1;
@@ -31,7 +33,18 @@ function topicOf(times: readonly (readonly number[])[]) {
             yield Object.assign(records, { topic: "t", partition, lastOffset });
           }
         }
+        if (!signal.aborted) {
+          await new Promise((resolve) => signal.addEventListener("abort", resolve));
+        }
       },
+      on() {},
+      position: () => 0,
+      // Offsets behind the last record hold transaction markers, which the consumer passes.
+      positions: () =>
+        partitions.map(({ partition }) => ({ partition, offset: partition === dead ? 0 : 1e9 })),
+      health: () => ({
+        partitions: [{ partition: dead, state: "stalled", stalledMs: 60_000, reason: "refused" }],
+      }),
       pause() {},
       close: async () => {},
     }) as unknown as Consumer;
@@ -107,4 +120,35 @@ test("nothing that matches: it read to the end", async () => {
     matches: () => false,
   });
   expect(state).toMatchObject({ status: "done", found: [], readRecords: 500 });
+});
+
+async function statesOf(options: Omit<SearchOptions, "topic" | "newestFirst" | "onState">) {
+  const states: SearchState[] = [];
+  const onState = (state: SearchState) => states.push(state);
+  await new RecordSearch({ ...options, topic: "t", newestFirst: true, onState }).find(100);
+  return { states, last: states.at(-1) as SearchState };
+}
+
+test("the likely partition is read first, and a match in another one is found too", async () => {
+  const { client, ranges } = topicOf([minutes(0, 50), minutes(0, 50), minutes(0, 50)]);
+  const matches = ({ offset, partition }: Stored) => offset === 3 && partition !== 0;
+  const { last, states } = await statesOf({ client, ranges, matches, likelyPartition: 2 });
+  expect(states[1]).toMatchObject({ completePartitions: [2], found: [{ partition: 2 }] });
+  expect(last.found.map(({ partition }) => partition).sort()).toEqual([1, 2]);
+  expect(coverageOf(last)).toBe("150 of 150 read; partitions 0–2 complete");
+});
+
+test("an unreadable partition is reported and not counted; the others are searched", async () => {
+  const { client, ranges } = topicOf([minutes(0, 5), minutes(0, 20)], 1);
+  const { last } = await statesOf({ client, ranges, matches: () => true });
+  expect(last).toMatchObject({ readRecords: 5, failures: [{ partition: 1, reason: "refused" }] });
+  expect(last.found).toHaveLength(5);
+  expect(isComplete(last)).toBe(false);
+});
+
+test("a range that ends in offsets without records is complete", async () => {
+  const { client } = topicOf([minutes(0, 5)]);
+  const ranges = [{ partition: 0, from: 0, to: 6 }];
+  const { last } = await statesOf({ client, ranges, matches: () => true });
+  expect(isComplete(last)).toBe(true);
 });

@@ -1,23 +1,23 @@
-// Reads a topic's records in the order of their time, the newest or the oldest first, until enough were found or all were
-// read. Goes through the partitions in stretches and keeps them level in time: what is shown has no gaps.
+// Reads a topic's records in time order, the newest or the oldest first, until enough are found or
+// all are read. It reads the partitions in stretches and keeps them level in time.
 
-import type { Consumer, ConsumerRecord, Millrace } from "millrace";
+import type { ConsumerRecord, Millrace } from "millrace";
+import { type Range, type ReadFailure, readRanges } from "./read-ranges.js";
 import type { Matcher } from "./search.js";
-
-export interface Range {
-  readonly partition: number;
-  /** From the first to before the second offset. */
-  readonly from: number;
-  readonly to: number;
-}
 
 export interface SearchState {
   readonly status: "reading" | "waiting" | "done" | "failed";
-  /** In order; those behind a gap are not there yet. */
+  /** The matches in time order. */
   readonly found: readonly ConsumerRecord[];
   readonly readRecords: number;
   readonly totalRecords: number;
   readonly readBytes: number;
+  /** The partitions whose range was read to its end. */
+  readonly completePartitions: readonly number[];
+  /** The partitions that were read in part or not yet, and can be read on. */
+  readonly openPartitions: readonly number[];
+  readonly failures: readonly ReadFailure[];
+  readonly corruptRecords: number;
   readonly error?: unknown;
 }
 
@@ -25,6 +25,10 @@ export interface SearchOptions {
   readonly client: Pick<Millrace, "consumer">;
   readonly topic: string;
   readonly ranges: readonly Range[];
+  /** The partitions that have no range because their offsets are unknown. */
+  readonly failures?: readonly ReadFailure[];
+  /** This partition is read first and fastest, and matches appear without waiting for others. */
+  readonly likelyPartition?: number | undefined;
   readonly newestFirst: boolean;
   readonly matches: Matcher;
   readonly onState: (state: SearchState) => void;
@@ -32,37 +36,42 @@ export interface SearchOptions {
 
 interface Place {
   readonly partition: number;
-  /** Not read yet: from the first to before the second offset. */
+  /** The unread offsets: the first, and the offset behind the last. */
   from: number;
   to: number;
-  /** How far it was read, by time. */
-  reachedMs: number;
+  /** The furthest timestamp read, negated when the newest come first. */
+  reached: number;
+  hasFailed: boolean;
 }
 
 const FIRST_STRETCH = 100;
 const LONGEST_STRETCH = 20_000;
-/** All partitions together get this many in the first round. */
+/** The records that all partitions together get in the first round. */
 const FIRST_ROUND = 4_000;
-/** Without a record for this long a stretch is over: retention may have taken it. */
-const SILENCE_MS = 8_000;
 
 export class RecordSearch {
   readonly #options: SearchOptions;
+  readonly #sign: number;
   readonly #places: readonly Place[];
   readonly #totalRecords: number;
-  readonly #found: ConsumerRecord[] = [];
+  readonly #failures: ReadFailure[];
+  #found: ConsumerRecord[] = [];
   #stretch: number;
   #readRecords = 0;
   #readBytes = 0;
+  #corruptRecords = 0;
   #stop: AbortController | undefined;
 
   constructor(options: SearchOptions) {
     this.#options = options;
+    this.#sign = options.newestFirst ? -1 : 1;
+    this.#failures = [...(options.failures ?? [])];
     this.#places = options.ranges.map(({ from, partition, to }) => ({
       partition,
       from,
       to: Math.max(from, to),
-      reachedMs: options.newestFirst ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY,
+      reached: Number.NEGATIVE_INFINITY,
+      hasFailed: false,
     }));
     this.#totalRecords = this.#places.reduce((sum, { from, to }) => sum + to - from, 0);
     const each = Math.ceil(FIRST_ROUND / Math.max(1, this.#places.length));
@@ -73,179 +82,114 @@ export class RecordSearch {
     this.#stop?.abort();
   }
 
-  /** Goes on until `wanted` records are found in all. Never rejects. */
+  /** Continues until `wanted` records are found in all. Never rejects. */
   async find(wanted: number): Promise<void> {
     this.#stop?.abort();
     const stop = new AbortController();
     this.#stop = stop;
     try {
-      while (!stop.signal.aborted && this.#inOrder().length < wanted && this.#open.length > 0) {
-        this.#tell("reading");
+      while (!stop.signal.aborted && this.#gapless().length < wanted && this.#open.length > 0) {
+        this.#report("reading");
         await this.#readRound(stop.signal);
         this.#stretch = Math.min(LONGEST_STRETCH, this.#stretch * 2);
       }
       if (this.#stop === stop) {
-        this.#tell(this.#open.length === 0 ? "done" : "waiting");
+        this.#report(this.#open.length === 0 ? "done" : "waiting");
       }
     } catch (error) {
       if (this.#stop === stop) {
-        this.#tell("failed", error);
+        this.#report("failed", error);
       }
     }
   }
 
   get #open(): readonly Place[] {
-    return this.#places.filter(({ from, to }) => from < to);
+    return this.#places.filter(({ from, hasFailed, to }) => from < to && !hasFailed);
   }
 
-  #tell(status: SearchState["status"], error?: unknown): void {
+  #report(status: SearchState["status"], error?: unknown): void {
+    const isInterrupted = status === "failed" || this.#stop?.signal.aborted === true;
+    const showsAll = isInterrupted || this.#options.likelyPartition !== undefined;
+    const numbers = (places: readonly Place[]): number[] => places.map((each) => each.partition);
     this.#options.onState({
       status,
-      found: this.#inOrder(),
+      found: showsAll ? this.#found : this.#gapless(),
       readRecords: this.#readRecords,
       totalRecords: this.#totalRecords,
       readBytes: this.#readBytes,
+      completePartitions: numbers(this.#places.filter(({ from, to }) => from >= to)),
+      openPartitions: numbers(this.#open),
+      failures: [...this.#failures],
+      corruptRecords: this.#corruptRecords,
       error,
     });
   }
 
-  /** Found records up to where every partition was read. */
-  #inOrder(): readonly ConsumerRecord[] {
-    const sign = this.#options.newestFirst ? -1 : 1;
-    const horizon = Math.min(...this.#open.map(({ reachedMs }) => sign * reachedMs));
-    return this.#found
-      .filter(({ timestamp }) => this.#open.length === 0 || sign * timestamp <= horizon)
-      .sort((one, other) => sign * (one.timestamp - other.timestamp || one.offset - other.offset));
+  /** Returns the matches up to the time that every readable partition has reached. */
+  #gapless(): readonly ConsumerRecord[] {
+    const horizon = Math.min(...this.#open.map(({ reached }) => reached));
+    return this.#found.filter(({ timestamp }) => this.#sign * timestamp <= horizon);
   }
 
-  /** One stretch of each partition that is not ahead of the others. */
-  async #readRound(signal: AbortSignal): Promise<void> {
-    const { newestFirst } = this.#options;
-    const sign = newestFirst ? -1 : 1;
-    const behind = [...this.#open].sort((a, b) => sign * (a.reachedMs - b.reachedMs) || 0);
-    const chosen = behind.slice(0, Math.max(1, Math.ceil(behind.length / 2)));
-    const places = behind.every(({ reachedMs }) => !Number.isFinite(reachedMs)) ? behind : chosen;
-    const ranges = places.map(({ from, partition, to }) =>
+  /** Returns one stretch of each partition that is not ahead of the others. */
+  #nextRanges(): readonly Range[] {
+    const { likelyPartition, newestFirst } = this.#options;
+    const rangeOf = ({ from, partition, to }: Place, length: number): Range =>
       newestFirst
-        ? { partition, from: Math.max(from, to - this.#stretch), to }
-        : { partition, from, to: Math.min(to, from + this.#stretch) },
-    );
-    await this.#read(ranges, signal);
+        ? { partition, from: Math.max(from, to - length), to }
+        : { partition, from, to: Math.min(to, from + length) };
+    const likely = this.#open.find(({ partition }) => partition === likelyPartition);
+    const others = this.#open
+      .filter((place) => place !== likely)
+      .sort((one, other) => one.reached - other.reached || 0);
+    const unstarted = others.filter(({ reached }) => !Number.isFinite(reached)).length;
+    const chosen = others.slice(0, Math.max(unstarted, Math.ceil(others.length / 2)));
+    const ranges = chosen.map((place) => rangeOf(place, this.#stretch));
+    if (likely === undefined) {
+      return ranges;
+    }
+    // The likely partition gets the first round alone, and half of every later round.
+    const first = rangeOf(likely, this.#stretch * Math.max(1, chosen.length));
+    return this.#readRecords === 0 ? [first] : [first, ...ranges];
+  }
+
+  async #readRound(signal: AbortSignal): Promise<void> {
+    const { client, matches, newestFirst, topic } = this.#options;
+    const ranges = this.#nextRanges();
+    const found: ConsumerRecord[] = [];
+    const reached = new Map<number, number>();
+    const onRecord = (record: ConsumerRecord): void => {
+      const { key, partition, timestamp, value } = record;
+      const time = this.#sign * timestamp;
+      this.#readBytes += (value?.length ?? 0) + (key?.length ?? 0);
+      reached.set(partition, Math.max(time, reached.get(partition) ?? time));
+      if (matches(record)) {
+        found.push(record.copy());
+      }
+    };
+    const reading = await readRanges({ client, topic, ranges, signal, onRecord });
     if (signal.aborted) {
       return;
     }
-    for (const [index, place] of places.entries()) {
-      const range = ranges[index] as Range;
-      this.#readRecords += range.to - range.from;
-      if (newestFirst) {
-        place.to = range.from;
-      } else {
-        place.from = range.to;
-      }
-    }
-  }
-
-  async #read(ranges: readonly Range[], signal: AbortSignal): Promise<void> {
-    const { client, topic } = this.#options;
-    const isSmall = this.#stretch <= FIRST_STRETCH * 4;
-    const consumer = client.consumer({
-      partitions: ranges.map(({ from, partition }) => ({ topic, partition, offset: from })),
-      onCorrupt: "skip",
-      maxWaitMs: 100,
-      ...(isSmall ? { maxPartitionBytes: 128 * 1024, maxPrefetchBytes: 1024 * 1024 } : {}),
-    });
-    const round: Round = { found: [], reached: new Map() };
-    try {
-      await this.#readAll(consumer, ranges, { round, signal });
-    } finally {
-      await consumer.close();
-    }
-    if (!signal.aborted) {
-      this.#found.push(...round.found);
-      for (const place of this.#places) {
-        const atMs = round.reached.get(place.partition) ?? place.reachedMs;
-        place.reachedMs = this.#further(place.reachedMs, atMs);
-      }
-    }
-  }
-
-  /** Until each partition's stretch is read, nothing more comes, or `signal` aborts. */
-  async #readAll(
-    consumer: Consumer,
-    ranges: readonly Range[],
-    { round, signal }: { readonly round: Round; readonly signal: AbortSignal },
-  ): Promise<void> {
-    const left = new Map(ranges.map((range) => [range.partition, range]));
-    const silence = new Silence(signal);
-    try {
-      for await (const batch of consumer.batches({ signal: silence.signal })) {
-        silence.restart();
-        const { lastOffset, partition } = batch;
-        const end = left.get(partition)?.to ?? 0;
-        for (const record of end === 0 ? [] : batch) {
-          if (record.offset < end) {
-            this.#look(record, round);
-          }
-        }
-        if (lastOffset + 1 >= end && left.delete(partition)) {
-          consumer.pause([{ topic: batch.topic, partition }]);
-        }
-        if (left.size === 0) {
-          break;
+    this.#found = [...this.#found, ...found].sort(
+      (one, other) => this.#sign * (one.timestamp - other.timestamp || one.offset - other.offset),
+    );
+    this.#failures.push(...reading.failures);
+    this.#corruptRecords += reading.corruptRecords;
+    const failed = new Set(reading.failures.map(({ partition }) => partition));
+    const read = new Map(ranges.map((range) => [range.partition, range]));
+    for (const place of this.#places) {
+      const range = read.get(place.partition);
+      place.hasFailed ||= failed.has(place.partition);
+      if (range !== undefined && !place.hasFailed) {
+        this.#readRecords += range.to - range.from;
+        place.reached = Math.max(place.reached, reached.get(place.partition) ?? place.reached);
+        if (newestFirst) {
+          place.to = range.from;
+        } else {
+          place.from = range.to;
         }
       }
-    } finally {
-      silence.end();
     }
-  }
-
-  /** Of two times the one that was reached later. */
-  #further(one: number, other: number): number {
-    return this.#options.newestFirst ? Math.min(one, other) : Math.max(one, other);
-  }
-
-  #look(record: ConsumerRecord, { found, reached }: Round): void {
-    this.#readBytes += (record.value?.length ?? 0) + (record.key?.length ?? 0);
-    const before = reached.get(record.partition) ?? record.timestamp;
-    reached.set(record.partition, this.#further(before, record.timestamp));
-    if (this.#options.matches(record)) {
-      found.push(record.copy());
-    }
-  }
-}
-
-/** What one reading of some stretches brought. */
-interface Round {
-  readonly found: ConsumerRecord[];
-  /** By partition: the last time in reading order. */
-  readonly reached: Map<number, number>;
-}
-
-/** Aborts with `signal`, and when nothing came for a while. */
-class Silence {
-  readonly #signal: AbortSignal;
-  readonly #controller = new AbortController();
-  readonly #abort = (): void => this.#controller.abort();
-  #timer: ReturnType<typeof setTimeout>;
-
-  constructor(signal: AbortSignal) {
-    this.#signal = signal;
-    this.#timer = setTimeout(this.#abort, SILENCE_MS);
-    signal.addEventListener("abort", this.#abort);
-  }
-
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  /** Something came. */
-  restart(): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(this.#abort, SILENCE_MS);
-  }
-
-  end(): void {
-    clearTimeout(this.#timer);
-    this.#signal.removeEventListener("abort", this.#abort);
   }
 }

@@ -8,8 +8,9 @@ import { keysOf } from "../data/keys.js";
 import { route, setQuery } from "../data/router.js";
 import { Button, Empty, Problem, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
+import { BytesPreview } from "./bytes-preview.js";
 import { asCsv, asJson, save } from "./copies.js";
-import { preview } from "./decoding.js";
+import { coverageOf, failureTexts, isComplete, partitionList } from "./coverage.js";
 import { placeOf, RecordPanel } from "./record-panel.js";
 import { SendDialog } from "./send-dialog.js";
 import { readQuery, Toolbar } from "./toolbar.js";
@@ -25,14 +26,14 @@ const columns: readonly Column<ConsumerRecord>[] = [
   {
     title: "Key",
     class: "data key",
-    cell: ({ key }) => (key === null ? <em>none</em> : preview(key, 80)),
+    cell: ({ key }) => <BytesPreview bytes={key} length={80} absent="none" />,
   },
   {
     title: "Value",
     class: "data wide",
     cell: (record) => (
       <button type="button" class="cell" onClick={() => setQuery({ at: placeOf(record) })}>
-        {record.value === null ? <em>tombstone</em> : preview(record.value) || <em>empty</em>}
+        <BytesPreview bytes={record.value} absent="tombstone" />
       </button>
     ),
   },
@@ -84,6 +85,7 @@ export function RecordsView({
         onSend={() => setSending({ record: undefined })}
       />
       <Problem error={records.error} />
+      <ReadFailures records={records} />
       <div class={`records ${open === undefined ? "" : "with-panel"}`}>
         {found.length > 0 ? (
           <Table
@@ -121,7 +123,7 @@ function NothingFound({
   readonly records: Records;
   readonly isFiltered: boolean;
 }): JSX.Element | null {
-  const { error, live, search } = records;
+  const { error, from, live, search } = records;
   if (error !== undefined) {
     return null;
   }
@@ -138,14 +140,42 @@ function NothingFound({
   if (search.status === "reading") {
     return <Empty title="Searching…" />;
   }
-  return search.totalRecords === 0 ? (
+  if (!isComplete(search)) {
+    return (
+      <Empty title="The search is incomplete">
+        <p>Nothing was found in the part that was read: {coverageOf(search)}.</p>
+      </Empty>
+    );
+  }
+  const partitions = partitionList(search.completePartitions);
+  const isWholeLog = from.kind === "latest" || from.kind === "earliest";
+  if (search.totalRecords > 0) {
+    return (
+      <Empty title={isFiltered ? "No record matches" : "No committed records here"}>
+        <p>
+          The search read {plural(search.readRecords, "record")} in {partitions},{" "}
+          {isWholeLog ? "from start to end" : "from the chosen position to the end"}.
+        </p>
+      </Empty>
+    );
+  }
+  return isWholeLog ? (
     <Empty title="No records here">
-      <p>Send one with the button above, or watch live and send one from your program.</p>
+      <p>There is no committed record in {partitions}. Send one with the button above.</p>
     </Empty>
   ) : (
-    <Empty title="No record matches">
-      <p>{plural(search.readRecords, "record")} were read, to the end.</p>
+    <Empty title="No records from this position on">
+      <p>Earlier records of {partitions} were not read. Choose “Newest” to see them.</p>
     </Empty>
+  );
+}
+
+function ReadFailures({ records }: { readonly records: Records }): JSX.Element | null {
+  const texts = failureTexts((records.search ?? records.live)?.failures ?? []);
+  const advice = `Check the brokers under “Cluster”. This browser must reach each of them at its advertised address (--advertise).`;
+  const more = texts.length > 3 ? ["More partitions failed"] : [];
+  return texts.length === 0 ? null : (
+    <Problem error={[...texts.slice(0, 3), ...more, advice].join(". ")} />
   );
 }
 
@@ -171,6 +201,7 @@ function Foot({
           {live.isHeld === true
             ? "held while you read further down"
             : `the newest ${count(found.length)} are here`}
+          {live.hasGap ? "; records that arrived while the tab was hidden are missing" : ""}
         </p>
       ) : null}
       {search === undefined ? null : <Progress search={search} records={records} />}
@@ -210,7 +241,7 @@ function Progress({
   return (
     <>
       <p role="status">
-        {count(found.length)} shown, {count(readRecords)} of {count(totalRecords)} read
+        {count(found.length)} shown, {coverageOf(search)}
         {readBytes > 1_000_000 ? `, ${bytes(readBytes)}` : ""}
       </p>
       {status === "reading" ? (
@@ -223,7 +254,12 @@ function Progress({
       ) : null}
       {status === "waiting" ? (
         <Button look="link" onClick={records.more}>
-          Go on
+          Load more
+        </Button>
+      ) : null}
+      {status === "failed" || search.failures.length > 0 ? (
+        <Button look="link" onClick={records.retry}>
+          Retry
         </Button>
       ) : null}
     </>

@@ -1,6 +1,6 @@
 import type { ConsumerRecord } from "millrace";
 import { expect, test } from "vitest";
-import { matcherOf } from "./search.js";
+import { keyMatcherOf, matcherOf } from "./search.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const value =
@@ -48,4 +48,46 @@ test.each([
   "key=order",
 ])("does not find it by %j", (search) => {
   expect(matcherOf(search)(record)).toBe(false);
+});
+
+const withValue = (content: string | number[]) =>
+  ({
+    ...record,
+    value: typeof content === "string" ? bytes(content) : new Uint8Array(content),
+  }) as ConsumerRecord;
+
+test.each<[string | number[], string, boolean]>([
+  ['{"id":9007199254740993}', "id=9007199254740993", true],
+  ['{"id":9007199254740993}', "id=9007199254740992", false],
+  ['{"id":9007199254740993}', "id>9007199254740992", true],
+  ['{"id":"9007199254740993"}', "id>9007199254740992", true],
+  ['{"id":-9007199254740993}', "id<-9007199254740992", true],
+  ['{"price":19.90}', "price=19.90", true],
+  ['{"price":19.90}', "price = 19.9", true],
+  ['{"price":19.90}', "price==1.99e1", true],
+  ['{"price":0.10000000000000001}', "price=0.1", false],
+  ['{"n":-0.0}', "n=0", true],
+  ['{"n":0.05}', "n<0.5 n>0 n>-1", true],
+  ['{"zip":"01234"}', "zip=1234", false],
+  ['{"größe":42,"città":"Roma","価格":1}', "größe=42 città=Roma 価格=1", true],
+  ['{"gr\\u00f6\\u00dfe":42,"city":"K\\u00f6ln"}', "größe=42 köln", true],
+  ['{"@type":"a","$id":1,"first name":"Ada"}', '@type=a $id=1 "first name"=Ada', true],
+  ['{"http.status":500,"a":{"b c":1}}', 'http.status>=500 a."b c"=1', true],
+  ['{"key":"k","value":7,"offset":3}', "key=k value=7 offset=3", true],
+  ['{"a":1,"a":2}', "a=1 a=2", true],
+  ['[{"a":[1,[2,3]]},{"a":null}]', "[0].a[1][1]=3 0.a.1=[2,3] 1.a=null", true],
+  ['{"say":"a \\"b\\""}', 'say="a \\"b\\""', true],
+  ["level=error url=/a?b=c", "level=error /a?b=c", true],
+  // The CBOR of {"id": 9007199254740993}.
+  [[0xa1, 0x62, 0x69, 0x64, 0x1b, 0, 0x20, 0, 0, 0, 0, 0, 1], "id=9007199254740993", true],
+  [[0x00, 0xff], "0x00ff", true],
+])("in %j the search %j gives %j", (content, search, isFound) => {
+  expect(matcherOf(search)(withValue(content))).toBe(isFound);
+});
+
+test("a binary key is found as the table shows it", () => {
+  const binary = { ...record, key: new Uint8Array([0, 255]) } as ConsumerRecord;
+  expect(keyMatcherOf("0x00ff")(binary)).toBe(true);
+  expect(keyMatcherOf("00ff")(binary)).toBe(false);
+  expect(keyMatcherOf("order-4")(record)).toBe(false);
 });

@@ -1,117 +1,140 @@
-// What somebody types to find records: words that must be there, and comparisons such as `total>100` or `key=42`. Evaluated
-// here, in the page: the broker reads no values.
+// The search language: words that must occur, and comparisons such as `total>100` or `key=42`.
+// The page evaluates it; the broker reads no values.
 
 import type { ConsumerRecord } from "millrace";
-
-type Compared = "=" | "!=" | ">" | ">=" | "<" | "<=";
-
-interface Term {
-  /** Undefined: a word, to be found anywhere. */
-  readonly path: readonly string[] | undefined;
-  readonly operator: Compared;
-  readonly text: string;
-}
-
-const termShape = /([\w.[\]-]+)(!=|>=|<=|=|>|<)("[^"]*"|\S+)|"([^"]*)"|(\S+)/g;
+import { cborAsJson } from "./cbor-text.js";
+import { compareDecimals, compareTexts, type Decimal, decimalOf } from "./decimals.js";
+import { binaryText, textOf } from "./decoding.js";
+import { type FieldValue, fieldsAt, stringOf } from "./json-fields.js";
+import { type Token, tokensOf } from "./json-text.js";
 
 export type Matcher = (record: ConsumerRecord) => boolean;
 
-const lower = new TextDecoder();
+interface Comparison {
+  readonly path: string;
+  readonly operator: string;
+  readonly text: string;
+  readonly number: Decimal | undefined;
+}
 
-/** `key`, `partition`, `offset`, `header.NAME`, else a path into a JSON value: `customer.city`, `items.0.price`. */
+interface Term {
+  /** The term as plain text. A comparison falls back to it in records that lack the field. */
+  readonly word: string;
+  readonly comparison?: Comparison;
+}
+
+const quoted = String.raw`"(?:[^"\\]|\\.)*"`;
+const fieldName = String.raw`(?:${quoted}|[^\s"=!<>])+`;
+const termShape = new RegExp(
+  String.raw`(${fieldName})\s*(!=|>=|<=|==|=|>|<)\s*(${quoted}|\S+)|(${quoted})|\S+`,
+  "g",
+);
+const quotedParts = new RegExp(quoted, "g");
+const onlyQuoted = new RegExp(`^${quoted}$`);
+
+const lenient = new TextDecoder();
+const folded = (text: string): string => text.normalize().toLowerCase();
+const inner = (text: string): string => text.slice(1, -1).replace(/\\(["\\])/g, "$1");
+const unquoted = (text: string): string => (onlyQuoted.test(text) ? inner(text) : text);
+
+/**
+ * Compiles a search. A field is `key`, `value`, `partition`, `offset`, `header.NAME`, or a path
+ * into a JSON or CBOR value: `customer.city`, `items.0.price`, `"first name"`.
+ */
 export function matcherOf(search: string): Matcher {
   const terms = [...search.matchAll(termShape)].map(termOf);
   return (record) => {
-    let value: unknown;
-    let isParsed = false;
-    const json = (): unknown => {
-      if (!isParsed) {
-        isParsed = true;
-        value = parsed(record);
-      }
-      return value;
+    let tokens: readonly Token[] | undefined;
+    const valueTokens = (): readonly Token[] => {
+      tokens ??= tokensOfValue(record.value);
+      return tokens;
     };
-    return terms.every((term) => matches(record, term, json));
+    return terms.every(({ comparison, word }) => {
+      const values = comparison ? fieldsOf(record, comparison.path, valueTokens) : [];
+      return comparison && values.length > 0
+        ? satisfies(values, comparison)
+        : contains(record, word);
+    });
   };
 }
 
-function termOf([, path, operator, compared, quoted, word]: RegExpMatchArray): Term {
-  return path === undefined
-    ? { path: undefined, operator: "=", text: (quoted ?? word ?? "").toLowerCase() }
-    : {
-        path: path.replace(/\[(\d+)\]/g, ".$1").split("."),
-        operator: operator as Compared,
-        text: (compared ?? "").replace(/^"(.*)"$/, "$1"),
-      };
+/** Matches one key exactly: as text, or as the table shows a binary key. */
+export function keyMatcherOf(key: string): Matcher {
+  return (record) => record.key !== null && textsOf(record.key).includes(key);
 }
 
-function parsed(record: ConsumerRecord): unknown {
-  try {
-    return JSON.parse(record.text() ?? "null");
-  } catch {
-    return undefined;
+function termOf([whole, name, operator = "=", compared = ""]: RegExpMatchArray): Term {
+  if (name === undefined) {
+    return { word: folded(unquoted(whole)) };
   }
+  const indexed = name.includes('"') ? name : name.replace(/\[(\d+)\]/g, ".$1").replace(/^\./, "");
+  const path = indexed.replace(quotedParts, inner).normalize();
+  const text = unquoted(compared).normalize();
+  return { word: folded(whole), comparison: { path, operator, text, number: decimalOf(text) } };
 }
 
-function matches(record: ConsumerRecord, term: Term, json: () => unknown): boolean {
-  const { operator, path, text } = term;
-  if (path === undefined) {
-    return contains(record, text);
+function tokensOfValue(value: Uint8Array | null): readonly Token[] {
+  if (value === null) {
+    return [];
   }
-  const found = fieldOf(record, path, json);
-  return found !== undefined && compare(found, operator, text);
+  return tokensOf(lenient.decode(value)) ?? tokensOf(cborAsJson(value) ?? "") ?? [];
 }
 
-function contains(record: ConsumerRecord, text: string): boolean {
+/** Returns the bytes as text and, for binary data, also in the notation of the table. */
+function textsOf(bytes: Uint8Array): readonly string[] {
+  const text = textOf(bytes);
+  return text === undefined ? [binaryText(bytes), lenient.decode(bytes)] : [text];
+}
+
+function contains({ headers, key, value }: ConsumerRecord, word: string): boolean {
+  const isInText = (text: string): boolean => folded(text).includes(word);
+  // Many JSON encoders escape letters outside ASCII, or slashes.
+  const isInEscapes = (text: string): boolean =>
+    text.includes("\\") &&
+    (tokensOf(text) ?? []).some((token) => token.text.startsWith('"') && isInText(stringOf(token)));
   const isIn = (bytes: Uint8Array | null): boolean =>
-    bytes !== null && lower.decode(bytes).toLowerCase().includes(text);
-  return (
-    isIn(record.value) ||
-    isIn(record.key) ||
-    record.headers.some(({ key, value }) => key.toLowerCase().includes(text) || isIn(value))
-  );
+    bytes !== null && textsOf(bytes).some((text) => isInText(text) || isInEscapes(text));
+  return isIn(value) || isIn(key) || headers.some((each) => isInText(each.key) || isIn(each.value));
 }
 
-function fieldOf(record: ConsumerRecord, path: readonly string[], json: () => unknown): unknown {
-  const [first = "", ...rest] = path;
-  if (rest.length === 0) {
-    if (first === "key") {
-      return record.keyText() ?? "";
-    }
-    if (first === "partition" || first === "offset") {
-      return record[first];
-    }
-    if (first === "value") {
-      return record.text() ?? "";
-    }
-  }
-  if (first === "header") {
-    const header = record.headers.find(({ key }) => key === rest.join("."));
-    return header && (header.value === null ? "" : lower.decode(header.value));
-  }
-  let value = json();
-  for (const name of first === "value" ? rest : path) {
-    const isOwn = typeof value === "object" && value !== null && Object.hasOwn(value, name);
-    value = isOwn ? (value as Record<string, unknown>)[name] : undefined;
-  }
-  return value;
+/** A name such as `key` means the part of the record and also a field of that name in the value. */
+function fieldsOf(
+  record: ConsumerRecord,
+  path: string,
+  valueTokens: () => readonly Token[],
+): readonly FieldValue[] {
+  const paths = path.startsWith("value.") ? [path, path.slice("value.".length)] : [path];
+  return [...partsOf(record, path), ...paths.flatMap((each) => fieldsAt(valueTokens(), each))];
 }
 
-function compare(found: unknown, operator: Compared, text: string): boolean {
-  const plain = typeof found === "object" ? JSON.stringify(found) : String(found);
-  if (operator === "=" || operator === "!=") {
-    return (plain === text) === (operator === "=");
+function partsOf(record: ConsumerRecord, path: string): readonly FieldValue[] {
+  const valuesOf = (bytes: Uint8Array | null): readonly FieldValue[] =>
+    (bytes === null ? [""] : textsOf(bytes).slice(0, 1)).map((text) => ({ text, isNumber: false }));
+  if (path === "key" || path === "value") {
+    return valuesOf(record[path]);
   }
-  const [a, b] = [Number(plain), Number(text)];
-  const [one, other] = Number.isNaN(a) || Number.isNaN(b) ? [plain, text] : [a, b];
-  switch (operator) {
-    case ">":
-      return one > other;
-    case ">=":
-      return one >= other;
-    case "<":
-      return one < other;
-    case "<=":
-      return one <= other;
+  if (path === "partition" || path === "offset") {
+    return [{ text: String(record[path]), isNumber: true }];
   }
+  return path.startsWith("header.")
+    ? record.headers
+        .filter(({ key }) => `header.${key.normalize()}` === path)
+        .flatMap(({ value }) => valuesOf(value))
+    : [];
+}
+
+function satisfies(values: readonly FieldValue[], comparison: Comparison): boolean {
+  const { number, operator, text } = comparison;
+  const isOrdering = /[<>]/.test(operator);
+  const orders = values.map((value) => {
+    // The string "007" differs from 7, but it is less than 10.
+    const found = number && (value.isNumber || isOrdering) ? decimalOf(value.text) : undefined;
+    return number && found
+      ? compareDecimals(found, number)
+      : compareTexts(value.text.normalize(), text);
+  });
+  if (operator === "!=") {
+    return orders.every((order) => order !== 0);
+  }
+  return orders.some((order) => operator.includes(order === 0 ? "=" : order < 0 ? "<" : ">"));
 }

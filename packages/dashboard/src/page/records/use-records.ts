@@ -1,16 +1,15 @@
 // The records that the page's address asks for: found by a search, or arriving.
 
-import type { ConsumerRecord } from "millrace";
+import { partitionForKey } from "millrace";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { watched } from "../data/cluster.js";
 import { client } from "../data/records.js";
 import { type LiveState, watchLive } from "./live.js";
-import { type From, parseFrom, partitionsOf, rangesOf } from "./positions.js";
+import { type From, parseFrom, rangesOf } from "./positions.js";
 import { RecordSearch, type SearchState } from "./record-search.js";
-import { type Matcher, matcherOf } from "./search.js";
+import { keyMatcherOf, type Matcher, matcherOf } from "./search.js";
 import type { RecordQuery } from "./toolbar.js";
 
-/** So many are looked for at first, and more with each "Go on". */
+/** So many are looked for at first, and more with each "Load more". */
 export const PAGE = 100;
 
 export interface Records {
@@ -21,36 +20,43 @@ export interface Records {
   /** Looks for as many more. */
   more(): void;
   stop(): void;
+  /** Starts the search again. */
+  retry(): void;
 }
 
 function matcherFor(query: RecordQuery): Matcher {
   const matches = matcherOf(query.search);
-  const key = new TextEncoder().encode(query.key);
-  const isKey = (record: ConsumerRecord): boolean =>
-    record.key !== null &&
-    record.key.length === key.length &&
-    record.key.every((byte, index) => byte === key[index]);
+  const isKey = keyMatcherOf(query.key);
   return query.key === "" ? matches : (record) => isKey(record) && matches(record);
 }
+
+/**
+ * Returns the partition that Millrace's and Java's producers would choose today. Other producers
+ * and earlier partition counts place the key elsewhere, so the search reads all partitions.
+ */
+const likelyPartitionOf = (key: string, partitionCount: number): number | undefined =>
+  key === "" ? undefined : partitionForKey(new TextEncoder().encode(key), partitionCount);
 
 export function useRecords(topic: string, partitionCount: number, query: RecordQuery): Records {
   const [state, setState] = useState<Pick<Records, "search" | "live" | "error">>(nothing);
   const running = useRef<{ search: RecordSearch; wanted: number } | undefined>(undefined);
+  const [attempt, setAttempt] = useState(0);
   const from = parseFrom(query.from);
   useEffect(() => {
     let isOver = false;
     setState(nothing);
     running.current = undefined;
-    const partition = query.partition === "" ? undefined : Number(query.partition);
-    const where = { topic, partitionCount, partition, key: query.key };
+    const partitions =
+      query.partition === ""
+        ? Array.from({ length: partitionCount }, (_, index) => index)
+        : [Number(query.partition)];
     const matches = matcherFor(query);
     if (from.kind === "live") {
-      const partitions = partitionsOf(where);
       const onState = (live: LiveState): void => setState({ ...nothing, live, error: live.error });
       const isHeld = (): boolean => (document.querySelector(".record-table")?.scrollTop ?? 0) > 0;
       return watchLive({ client, topic, partitions, matches, isHeld, onState });
     }
-    watched(rangesOf(where, from)).then(
+    rangesOf(topic, partitions, from).then(
       (ranges) => {
         if (!isOver) {
           const newestFirst = from.kind === "latest";
@@ -59,7 +65,15 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
               setState({ ...nothing, search, error: search.error });
             }
           };
-          const search = new RecordSearch({ client, topic, ranges, newestFirst, matches, onState });
+          const search = new RecordSearch({
+            ...ranges,
+            client,
+            topic,
+            likelyPartition: likelyPartitionOf(query.key, partitionCount),
+            newestFirst,
+            matches,
+            onState,
+          });
           running.current = { search, wanted: PAGE };
           void search.find(PAGE);
         }
@@ -74,7 +88,7 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
       isOver = true;
       running.current?.search.stop();
     };
-  }, [topic, partitionCount, ...Object.values(query)]);
+  }, [topic, partitionCount, attempt, ...Object.values(query)]);
   return {
     ...state,
     from,
@@ -85,6 +99,7 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
         void now.search.find(now.wanted);
       }
     },
+    retry: () => setAttempt(attempt + 1),
     stop: () => running.current?.search.stop(),
   };
 }

@@ -8,7 +8,7 @@ import { count, fullTime, plural, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { client, sharedProducer } from "../data/records.js";
 import { link } from "../data/router.js";
-import { preview } from "../records/decoding.js";
+import { BytesPreview } from "../records/bytes-preview.js";
 import { linkTo } from "../records/record-panel.js";
 import { Button, Empty, notify, Problem, Snippet, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
@@ -156,7 +156,7 @@ const columnsOf = (
   {
     title: "Key",
     class: "data key minor",
-    cell: ({ record }) => (record.key === null ? <em>none</em> : preview(record.key, 60)),
+    cell: ({ record }) => <BytesPreview bytes={record.key} length={60} absent="none" />,
   },
   {
     title: "Cause",
@@ -169,7 +169,7 @@ const columnsOf = (
     class: "data wide minor",
     cell: ({ record }) => (
       <a href={linkTo(record)}>
-        {record.value === null ? "tombstone" : preview(record.value, 120)}
+        <BytesPreview bytes={record.value} length={120} absent="tombstone" />
       </a>
     ),
   },

@@ -5,6 +5,7 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { usePolling } from "../data/polling.js";
 import { go, link } from "../data/router.js";
+import { Problem } from "../ui/bits.js";
 import { Dialog } from "../ui/dialog.js";
 
 interface Place {
@@ -38,7 +39,7 @@ function matching(all: readonly Place[], text: string): readonly Place[] {
 }
 
 export function Jump({ onClose }: { readonly onClose: () => void }): JSX.Element {
-  const { data = [] } = usePolling(places, 0);
+  const { data = [], error } = usePolling(places, 0);
   const [text, setText] = useState("");
   const [index, setIndex] = useState(0);
   const found = matching(data, text);
@@ -72,6 +73,7 @@ export function Jump({ onClose }: { readonly onClose: () => void }): JSX.Element
           }}
           onKeyDown={onKeyDown}
         />
+        <Problem error={error} />
         <div id="places" role="listbox" aria-label="Topics and groups">
           {found.map(({ href, kind, name }, place) => (
             <a

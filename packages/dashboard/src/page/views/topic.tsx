@@ -8,6 +8,8 @@ import { bytes, count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { client } from "../data/records.js";
 import { go, link } from "../data/router.js";
+import { failureTexts } from "../records/coverage.js";
+import { readRanges } from "../records/read-ranges.js";
 import { RecordPanel } from "../records/record-panel.js";
 import { RecordsView } from "../records/records.js";
 import { SendDialog } from "../records/send-dialog.js";
@@ -110,7 +112,8 @@ function factsOf({ partitions }: TopicDescription): string {
   const led = partitions.filter(({ highWatermark }) => highWatermark >= 0);
   const records = led.reduce((sum, each) => sum + each.highWatermark - each.logStartOffset, 0);
   const size = led.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  return `${plural(records, "record")} in ${plural(partitions.length, "partition")}, ${bytes(size)}`;
+  const counted = led.length < partitions.length ? `${count(led.length)} of ` : "";
+  return `${plural(records, "record")} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}`;
 }
 
 function MissingTopic({
@@ -144,20 +147,34 @@ async function findRecord(topic: string, partition: number, offset: number): Pro
   if (offset < range.start || offset >= range.end) {
     return range;
   }
-  const consumer = client.consumer({
-    partitions: [{ topic, partition, offset }],
-    onCorrupt: "skip",
+  let found: Found = range;
+  const { corruptRecords, failures } = await readRanges({
+    client,
+    topic,
+    ranges: [{ partition, from: offset, to: offset + 1 }],
+    onRecord: (record) => {
+      found = { record: record.copy() };
+    },
   });
-  try {
-    for await (const record of consumer.records({ signal: AbortSignal.timeout(10_000) })) {
-      return record.offset === offset
-        ? { record: record.copy() }
-        : { ...range, start: record.offset };
-    }
-    return range;
-  } finally {
-    await consumer.close();
+  if (failures.length > 0) {
+    throw new Error(failureTexts(failures).join(" "));
   }
+  if (corruptRecords > 0) {
+    throw new Error(`Could not read offset ${offset}: its record batch is corrupt.`);
+  }
+  return found;
+}
+
+function absenceOf(
+  offset: number,
+  range: { readonly start: number; readonly end: number },
+): string {
+  if (offset < range.start) {
+    return "This record was deleted";
+  }
+  return offset < range.end
+    ? "No record has this offset: it was compacted, rolled back, or is a transaction marker"
+    : "This record does not exist yet, or is not committed";
 }
 
 function OneRecord(place: {
@@ -194,9 +211,7 @@ function OneRecord(place: {
       {"record" in data ? (
         <RecordPanel record={data.record} onSendAgain={setAgain} />
       ) : (
-        <Empty
-          title={offset < data.start ? "This record was deleted" : "This record does not exist yet"}
-        >
+        <Empty title={absenceOf(offset, data)}>
           <p>
             {data.start === data.end ? (
               `Partition ${partition} is empty; the next record gets offset ${count(data.end)}.`
@@ -232,7 +247,7 @@ function DeleteTopic({
   };
   return (
     <Dialog title={`Delete ${topic}?`} onClose={onClose}>
-      <Form action="Delete for good" look="danger" disabled={typed !== topic} onSubmit={remove}>
+      <Form action="Delete topic" look="danger" disabled={typed !== topic} onSubmit={remove}>
         <p>All its records go with it, and they cannot be brought back.</p>
         <Field label={`Type its name: ${topic}`}>
           <input

@@ -1,0 +1,147 @@
+// Reads ranges of offsets to their ends, and reports each partition that could not be read.
+
+import type { Consumer, ConsumerRecord, Millrace } from "millrace";
+
+export interface Range {
+  readonly partition: number;
+  /** The first offset, and the offset behind the last. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A partition that could not be read. */
+export interface ReadFailure {
+  readonly partition: number;
+  readonly reason: string;
+}
+
+export interface RangeReading {
+  readonly failures: readonly ReadFailure[];
+  /** How many offsets were skipped because their batches are corrupt. */
+  readonly corruptRecords: number;
+}
+
+export interface ReadOptions {
+  readonly client: Pick<Millrace, "consumer">;
+  readonly topic: string;
+  readonly ranges: readonly Range[];
+  readonly signal?: AbortSignal;
+  readonly onRecord: (record: ConsumerRecord) => void;
+}
+
+/** Ranges up to this length are fetched in small responses. */
+const SHORT_RANGE = 400;
+/** A range may end in offsets without a record, so a timer checks the positions too. */
+const CHECK_INTERVAL_MS = 50;
+/** A leader election takes less time than this. */
+const STALLED_MS_MAX = 6_000;
+const SILENCE_MS_MAX = 30_000;
+
+/**
+ * Resolves when every range is read or has failed, or when `signal` aborts. A range counts as read
+ * only when the consumer's position has passed its end.
+ */
+export async function readRanges(options: ReadOptions): Promise<RangeReading> {
+  const { client, onRecord, ranges, signal, topic } = options;
+  const isShort = ranges.every(({ from, to }) => to - from <= SHORT_RANGE);
+  const consumer = client.consumer({
+    partitions: ranges.map(({ from, partition }) => ({ topic, partition, offset: from })),
+    onCorrupt: "skip",
+    maxWaitMs: 100,
+    ...(isShort ? { maxPartitionBytes: 128 * 1024, maxPrefetchBytes: 1024 * 1024 } : {}),
+  });
+  const progress = new Progress(consumer, topic, ranges);
+  const timer = setInterval(() => progress.check(), CHECK_INTERVAL_MS);
+  try {
+    const stop = signal ? AbortSignal.any([signal, progress.signal]) : progress.signal;
+    for await (const batch of consumer.batches({ signal: stop })) {
+      const end = progress.endOf(batch.partition);
+      for (const record of end === 0 ? [] : batch) {
+        if (record.offset < end) {
+          onRecord(record);
+        }
+      }
+      progress.advance(batch.partition, batch.lastOffset + 1);
+    }
+    return progress;
+  } finally {
+    clearInterval(timer);
+    await consumer.close();
+  }
+}
+
+class Progress implements RangeReading {
+  readonly failures: ReadFailure[] = [];
+  corruptRecords = 0;
+  readonly #consumer: Consumer;
+  readonly #topic: string;
+  /** The end of each unfinished range, by partition. */
+  readonly #ends: Map<number, number>;
+  readonly #finished = new AbortController();
+  #lastBatchMs = Date.now();
+
+  constructor(consumer: Consumer, topic: string, ranges: readonly Range[]) {
+    this.#consumer = consumer;
+    this.#topic = topic;
+    this.#ends = new Map(ranges.map(({ partition, to }) => [partition, to]));
+    consumer.on("gap", ({ fromOffset, partition, reason, toOffset }) => {
+      if (reason === "corrupt") {
+        this.corruptRecords += Math.max(0, Math.min(toOffset, this.endOf(partition)) - fromOffset);
+      }
+    });
+  }
+
+  /** Aborts when no range is left. */
+  get signal(): AbortSignal {
+    return this.#finished.signal;
+  }
+
+  /** Returns 0 for a finished range. */
+  endOf(partition: number): number {
+    return this.#ends.get(partition) ?? 0;
+  }
+
+  advance(partition: number, position: number): void {
+    this.#lastBatchMs = Date.now();
+    if (position >= this.endOf(partition)) {
+      this.#finish(partition);
+    }
+  }
+
+  check(): void {
+    for (const { offset, partition } of this.#consumer.positions()) {
+      if (offset >= this.endOf(partition)) {
+        this.#finish(partition);
+      }
+    }
+    for (const health of this.#consumer.health().partitions) {
+      if (health.state === "stalled" && health.stalledMs >= STALLED_MS_MAX) {
+        this.#fail(
+          health.partition === null ? this.#ends.keys() : [health.partition],
+          health.reason,
+        );
+      }
+    }
+    if (Date.now() - this.#lastBatchMs >= SILENCE_MS_MAX) {
+      this.#fail(this.#ends.keys(), `no response within ${SILENCE_MS_MAX / 1000} s`);
+    }
+  }
+
+  #fail(partitions: Iterable<number>, reason: string): void {
+    for (const partition of [...partitions].filter((each) => this.#ends.has(each))) {
+      this.failures.push({ partition, reason });
+      this.#finish(partition);
+    }
+  }
+
+  #finish(partition: number): void {
+    if (!this.#ends.delete(partition)) {
+      return;
+    }
+    if (this.#ends.size === 0) {
+      this.#finished.abort();
+    } else if (this.#consumer.position(this.#topic, partition) !== undefined) {
+      this.#consumer.pause([{ topic: this.#topic, partition }]);
+    }
+  }
+}
