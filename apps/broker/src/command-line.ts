@@ -1,11 +1,11 @@
 // A server's options on a command line, the same for `millrace-server` and `millrace start`, and what they say together
 // with the environment and the configuration file.
 
-import { readFile } from "node:fs/promises";
-import { MillraceError } from "@millrace/protocol";
 import { type Command, Option } from "commander";
+import { cleanEnvironment } from "./internal/text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 import { mergeSettings } from "./server-settings.js";
+import { readSettingFile } from "./setting-files.js";
 
 const CONFIG_FILE_VARIABLE = "MILLRACE_CONFIG_FILE";
 
@@ -51,19 +51,10 @@ export async function readServerSettings(
     [CONFIG_FILE_VARIABLE]: fromEnvironment,
     MILLRACE_CLUSTER_SECRET: clusterSecret,
     ...rest
-  } = environment;
+  } = cleanEnvironment(environment);
   const path = configFile || fromEnvironment || undefined;
-  const file = path === undefined ? undefined : { path, content: await readConfigFile(path) };
+  const file =
+    path === undefined ? undefined : { path, content: await readSettingFile("--config", path) };
   const settings = mergeSettings({ file, environment: rest, flags });
   return clusterSecret ? { ...settings, clusterSecret } : settings;
-}
-
-async function readConfigFile(path: string): Promise<string> {
-  try {
-    return await readFile(path, "utf8");
-  } catch (error) {
-    throw new MillraceError("INVALID_CONFIG_VALUE", `--config: ${path} cannot be read`, {
-      cause: error,
-    });
-  }
 }

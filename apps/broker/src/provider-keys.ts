@@ -1,12 +1,12 @@
 // The public keys of an identity provider: where they come from, and how long they are used. They come
 // from the operator's setting or the provider's discovery document, never from where a token says.
 
-import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
 import { keysUrlProblem } from "./server-options.js";
+import { readSettingFile } from "./setting-files.js";
 
 const TIMEOUT_MS = 5_000;
 /** Tokens with unknown key ids cause at most one request in this time. */
@@ -90,7 +90,9 @@ export class ProviderKeys {
 
   async #read(): Promise<JWTVerifyGetKey> {
     const source = this.#options.keys ?? (await discoverKeysUrl(this.#options.issuer));
-    const text = /^https?:\/\//i.test(source) ? await get(source) : await readFile(source, "utf8");
+    const text = /^https?:\/\//i.test(source)
+      ? await get(source)
+      : await readSettingFile("--oidc-keys", source);
     try {
       return createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
     } catch {

@@ -2,7 +2,9 @@
 // content, the environment and the parsed flags are handed in; every complaint names its source and path.
 
 import { isBrokerConfigKey } from "@millrace/broker";
-import { MillraceError } from "@millrace/protocol";
+import { nearMissOf } from "@millrace/client-core/internal";
+import { MillraceError, reasonOf } from "@millrace/protocol";
+import { parseJsonText } from "./internal/json-text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 
 /** Environment variables that set one broker key: `MILLRACE_CONFIG_NUM_PARTITIONS` is `num.partitions`. */
@@ -46,9 +48,23 @@ function fromFile(file: SettingsSources["file"]): Values {
   const names: readonly string[] = serverOptions.map(({ name }) => name);
   const unknown = Object.keys(json).find((key) => !names.includes(key));
   if (unknown !== undefined) {
-    throw invalid(`${file.path}: /${unknown}`, "unknown setting");
+    throw invalid(`${file.path}: /${unknown}`, `unknown setting; ${settingAdvice(unknown)}`);
   }
   return checkSettings(json, (name) => `${file.path}: /${name}`);
+}
+
+/** Users write the name of an option's flag or variable, or put a broker key at the top level. */
+function settingAdvice(key: string): string {
+  if (isBrokerConfigKey(key)) {
+    return `broker keys go inside "config": {"config": {"${key}": ...}}`;
+  }
+  const names = serverOptions.map(({ name }) => name);
+  const spelledOtherwise = serverOptions.find(
+    ({ environment, flag }) =>
+      key === environment || nearMissOf(key, flag.match(/--[a-z-]+/g) ?? []) !== undefined,
+  );
+  const meant = nearMissOf(key, names) ?? spelledOtherwise?.name;
+  return meant === undefined ? `the settings are ${names.join(", ")}` : `did you mean ${meant}?`;
 }
 
 /** The settings among these values. @throws MillraceError `INVALID_CONFIG_VALUE` for one that does not fit */
@@ -67,9 +83,11 @@ export function checkSettings(given: object, sourceOf = (name: string): string =
 function parseJson(path: string, content: string): object {
   let json: unknown;
   try {
-    json = JSON.parse(content);
+    json = parseJsonText(content);
   } catch (error) {
-    throw invalid(path, `not JSON: ${String(error)}`);
+    const isProperties = /^\s*[a-z][\w.]*\s*=/m.test(content);
+    const advice = isProperties ? '; write broker keys as {"config": {"num.partitions": 3}}' : "";
+    throw invalid(path, `${reasonOf(error)}${advice}`);
   }
   if (typeof json !== "object" || json === null || Array.isArray(json)) {
     throw invalid(path, "expected an object");
@@ -125,9 +143,8 @@ function fromEnvironment(environment: Readonly<Record<string, string | undefined
   for (const option of serverOptions) {
     const text = environment[option.environment] ?? "";
     if (text !== "" && option.kind !== "map" && !isServiceLink(option, text)) {
-      values[option.name] = fromText(option, option.kind === "list" ? text.split(",") : text, {
-        source: option.environment,
-      });
+      const value = option.kind === "list" ? text.split(",").map((item) => item.trim()) : text;
+      values[option.name] = fromText(option, value, { source: option.environment });
     }
   }
   const config: Record<string, string> = {};

@@ -1,7 +1,6 @@
 // A server on Node.js from settings: what `millrace-server` and `millrace start` run, and what tests embed.
 // Takes settings as values; handles no signal and never exits the process.
 
-import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { CERTIFICATE_USER_DEFAULT, isLoopbackHost, parseBrokerConfig } from "@millrace/broker";
 import { mismatch } from "@millrace/client-core";
@@ -12,6 +11,7 @@ import { loadDashboard } from "./dashboard-files.js";
 import { EventLoopWatch } from "./event-loop-watch.js";
 import type { FirstUser } from "./first-user.js";
 import type { IdentityProvider } from "./identity-provider.js";
+import { rememberOwner } from "./internal/directory-owner.js";
 import { refuseUnknown } from "./known-options.js";
 import { parseListeners } from "./listener-option.js";
 import { type Node, type NodeConfig, startNode } from "./node.js";
@@ -20,6 +20,7 @@ import { createPinoLogger } from "./pino-logger.js";
 import { ProcessReader } from "./process-reader.js";
 import { type ServerSettings, serverOptions } from "./server-options.js";
 import { checkSettings } from "./server-settings.js";
+import { plainConfig, readSettingFile } from "./setting-files.js";
 import { softwareVersion } from "./software-version.js";
 import { TlsFiles } from "./tls-files.js";
 import { parseTopicsFile, type TopicSpec } from "./topics-file.js";
@@ -68,6 +69,17 @@ export interface RunningServer {
  */
 export async function startServer(given: ServerOptions = {}): Promise<RunningServer> {
   checkOptions(given);
+  const restoreOwner = await rememberOwner(given.dataDirectory ?? serverDefaults.dataDirectory);
+  try {
+    const server = await startChecked(given);
+    return { ...server, stop: () => server.stop().finally(restoreOwner) };
+  } catch (error) {
+    await restoreOwner();
+    throw error;
+  }
+}
+
+async function startChecked(given: ServerOptions): Promise<RunningServer> {
   const authority = await authorityFor(given);
   const options = given.secure === true ? secured(given, authority) : given;
   const logger =
@@ -77,10 +89,10 @@ export async function startServer(given: ServerOptions = {}): Promise<RunningSer
       ...(options.logFormat === undefined ? {} : { format: options.logFormat }),
     });
   const runtime: ServerRuntime = createNodeRuntime({ logger });
-  const plainConfig = await nodeConfig(options);
+  const configWithoutTls = await nodeConfig(options);
   const tlsFiles = await openTls(options, runtime);
   const config: NodeConfig = {
-    ...plainConfig,
+    ...configWithoutTls,
     tls: tlsFiles && {
       identity: () => tlsFiles.identity,
       allowsPlain: options.allowPlain ?? false,
@@ -249,7 +261,7 @@ async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
     certificates: certificateLogins(options),
     createsFirstUser: options.secure ?? false,
     renewsFirstUser: options.newAdminPassword ?? false,
-    broker: parseBrokerConfig(options.config ?? {}),
+    broker: parseBrokerConfig(plainConfig(options.config ?? {})),
     topics: await topicSpecs(options.topics),
     softwareVersion: softwareVersion(),
   };
@@ -291,19 +303,8 @@ const plainUrl = (text: string): string => text.trim().replace(/\/$/, "");
 async function clusterSecret(options: ServerOptions): Promise<string | undefined> {
   const { clusterSecretFile: path } = options;
   return path === undefined
-    ? options.clusterSecret
-    : (await readSetting(path, "--cluster-secret-file")).trim();
-}
-
-/** @throws MillraceError `INVALID_CONFIG_VALUE` */
-async function readSetting(path: string, what: string): Promise<string> {
-  try {
-    return await readFile(path, "utf8");
-  } catch (error) {
-    throw new MillraceError("INVALID_CONFIG_VALUE", `${what}: ${path} cannot be read`, {
-      cause: error,
-    });
-  }
+    ? options.clusterSecret?.trim()
+    : (await readSettingFile("--cluster-secret-file", path)).trim();
 }
 
 function isLoopback(host: string): boolean {
@@ -317,7 +318,7 @@ async function topicSpecs(topics: ServerOptions["topics"]): Promise<readonly Top
   if (typeof topics !== "string") {
     return topics;
   }
-  return parseTopicsFile(await readSetting(topics, "topics file"));
+  return parseTopicsFile(await readSettingFile("topics file", topics));
 }
 
 function warn(config: NodeConfig, logger: Logger): void {

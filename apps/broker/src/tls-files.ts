@@ -2,11 +2,11 @@
 // files in many ways. What does not fit is told and not taken: the broker goes on with what it has.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import { readFile } from "node:fs/promises";
 import { createSecureContext } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer, TlsIdentity } from "@millrace/runtime";
+import { readSettingFile } from "./setting-files.js";
 
 const LOOK_MS = 10_000;
 const DAY_MS = 86_400_000;
@@ -142,13 +142,8 @@ async function readLists(path: string): Promise<readonly string[]> {
   return lists;
 }
 
-async function read(option: string, path: string): Promise<string> {
-  try {
-    return await readFile(path, "utf8");
-  } catch (error) {
-    throw invalid(`${option}: ${path} cannot be read: ${reasonOf(error)}`, error);
-  }
-}
+const read = (option: string, path: string): Promise<string> =>
+  readSettingFile(option, path, { isLenient: true });
 
 /** Never says what a file holds: it may be a key. */
 function assertFits(identity: TlsIdentity, paths: TlsPaths): void {

@@ -3,9 +3,11 @@
 
 import type { ClusterMetadata, CreatedTopic, TopicImage } from "@millrace/controller";
 import { topicConfig } from "@millrace/controller";
-import { isMillraceError, MillraceError } from "@millrace/protocol";
+import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
+import { parseJsonText } from "./internal/json-text.js";
+import { plainConfig } from "./setting-files.js";
 
 export interface TopicSpec {
   readonly name: string;
@@ -34,9 +36,9 @@ function invalid(path: string, problem: string): MillraceError {
 export function parseTopicsFile(content: string): TopicSpec[] {
   let json: unknown;
   try {
-    json = JSON.parse(content);
+    json = parseJsonText(content);
   } catch (error) {
-    throw new MillraceError("INVALID_CONFIG_VALUE", `topics file: not JSON: ${String(error)}`);
+    throw new MillraceError("INVALID_CONFIG_VALUE", `topics file: ${reasonOf(error)}`);
   }
   return parseTopicSpecs(json);
 }
@@ -79,17 +81,22 @@ function parseSpec(item: unknown, path: string): TopicSpec {
   };
 }
 
+const COUNT_MAX = 1_000_000;
+
 function parseCount(value: unknown, path: string): number {
   if (value === undefined) {
     return -1;
   }
-  if (typeof value !== "number" || !Number.isInteger(value) || value < 1 || value > 1_000_000) {
-    throw invalid(path, "expected a whole number of at least 1");
+  if (typeof value !== "number" || !Number.isInteger(value) || value < 1 || value > COUNT_MAX) {
+    throw invalid(
+      path,
+      `expected a whole number from 1 to ${COUNT_MAX}, got ${JSON.stringify(value)}`,
+    );
   }
   return value;
 }
 
-/** Values may be written as JSON numbers and booleans; they are kept as text. */
+/** Values may be written as JSON numbers and booleans; they are kept as text. `7d` becomes a number. */
 function parseConfig(value: unknown, path: string): Record<string, string> {
   if (value === undefined) {
     return {};
@@ -97,7 +104,7 @@ function parseConfig(value: unknown, path: string): Record<string, string> {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw invalid(path, "expected an object");
   }
-  return Object.fromEntries(
+  const texts = Object.fromEntries(
     Object.entries(value).map(([key, entry]: [string, unknown]) => {
       if (!["string", "number", "boolean"].includes(typeof entry)) {
         throw invalid(`${path}/${key}`, "expected a text, a number, true or false");
@@ -105,6 +112,7 @@ function parseConfig(value: unknown, path: string): Record<string, string> {
       return [key, String(entry)];
     }),
   );
+  return plainConfig(texts, `topics file: ${path}/`);
 }
 
 const RETRY_MS = 200;

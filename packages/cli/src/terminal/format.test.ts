@@ -5,7 +5,7 @@ import { configText } from "./config-text.js";
 import { jsonBytes } from "./json.js";
 import { formatBytes, formatCount, formatMs, formatPercent, formatTimestamp } from "./numbers.js";
 import { type Column, fitWidths, renderTable } from "./table.js";
-import { escapeControls, truncate } from "./text.js";
+import { escapeControls, escapeKeepingLayout, truncate } from "./text.js";
 
 const colors = createColors(false);
 
@@ -62,7 +62,8 @@ describe("text from outside", () => {
     expect(escapeControls("a\u001b]0;title\u0007b\u0000\u009b\u202e")).toBe(
       "a\\x1b]0;title\\x07b\\x00\\x9b\\u202e",
     );
-    expect(escapeControls("tab\tand line\n")).toBe("tab\tand line\n");
+    expect(escapeKeepingLayout("tab\tand line\n")).toBe("tab\tand line\n");
+    expect(escapeControls("tab\tand line\n")).toBe("tab\\tand line\\n");
     expect(escapeControls("a\rb")).toBe("a\\x0db");
   });
 

@@ -1,9 +1,9 @@
 // Tables as kubectl prints them: no lines, two spaces between columns, numbers to the right. They fit the
 // terminal by cutting the widest text column; in a pipe nothing is ever cut, so that grep and awk see it all.
 
-import Table from "cli-table3";
+import stringWidth from "string-width";
 import type { Colors } from "./terminal.js";
-import { truncate } from "./text.js";
+import { escapeLayout, truncate } from "./text.js";
 
 export interface Column<Row> {
   readonly title: string;
@@ -27,23 +27,10 @@ export interface TableOptions {
 const GAP = "  ";
 const FLEXIBLE_WIDTH_MIN = 8;
 
-const plainBorders = {
-  top: "",
-  "top-mid": "",
-  "top-left": "",
-  "top-right": "",
-  bottom: "",
-  "bottom-mid": "",
-  "bottom-left": "",
-  "bottom-right": "",
-  left: "",
-  "left-mid": "",
-  mid: "",
-  "mid-mid": "",
-  right: "",
-  "right-mid": "",
-  middle: GAP,
-};
+/** Returns the columns that a text takes on a terminal. */
+const widthOf = (text: string): number => (/^[ -~]*$/.test(text) ? text.length : stringWidth(text));
+
+const cellOf = <Row>(column: Column<Row>, row: Row): string => escapeLayout(column.value(row));
 
 /** Widths of all columns after cutting flexible ones, widest first, until the table fits. */
 export function fitWidths(
@@ -76,7 +63,7 @@ export function fitWidths(
 
 function naturalWidth<Row>(rows: readonly Row[], column: Column<Row>): number {
   return rows.reduce(
-    (width, row) => Math.max(width, column.value(row).length),
+    (width, row) => Math.max(width, cellOf(column, row).length),
     column.title.length,
   );
 }
@@ -110,30 +97,27 @@ export function renderTable<Row>(
   const available = options.width === undefined ? undefined : options.width - indent.length;
   const columns =
     available === undefined ? allColumns : fittingColumns(rows, allColumns, available);
-  const cells = rows.map((row) => columns.map((column) => column.value(row)));
   const natural = columns.map((column) => naturalWidth(rows, column));
   const widths = fitWidths(
     natural,
     columns.map((column) => column.isFlexible === true),
     available,
   );
-  const table = new Table({
-    chars: plainBorders,
-    style: { "padding-left": 0, "padding-right": 0, head: [], border: [], compact: true },
-    colAligns: columns.map((column) => column.align ?? "left"),
-  });
-  table.push(columns.map((column) => options.colors.bold(column.title)));
-  for (const [rowIndex, row] of rows.entries()) {
-    table.push(
+  const lines = [
+    columns.map((column) => options.colors.bold(column.title)),
+    ...rows.map((row) =>
       columns.map((column, index) => {
-        const text = truncate(cells[rowIndex]?.[index] ?? "", widths[index] ?? 0);
+        const text = truncate(cellOf(column, row), widths[index] ?? 0);
         return column.paint === undefined ? text : column.paint(text, row);
       }),
-    );
-  }
-  return table
-    .toString()
-    .split("\n")
-    .map((line) => `${indent}${line}`.trimEnd())
-    .join("\n");
+    ),
+  ];
+  const shownWidths = columns.map((_, index) =>
+    lines.reduce((widest, cells) => Math.max(widest, widthOf(cells[index] ?? "")), 0),
+  );
+  const padded = (cell: string, index: number): string => {
+    const padding = " ".repeat((shownWidths[index] ?? 0) - widthOf(cell));
+    return columns[index]?.align === "right" ? padding + cell : cell + padding;
+  };
+  return lines.map((cells) => `${indent}${cells.map(padded).join(GAP)}`.trimEnd()).join("\n");
 }

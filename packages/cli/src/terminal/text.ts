@@ -5,13 +5,23 @@ const dangerous =
   /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /** Escapes control and direction characters; tabs and line feeds stay. */
-export function escapeControls(text: string): string {
+export function escapeKeepingLayout(text: string): string {
   return text.replace(dangerous, (character) => {
     const code = character.charCodeAt(0);
     return code <= 0xff
       ? `\\x${code.toString(16).padStart(2, "0")}`
       : `\\u${code.toString(16).padStart(4, "0")}`;
   });
+}
+
+/** Escapes tabs and line feeds, which would break a table or a list with one line for each item. */
+export function escapeLayout(text: string): string {
+  return text.replaceAll("\n", "\\n").replaceAll("\t", "\\t");
+}
+
+/** Escapes all control and direction characters. The result is one line. */
+export function escapeControls(text: string): string {
+  return escapeLayout(escapeKeepingLayout(text));
 }
 
 /** Cuts to `width` columns (counted in UTF-16 units), with an ellipsis. */

@@ -7,6 +7,7 @@ export { LASTING_MS, logRetry, type RetriedWork } from "../retry-log.js";
 export { checkUnknown, nearMissOf, type Warn, warnerOf } from "../unknown-options.js";
 export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";
+export { plainSetting } from "./duration-settings.js";
 export { InputError, quoteInput } from "./input-error.js";
 export {
   type DecodedRecord,
@@ -14,6 +15,7 @@ export {
   encodeRecordLine,
   type JsonBytes,
   jsonBytes,
+  jsonRecord,
   type StoredRecord,
 } from "./record-json.js";
 export { parseMoment, parseStartPosition, type StartPosition } from "./start-position.js";

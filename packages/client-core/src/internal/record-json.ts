@@ -54,9 +54,9 @@ export function jsonBytes(bytes: Uint8Array | null): JsonBytes {
   }
 }
 
-/** Returns the line of a record, without a line feed. */
-export function encodeRecordLine(record: StoredRecord): string {
-  return JSON.stringify({
+/** Returns the object that a record's line holds. */
+export function jsonRecord(record: StoredRecord): Readonly<Record<keyof StoredRecord, unknown>> {
+  return {
     topic: record.topic,
     partition: record.partition,
     offset: record.offset,
@@ -64,7 +64,12 @@ export function encodeRecordLine(record: StoredRecord): string {
     key: jsonBytes(record.key),
     value: jsonBytes(record.value),
     headers: record.headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })),
-  });
+  };
+}
+
+/** Returns the line of a record, without a line feed. */
+export function encodeRecordLine(record: StoredRecord): string {
+  return JSON.stringify(jsonRecord(record));
 }
 
 const malformed = (message: string): InputError => new InputError("malformed", message);

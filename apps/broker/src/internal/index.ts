@@ -1,0 +1,19 @@
+/**
+ * Names that only Millrace's own packages use. They may change in any release.
+ * Every command of the CLI loads this entry, so it imports no other package of Millrace.
+ * @packageDocumentation
+ */
+export { rememberOwner } from "./directory-owner.js";
+export { parseJsonText } from "./json-text.js";
+export {
+  type ByteOrderMark,
+  byteOrderMarkOf,
+  cleanEnvironment,
+  cleanPassword,
+  type DecodeOptions,
+  decodeText,
+  readTextFile,
+  readTextFileSync,
+  TextError,
+  unmarkedUtf16Of,
+} from "./text.js";
