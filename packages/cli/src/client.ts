@@ -36,19 +36,36 @@ export async function withClient<Result>(
     clientId: "millrace-cli",
     connectTimeoutMs: CONNECT_TIMEOUT_MS,
   });
+  let isConnected = false;
   const requests = new RequestWatch();
   const lookout = () => requests.obstacle();
   const waiting = new Waiting(terminal, { asJson: json === true, lookout, signal });
   try {
     await firstAnswer(client, signal);
+    isConnected = true;
     return await use(client, waiting);
   } catch (error) {
-    throw await withSuggestion(client, error);
+    if (isConnected || !isSpacedPasswordRefused(context, error)) {
+      throw await withSuggestion(client, error);
+    }
   } finally {
     waiting.stop();
     requests.stop();
     await client.close();
   }
+  return withClient(withTrimmedPassword(context), { bootstrap, json }, use);
+}
+
+/** Spaces around a password may be part of it, or left there by an editor or by `echo` in cmd.exe. */
+function isSpacedPasswordRefused({ defaults: { auth } }: CommandContext, error: unknown): boolean {
+  const isRefused = isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED";
+  return isRefused && auth !== undefined && "password" in auth && /^ | $/.test(auth.password);
+}
+
+function withTrimmedPassword(context: CommandContext): CommandContext {
+  const { auth } = context.defaults;
+  const trimmed = auth && "password" in auth ? { ...auth, password: auth.password.trim() } : auth;
+  return { ...context, defaults: { ...context.defaults, auth: trimmed } };
 }
 
 /** A broker that is there but does not serve yet is waited for; one that is not there is told at once. */

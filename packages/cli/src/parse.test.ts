@@ -107,7 +107,7 @@ describe("positions back from now, dates, partition lists and headers", () => {
     expect(parseStartPosition("10m", 1_000_000)).toEqual({ timestamp: 400_000 });
     expect(parseStartPosition("7d", 1_000)).toEqual({ timestamp: 0 });
     expect(parseStartPosition("1970-01-01T00:00:01Z")).toEqual({ timestamp: 1_000 });
-    for (const text of ["10", "m", "2026-13-01", "offset:", "offset:-1", "yesterday"]) {
+    for (const text of ["10", "m", "2026-13-01", "2026-06-31", "offset:", "offset:-1"]) {
       expect(() => parseStartPosition(text), text).toThrow(/Expected/);
     }
   });
@@ -130,4 +130,21 @@ describe("positions back from now, dates, partition lists and headers", () => {
     expect(parseHeaders("a\\=b=c\\,d")).toEqual([{ key: "a=b", value: "c,d" }]);
     expect(() => parseHeaders("=x")).toThrow(/Expected/);
   });
+
+  it.each([
+    ["content-type: application/json", "content-type", "application/json"],
+    ["accept: text/html,application/xml;q=0.9", "accept", "text/html,application/xml;q=0.9"],
+    ["source:shop", "source", "shop"],
+    ["app:source=shop", "app:source", "shop"],
+    ["path=C:\\temp\\new\\", "path", "C:\\temp\\new\\"],
+  ])("reads %s as one header", (text, key, value) => {
+    expect(parseHeaders(text)).toEqual([{ key, value }]);
+  });
+
+  it.each(["accept=text/html,application/json", "a=text/html,text/xml;q=0.9", "say=hello, you"])(
+    "refuses %s, whose comma belongs to the value",
+    (text) => {
+      expect(() => parseHeaders(text)).toThrow(/Expected/);
+    },
+  );
 });

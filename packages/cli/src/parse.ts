@@ -1,6 +1,12 @@
 // Values as people type them on a command line: counts, sizes, durations, positions, key=value. Pure; a value
 // that cannot be one throws commander's InvalidArgumentError, which becomes a usage error naming the option.
 
+import {
+  InputError,
+  parseDuration,
+  parseStartPosition as parseSharedPosition,
+  type StartPosition,
+} from "@millrace/client-core/internal";
 import { InvalidArgumentError } from "commander";
 
 const countUnits: Readonly<Record<string, number>> = { "": 1, k: 1e3, m: 1e6, g: 1e9 };
@@ -16,14 +22,6 @@ const byteUnits: Readonly<Record<string, number>> = {
   g: 1024 ** 3,
   gb: 1e9,
   gib: 1024 ** 3,
-};
-const durationUnits: Readonly<Record<string, number>> = {
-  "": 1,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
 };
 
 function parseWithUnit(
@@ -59,16 +57,23 @@ export function parseBytes(text: string): number {
   return parseWithUnit(text, byteUnits, "1024, 64k or 1MiB");
 }
 
-/** Milliseconds: `250`, `250ms`, `10s`, `5m`, `2h`, `7d`. */
+/** Runs a shared parser, and reports its refusal as that of an option's value. */
+export function asArgument<Value>(parse: () => Value): Value {
+  try {
+    return parse();
+  } catch (error) {
+    throw error instanceof InputError ? new InvalidArgumentError(error.message) : error;
+  }
+}
+
+/** Milliseconds: `250`, `250ms`, `10s`, `1h30m`, `7d`. */
 export function parseDurationMs(text: string): number {
-  return parseWithUnit(text, durationUnits, "500ms, 10s or 5m");
+  return asArgument(() => parseDuration(text));
 }
 
 /** Seconds, fractions allowed: `10`, `2.5`, `500ms`, `1m`. */
 export function parseSeconds(text: string): number {
-  const milliseconds = /^[\d._]+$/.test(text.trim())
-    ? parseWithUnit(`${text.trim()}s`, durationUnits, "10 or 2.5")
-    : parseDurationMs(text);
+  const milliseconds = asArgument(() => parseDuration(text, 1000));
   if (milliseconds <= 0) {
     throw new InvalidArgumentError("Expected more than 0.");
   }
@@ -110,60 +115,11 @@ export function collectKeyValue(
   return { ...previous, [text.slice(0, separator).trim()]: text.slice(separator + 1) };
 }
 
-/** Where a consumer starts; the shape of the consumer's `from`. */
-export type StartPosition =
-  | "earliest"
-  | "latest"
-  | { readonly offset: number }
-  | { readonly timestamp: number }
-  | { readonly last: number };
+export type { StartPosition };
 
-const positionForms =
-  "Expected earliest, latest, offset:N, last:N, a duration back from now (10m), or a date (2026-01-31T12:00Z).";
-
-/** ISO 8601; a time without a zone is local. */
-const ISO_DATE =
-  /^\d{4}-\d{2}-\d{2}(?:[T ]\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?(?:Z|[+-]\d{2}:?\d{2})?)?$/;
-
-function parseTimestamp(text: string): number {
-  if (/^\d+$/.test(text)) {
-    return Number(text);
-  }
-  return ISO_DATE.test(text) ? Date.parse(text) : Number.NaN;
-}
-
-/** Milliseconds of `10m`, `1.5h`, `7d`; undefined without a unit. */
-function durationBack(text: string): number | undefined {
-  return /^\d[\d_.]*\s*(?:ms|s|m|h|d)$/i.test(text) ? parseDurationMs(text) : undefined;
-}
-
-/**
- * `earliest`, `latest`, `offset:42`, `last:10`, `10m` (what came in the last ten minutes), a date, and
- * `timestamp:T` with milliseconds or a date.
- */
+/** `earliest`, `latest`, `offset:42`, `last:10`, `10m` (back from now), a date, or a Unix time. */
 export function parseStartPosition(text: string, nowMs: number = Date.now()): StartPosition {
-  if (text === "earliest" || text === "latest") {
-    return text;
-  }
-  const back = durationBack(text);
-  if (back !== undefined) {
-    return { timestamp: Math.max(0, nowMs - back) };
-  }
-  const match = /^(offset|timestamp|last):(.*)$/s.exec(text);
-  const kind = match?.[1] ?? "timestamp";
-  const argument = match?.[2] ?? (ISO_DATE.test(text) ? text : "");
-  const number = kind === "timestamp" ? parseTimestamp(argument) : Number(argument || Number.NaN);
-  if (!Number.isSafeInteger(number) || number < 0 || argument === "") {
-    throw new InvalidArgumentError(positionForms);
-  }
-  switch (kind) {
-    case "offset":
-      return { offset: number };
-    case "last":
-      return { last: number };
-    default:
-      return { timestamp: number };
-  }
+  return asArgument(() => parseSharedPosition(text, nowMs));
 }
 
 /** More than any topic has. */
@@ -192,20 +148,33 @@ export interface ParsedHeader {
   readonly value: string | null;
 }
 
+/** `name: value` as in HTTP. `name:value` counts only without `=`, since a name may have a colon. */
+const HTTP_HEADER = /^\s*([^\s=,:\\]+):(?:\s+|(?=[^=]*$))(.*)$/s;
+
+/** Whether an item after a comma looks like the rest of the previous value, as in `a=text/html,text/xml`. */
+const isRestOfValue = (name: string, hasValue: boolean): boolean =>
+  hasValue ? name.includes(";") : !/^[\w.-]+$/.test(name);
+
 /**
- * `a=b,c=d`. A backslash takes the meaning from the `,`, `=` or backslash behind it; a name without `=` has no
- * value. @returns undefined when it cannot be that
+ * `a=b,c=d`, or one `name: value`. A backslash escapes a `,`, `=` or backslash, and else stays. A name
+ * without `=` has no value. @returns undefined when it cannot be that
  */
 export function tryParseHeaders(text: string): ParsedHeader[] | undefined {
+  const [, name, value] = HTTP_HEADER.exec(text) ?? [];
+  if (name !== undefined && value !== undefined) {
+    return [{ key: name, value }];
+  }
   const headers: ParsedHeader[] = [];
-  for (const [pair] of text.matchAll(/(?:\\.|[^,\\])+/gs)) {
-    const at = /^(?:\\.|[^=\\])*/s.exec(pair)?.[0].length ?? 0;
-    const plain = (part: string): string => part.replace(/\\(.)/gs, "$1");
-    const key = plain(pair.slice(0, at)).trim();
-    if (key === "") {
+  for (const [pair] of text.matchAll(/(?:\\.?|[^,\\])+/gs)) {
+    const at = /^(?:\\.?|[^=\\])*/s.exec(pair)?.[0].length ?? 0;
+    const plain = (part: string): string => part.replace(/\\([,=\\])/g, "$1");
+    const key = plain(pair.slice(0, at));
+    const hasValue = at < pair.length;
+    const followsValue = typeof headers.at(-1)?.value === "string";
+    if (key.trim() === "" || (followsValue && isRestOfValue(key, hasValue))) {
       return undefined;
     }
-    headers.push({ key, value: at < pair.length ? plain(pair.slice(at + 1)) : null });
+    headers.push({ key: key.trim(), value: hasValue ? plain(pair.slice(at + 1)) : null });
   }
   return headers.length === 0 ? undefined : headers;
 }
@@ -214,7 +183,9 @@ export function tryParseHeaders(text: string): ParsedHeader[] | undefined {
 export function parseHeaders(text: string, previous: readonly ParsedHeader[] = []): ParsedHeader[] {
   const headers = tryParseHeaders(text);
   if (headers === undefined) {
-    throw new InvalidArgumentError("Expected NAME=VALUE pairs: source=shop,trace=42.");
+    throw new InvalidArgumentError(
+      "Expected NAME=VALUE pairs (source=shop,trace=42) or one 'NAME: VALUE'. In a pair, write a comma as \\,",
+    );
   }
   return [...previous, ...headers];
 }

@@ -1,7 +1,8 @@
 // Asking for a password: typed without an echo, or the first line of a pipe. Never an argument, which others can see.
 
 import { createInterface } from "node:readline/promises";
-import { Writable } from "node:stream";
+import { addAbortSignal, type Readable, Writable } from "node:stream";
+import { cleanPassword, decodeText } from "@millrace/server/internal";
 import { usageError } from "../cli-error.js";
 import type { CommandContext } from "../context.js";
 
@@ -19,14 +20,32 @@ export async function readNewPassword(context: CommandContext, name: string): Pr
   return password;
 }
 
+/** More than any password has. */
+const INPUT_BYTES_MAX = 64 * 1024;
+
+/** Returns the first line that is not blank, without waiting for the end of the pipe. */
+async function firstLine(input: AsyncIterable<Buffer | string>): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  let text = "";
+  for await (const chunk of input) {
+    bytes = Buffer.concat([bytes, Buffer.from(chunk)]);
+    // A chunk may end inside a character. The rule for passwords refuses what stays damaged.
+    text = decodeText(bytes, { isLenient: true });
+    if (text.trimStart().includes("\n") || bytes.length > INPUT_BYTES_MAX) {
+      break;
+    }
+  }
+  return cleanPassword(text);
+}
+
 async function readSecret({ signal, terminal }: CommandContext, question: string): Promise<string> {
   const { stderr, stdin } = terminal.streams;
   if (!terminal.isInteractive) {
-    // The last line may end without a line feed, as a file's does that was written by a program.
-    for await (const line of createInterface({ input: stdin, signal })) {
-      return line;
+    const line = await firstLine(addAbortSignal(signal, stdin as Readable));
+    if (line !== line.trim()) {
+      terminal.note("note: the spaces around the password are not part of it.");
     }
-    return "";
+    return line.trim();
   }
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   stderr.write(question);

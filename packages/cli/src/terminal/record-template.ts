@@ -1,20 +1,12 @@
 // How `consume` prints a record: its value, a template in the manner of kcat, or JSON. Pure.
 
+import { encodeRecordLine, type StoredRecord } from "@millrace/client-core/internal";
 import { usageError } from "../cli-error.js";
 import { unescapeText } from "../parse.js";
-import { type JsonBytes, jsonBytes, jsonLine } from "./json.js";
 import { formatTimestamp } from "./numbers.js";
-import { escapeControls } from "./text.js";
+import { escapeControls, escapeKeepingLayout } from "./text.js";
 
-export interface PrintableRecord {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-  readonly timestamp: number;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
-}
+export type PrintableRecord = StoredRecord;
 
 export interface RecordFormat {
   /** The whole text to write for a record, its end of line included. */
@@ -39,7 +31,7 @@ interface Encoder {
 }
 
 const terminalEncoder: Encoder = {
-  bytes: (bytes) => (bytes === null ? "" : escapeControls(decoder.decode(bytes))),
+  bytes: (bytes) => (bytes === null ? "" : escapeKeepingLayout(decoder.decode(bytes))),
   text: escapeControls,
 };
 
@@ -99,27 +91,8 @@ function compileTemplate(template: string, options: RecordFormatOptions): Record
   };
 }
 
-export interface JsonRecord {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-  readonly timestamp: number;
-  readonly key: JsonBytes;
-  readonly value: JsonBytes;
-  readonly headers: readonly { readonly key: string; readonly value: JsonBytes }[];
-}
-
-export function jsonRecord(record: PrintableRecord): JsonRecord {
-  return {
-    topic: record.topic,
-    partition: record.partition,
-    offset: record.offset,
-    timestamp: record.timestamp,
-    key: jsonBytes(record.key),
-    value: jsonBytes(record.value),
-    headers: record.headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })),
-  };
-}
+/** Escapes a character that could drive a terminal, in a form that is still JSON. */
+const jsonEscape = (character: string): string => escapeControls(character).replace("\\x", "\\u00");
 
 const namedTemplates: Readonly<Record<string, string>> = {
   value: "%v\\n",
@@ -136,8 +109,8 @@ export function compileRecordFormat(format: string, options: RecordFormatOptions
     return {
       encoding: "utf8",
       print: (record) => {
-        const line = jsonLine(jsonRecord(record));
-        return `${options.escapesControls ? escapeControls(line) : line}\n`;
+        const line = encodeRecordLine(record);
+        return `${options.escapesControls ? line.replace(/[^ -~]/g, jsonEscape) : line}\n`;
       },
     };
   }

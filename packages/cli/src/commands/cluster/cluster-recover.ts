@@ -3,6 +3,7 @@
 import { type RecoveredQuorum, recoverQuorum } from "@millrace/controller";
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
+import { rememberOwner } from "@millrace/server/internal";
 import { Argument, Command } from "commander";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
@@ -37,7 +38,9 @@ async function recover(
 ): Promise<void> {
   const { terminal } = context;
   const runtime = createNodeRuntime({ logger: silentLogger });
-  const plan = await recoverQuorum({ runtime, path, apply: false });
+  const restoreOwner = await rememberOwner(path);
+  const run = (apply: boolean) => recoverQuorum({ runtime, path, apply }).finally(restoreOwner);
+  const plan = await run(false);
   if (options.json !== true) {
     describe(context, plan);
   }
@@ -51,8 +54,7 @@ async function recover(
       return;
     }
   }
-  const outcome =
-    options.apply === true ? await recoverQuorum({ runtime, path, apply: true }) : plan;
+  const outcome = options.apply === true ? await run(true) : plan;
   if (options.json) {
     terminal.out(jsonText(outcome));
   } else if (outcome.isApplied) {

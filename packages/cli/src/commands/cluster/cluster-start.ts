@@ -13,6 +13,7 @@ import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import { addExamples, addJsonOption } from "../../options.js";
 import { jsonLine } from "../../terminal/json.js";
+import { StartLog } from "./start-log.js";
 
 const SECRET_FILE = "cluster-secret";
 const RESTART_MS = 200;
@@ -47,7 +48,7 @@ async function secretFile(directory: string): Promise<string> {
 
 /** One broker, for as long as the cluster runs. */
 class KeptBroker {
-  readonly #context: CommandContext;
+  readonly #log: StartLog;
   readonly #name: string;
   readonly #parameters: readonly string[];
   #process: BrokerProcess;
@@ -58,8 +59,8 @@ class KeptBroker {
   readonly ended: Promise<void>;
   #tellListening: (listening: Listening) => void = () => {};
 
-  constructor(context: CommandContext, name: string, parameters: readonly string[]) {
-    this.#context = context;
+  constructor(log: StartLog, name: string, parameters: readonly string[]) {
+    this.#log = log;
     this.#name = name;
     this.#parameters = parameters;
     this.listening = new Promise((resolve) => {
@@ -80,7 +81,7 @@ class KeptBroker {
 
   #start(): BrokerProcess {
     const broker = new BrokerProcess(this.#parameters, (line) =>
-      this.#context.terminal.note(`${this.#name} | ${line}`),
+      this.#log.add(`${this.#name} | ${line}`),
     );
     broker.listening.then(this.#tellListening, () => undefined);
     return broker;
@@ -99,7 +100,7 @@ class KeptBroker {
         throw new CliError(`${this.#name} cannot start; its log above says why`, { exitCode });
       }
       delayMs = performance.now() - startedAtMs > SETTLED_MS ? RESTART_MS : delayMs * 2;
-      this.#context.terminal.note(`${this.#name} ended with ${how}; it is started again`);
+      this.#log.add(`${this.#name} ended with ${how}; it is started again`);
       await sleep(Math.min(delayMs, RESTART_MAX_MS));
       if (!this.#isStopping) {
         this.#process = this.#start();
@@ -121,9 +122,10 @@ async function startCluster(context: CommandContext, options: StartOptions): Pro
   const authority = options.secure ? await authorityIn(options.dataDir) : undefined;
   const scheme = authority === undefined ? "ws" : "wss";
   const urls = Array.from({ length: count }, (_, index) => `${scheme}://127.0.0.1:${port + index}`);
+  const log = new StartLog(count, (line) => terminal.note(line));
   const brokers = urls.map((_, index) => {
     const name = `node-${index}`;
-    return new KeptBroker(context, name, [
+    return new KeptBroker(log, name, [
       ...["--port", String(port + index), "--data-dir", join(options.dataDir, name)],
       ...["--node-id", String(index)],
       ...["--cluster-secret-file", secret, "--join", urls.join(",")],
@@ -143,9 +145,13 @@ async function startCluster(context: CommandContext, options: StartOptions): Pro
     );
     const started = await Promise.race([nodes, failed, aborted]);
     if (started !== undefined) {
+      log.started();
       announce(context, started, { ...options, fingerprint: authority?.fingerprint });
     }
     await Promise.race([failed, aborted]);
+  } catch (error) {
+    log.release();
+    throw error;
   } finally {
     terminal.note("stopping all brokers");
     // The first has the metadata, which the others ask to let go of their partitions.

@@ -1,5 +1,6 @@
 // `millrace consume TOPIC`: prints records as they arrive, or keeps them in files.
 
+import { formatMoment } from "@millrace/client-core/internal";
 import { Argument, Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -74,6 +75,10 @@ async function consume(
       "--partition cannot be used with --group: the group shares the partitions out.",
     );
   }
+  const { from } = options;
+  if (terminal.showsProgress && typeof from === "object" && "timestamp" in from) {
+    terminal.note(terminal.noteColors.dim(`From ${formatMoment(from.timestamp)} on.`));
+  }
   const format = chooseFormat(context, options);
   const files = await openFiles(options, format);
   const sink = files ?? createPrinter(context, format);
@@ -110,7 +115,7 @@ export function consumeCommand(context: CommandContext): Command {
     .addOption(
       new Option(
         "--from <position>",
-        "earliest, latest, offset:N, last:N (of each partition), 10m (back from now), a date, timestamp:MS",
+        "earliest, latest, offset:N, last:N (of each partition), 10m (back from now), a date, a Unix time",
       )
         .argParser((text) => parseStartPosition(text))
         .default("latest" as StartPosition, "latest"),

@@ -1,6 +1,7 @@
 // `millrace groups reset-offsets NAME --to POSITION`: moves a group that has no members.
 
 import { Admin, type GroupMove, type GroupTarget } from "@millrace/client-admin";
+import { formatMoment } from "@millrace/client-core/internal";
 import { Argument, Command, InvalidArgumentError, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -11,7 +12,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parsePartitions, parseStartPosition, type StartPosition } from "../../parse.js";
+import { parsePartitions, parseStartPosition } from "../../parse.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
@@ -44,23 +45,15 @@ function parseTarget(text: string): GroupTarget {
   if (/^[+-]\d{1,15}$/.test(text)) {
     return { by: Number(text) };
   }
-  const position = positionOf(text);
-  if (position === undefined || (typeof position === "object" && "last" in position)) {
+  const position = parseStartPosition(text);
+  if (typeof position === "object" && "last" in position) {
     throw new InvalidArgumentError(`Expected ${forms}.`);
   }
   return position;
 }
 
 const forms =
-  "earliest, latest, offset:N, -N or +N records from where it is, 10m (back from now), a date, or timestamp:MS";
-
-function positionOf(text: string): StartPosition | undefined {
-  try {
-    return parseStartPosition(text);
-  } catch {
-    return undefined;
-  }
-}
+  "earliest, latest, offset:N, -N or +N records from where it is, 10m (back from now), a date, or a Unix time";
 
 async function resetOffsets(
   context: CommandContext,
@@ -69,6 +62,12 @@ async function resetOffsets(
 ): Promise<void> {
   const { signal, terminal } = context;
   const isDryRun = options.dryRun === true;
+  const timestamp =
+    typeof options.to === "object" && "timestamp" in options.to ? options.to.timestamp : undefined;
+  const moment = timestamp === undefined ? undefined : formatMoment(timestamp);
+  if (moment !== undefined && (!options.json || terminal.isInteractive)) {
+    terminal.note(`The position is the first record from ${moment} on.`);
+  }
   await withClient(context, options, async (client) => {
     const admin = new Admin({ client });
     const { partition: partitions, to, topic } = options;
@@ -95,7 +94,9 @@ async function resetOffsets(
       await admin.alterGroupOffsets(group, offsets, { signal });
     }
     if (options.json) {
-      terminal.out(jsonText({ groupId: group, applied: !isDryRun, partitions: moves }));
+      terminal.out(
+        jsonText({ groupId: group, applied: !isDryRun, timestamp, moment, partitions: moves }),
+      );
       return;
     }
     terminal.out(renderTable(moves, columns, { colors, width }));

@@ -3,6 +3,7 @@
 
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";
+import { jsonRecord } from "@millrace/client-core/internal";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import {
   type DumpedBatch,
@@ -20,7 +21,6 @@ import { addExamples, addJsonOption, type OutputOptions } from "../../options.js
 import { parsePositiveCount } from "../../parse.js";
 import { batchColumnsTitle, batchJson, batchLine, recordLine } from "../../terminal/batch.js";
 import { jsonLine } from "../../terminal/json.js";
-import { jsonRecord } from "../../terminal/record-template.js";
 import { dumpJournal, dumpKafkaProducers, dumpProducers } from "./dump-state.js";
 
 interface DumpOptions extends OutputOptions {

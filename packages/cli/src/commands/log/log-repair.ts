@@ -2,6 +2,7 @@
 
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
+import { rememberOwner } from "@millrace/server/internal";
 import { type RepairedRange, type RepairReport, repairLog } from "@millrace/storage";
 import { Argument, Command, InvalidArgumentError } from "commander";
 import { usageError } from "../../cli-error.js";
@@ -105,7 +106,9 @@ async function repair(
 ): Promise<void> {
   const { terminal } = context;
   const runtime = createNodeRuntime({ logger: silentLogger });
-  const run = (apply: boolean) => repairLog({ runtime, path, ...options.topicPartition, apply });
+  const restoreOwner = await rememberOwner(path);
+  const run = (apply: boolean) =>
+    repairLog({ runtime, path, ...options.topicPartition, apply }).finally(restoreOwner);
   const plan = await run(false);
   const isWanted = options.apply === true && isDue(plan);
   if (options.json !== true) {

@@ -1,10 +1,10 @@
 // From a line to a record: headers, key and value, each divided by what the user says. Bytes stay bytes.
 
-import type { ProducerRecord } from "@millrace/client-producer";
 import type { RecordHeader } from "@millrace/protocol";
 import { CliError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
 import { type ParsedHeader, tryParseHeaders } from "../../parse.js";
+import type { ByteRecord } from "./input-line.js";
 
 export interface LineRecordOptions {
   readonly topic: string;
@@ -18,7 +18,7 @@ export interface LineRecordOptions {
   readonly headers?: readonly ParsedHeader[] | undefined;
 }
 
-function encode(headers: readonly ParsedHeader[]): readonly RecordHeader[] {
+export function encodeHeaders(headers: readonly ParsedHeader[]): readonly RecordHeader[] {
   return headers.map(({ key, value }) => ({
     key,
     value: value === null ? null : Buffer.from(value),
@@ -48,18 +48,18 @@ function lineHeaders(text: string): readonly RecordHeader[] {
       hint: "Headers of a line look like source=shop,trace=42.",
     });
   }
-  return encode(headers);
+  return encodeHeaders(headers);
 }
 
 /** Without a separator in it a line has no headers, or no key. */
-export function lineToRecord(options: LineRecordOptions): (line: Buffer) => ProducerRecord {
+export function lineToRecord(options: LineRecordOptions): (line: Buffer) => ByteRecord {
   const { headerSeparator, keySeparator, nullValue, partition, topic } = options;
   const bytesOf = (text: string | undefined) =>
     text === undefined ? undefined : Buffer.from(text);
   const headerMark = bytesOf(headerSeparator);
   const keyMark = bytesOf(keySeparator);
   const nullMark = bytesOf(nullValue);
-  const common = encode(options.headers ?? []);
+  const common = encodeHeaders(options.headers ?? []);
   return (line) => {
     const { head, rest } = divide(line, headerMark);
     const { head: key, rest: value } = divide(rest, keyMark);

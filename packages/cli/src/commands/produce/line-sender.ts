@@ -1,88 +1,111 @@
-// Sends lines in bulk, with a bound on how many wait for their acknowledgement. Knows the producer, not the
-// terminal.
+// Sends the records of an input, with a bound on how many wait for their acknowledgement. It keeps
+// the outcome of every line, so that a failed run can be continued without duplicates or gaps.
 
-import type { Producer, ProducerRecord } from "@millrace/client-producer";
+import type { TopicMetadata } from "@millrace/client-core";
+import type { Producer } from "@millrace/client-producer";
+import { isMillraceError } from "@millrace/protocol";
+import type { ByteRecord, InputRecord } from "./input-line.js";
 
-const CHUNK_LINES = 500;
-const CHUNKS_IN_FLIGHT_MAX = 32;
-/** A chunk also leaves when this many bytes wait in it. */
-const CHUNK_BYTES = 256 * 1024;
-/** ... or when lines come slowly. */
-const IDLE_MS = 20;
+const IN_FLIGHT_MAX = 16_000;
+const IN_FLIGHT_BYTES_MAX = 8 * 1024 * 1024;
+/** More than the framing of a batch with one record, and of one header. */
+const BATCH_FRAMING_BYTES = 128;
+const HEADER_FRAMING_BYTES = 10;
 
-export interface LineSenderOptions {
-  readonly producer: Producer;
-  readonly toRecord: (line: Buffer) => ProducerRecord;
-  readonly signal: AbortSignal;
+export interface FailedLine {
+  readonly line: number;
+  readonly error: unknown;
+  /** False: the record may be stored all the same. */
+  readonly isDefinite: boolean;
+}
+
+function sizeOf({ headers, key, value }: ByteRecord): number {
+  return headers.reduce(
+    (bytes, header) =>
+      bytes + HEADER_FRAMING_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0),
+    (key?.length ?? 0) + (value?.length ?? 0),
+  );
 }
 
 export class LineSender {
-  readonly #options: LineSenderOptions;
-  readonly #inFlight = new Set<Promise<void>>();
+  readonly #producer: Producer;
+  readonly #topic: TopicMetadata;
   readonly perPartition = new Map<number, number>();
-  #chunk: ProducerRecord[] = [];
-  #chunkBytes = 0;
-  #idleTimer: NodeJS.Timeout | undefined;
-  #failure: unknown;
+  readonly failures: FailedLine[] = [];
+  #inFlightBytes = 0;
+  #onDecided: (() => void) | undefined;
   handedIn = 0;
   acknowledged = 0;
+  /** The line of the last record that was handed to the producer. */
+  lastLine = 0;
 
-  constructor(options: LineSenderOptions) {
-    this.#options = options;
+  constructor(producer: Producer, topic: TopicMetadata) {
+    this.#producer = producer;
+    this.#topic = topic;
   }
 
-  /** Waits while too much is on its way. @throws what sending an earlier line threw */
-  async add(line: Buffer): Promise<void> {
-    this.#throwFailure();
-    this.#chunk.push(this.#options.toRecord(line));
-    this.#chunkBytes += line.length;
-    this.handedIn += 1;
-    if (this.#chunk.length >= CHUNK_LINES || this.#chunkBytes >= CHUNK_BYTES) {
-      this.#send();
-      while (this.#inFlight.size >= CHUNKS_IN_FLIGHT_MAX) {
-        await Promise.race(this.#inFlight);
-      }
-    } else {
-      this.#idleTimer ??= setTimeout(() => this.#send(), IDLE_MS);
-    }
+  get inFlight(): number {
+    return this.handedIn - this.acknowledged - this.failures.length;
   }
 
-  /** Sends what is left and waits for all. @throws what sending threw */
-  async finish(): Promise<void> {
-    this.#send();
-    await Promise.all(this.#inFlight);
-    this.#throwFailure();
-  }
-
-  #send(): void {
-    clearTimeout(this.#idleTimer);
-    this.#idleTimer = undefined;
-    if (this.#chunk.length === 0) {
+  /** Sends a record, unless an earlier one has failed. Waits while too much is on its way. */
+  async add(input: InputRecord): Promise<void> {
+    if (this.failures.length > 0) {
       return;
     }
-    const chunk = this.#chunk;
-    this.#chunk = [];
-    this.#chunkBytes = 0;
-    const sending = this.#sendChunk(chunk).finally(() => this.#inFlight.delete(sending));
-    this.#inFlight.add(sending);
+    const bytes = sizeOf(input.record);
+    this.#send(input, bytes);
+    const { maxMessageBytes, partitions } = this.#topic;
+    const mayBeRefused =
+      bytes + BATCH_FRAMING_BYTES > maxMessageBytes ||
+      (input.record.partition ?? 0) >= partitions.length;
+    if (mayBeRefused) {
+      // No later line is sent before this one is decided, so a refusal leaves no gap.
+      await this.finish();
+    } else if (this.inFlight >= IN_FLIGHT_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX) {
+      await this.#until(
+        () => this.inFlight <= IN_FLIGHT_MAX / 2 && this.#inFlightBytes <= IN_FLIGHT_BYTES_MAX / 2,
+      );
+    }
   }
 
-  /** Never rejects: a failure is kept for the next `add` or `finish`. */
-  async #sendChunk(chunk: readonly ProducerRecord[]): Promise<void> {
-    try {
-      const sent = await this.#options.producer.send(chunk, { signal: this.#options.signal });
-      for (const { partition } of sent) {
+  /** Waits until every record is acknowledged or has failed. */
+  finish(): Promise<void> {
+    return this.#until(() => this.inFlight === 0);
+  }
+
+  #until(isDone: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onDecided = () => {
+        if (isDone()) {
+          this.#onDecided = undefined;
+          resolve();
+        }
+      };
+      this.#onDecided();
+    });
+  }
+
+  #send({ line, record }: InputRecord, bytes: number): void {
+    this.handedIn += 1;
+    this.lastLine = line;
+    this.#inFlightBytes += bytes;
+    this.#producer.send(record).then(
+      ({ partition }) => {
         this.perPartition.set(partition, (this.perPartition.get(partition) ?? 0) + 1);
-      }
-      this.acknowledged += chunk.length;
-    } catch (error) {
-      this.#failure ??= error;
-    }
+        this.acknowledged += 1;
+        this.#decided(bytes);
+      },
+      (error: unknown) => {
+        const isDefinite = isMillraceError(error) && error.details["definite"] === true;
+        this.failures.push({ line, error, isDefinite });
+        this.#decided(bytes);
+      },
+    );
   }
 
-  #throwFailure(): void {
-    if (this.#failure !== undefined) {
-      throw this.#failure;
-    }
+  #decided(bytes: number): void {
+    this.#inFlightBytes -= bytes;
+    this.#onDecided?.();
   }
 }

@@ -1,7 +1,6 @@
 // Cuts a stream of bytes into lines, without taking them for text: what is between two delimiters arrives as it is.
 
-import { CliError } from "../../cli-error.js";
-import { exitCodes } from "../../exit-codes.js";
+import { lineError } from "./input-line.js";
 
 export interface LineSplitterOptions {
   /** Ends a line. Undefined: a line feed, with or without a carriage return before it. */
@@ -10,7 +9,7 @@ export interface LineSplitterOptions {
   readonly maxLineBytes?: number;
 }
 
-const MAX_LINE_BYTES = 64 * 1024 * 1024;
+export const MAX_LINE_BYTES = 64 * 1024 * 1024;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
@@ -29,6 +28,7 @@ export async function* splitLines(
       : line;
   let pieces: Buffer[] = [];
   let pieceBytes = 0;
+  let lineCount = 0;
   for await (const chunk of chunks) {
     const fresh = typeof chunk === "string" ? Buffer.from(chunk) : asBuffer(chunk);
     // A delimiter of several bytes may begin in the piece before.
@@ -41,6 +41,7 @@ export async function* splitLines(
       const line = cut(pieces, fresh, { from, end });
       pieces = [];
       pieceBytes = 0;
+      lineCount += 1;
       yield whole(line);
       from = end + delimiter.length;
       at = searched.indexOf(delimiter, from + overlap.length);
@@ -49,10 +50,11 @@ export async function* splitLines(
     pieces.push(rest);
     pieceBytes += rest.length;
     if (pieceBytes > maxLineBytes) {
-      throw new CliError(`A line is longer than ${maxLineBytes} bytes.`, {
-        exitCode: exitCodes.DATA,
-        hint: "Is it lines at all? --delimiter names what ends a record.",
-      });
+      throw lineError(
+        lineCount + 1,
+        `The line is longer than ${maxLineBytes} bytes.`,
+        "Is it lines at all? --delimiter names what ends a record.",
+      );
     }
   }
   const last = Buffer.concat(pieces);
@@ -65,10 +67,14 @@ function asBuffer(chunk: Uint8Array): Buffer {
   return Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
 }
 
+/** Joins only the pieces that hold these bytes, so that a long line is not copied for each chunk. */
 function lastBytes(pieces: readonly Buffer[], count: number): Buffer {
-  return count <= 0 || pieces.length === 0
-    ? Buffer.alloc(0)
-    : Buffer.concat(pieces).subarray(-count);
+  let tail: Buffer = Buffer.alloc(0);
+  for (let index = pieces.length - 1; index >= 0 && tail.length < count; index -= 1) {
+    const piece = pieces[index] as Buffer;
+    tail = Buffer.concat([piece.subarray(tail.length - count), tail]);
+  }
+  return tail;
 }
 
 /** The line that ends at `end` of the fresh chunk (negative: inside the pieces before it). */

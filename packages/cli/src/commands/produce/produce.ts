@@ -1,7 +1,8 @@
 // `millrace produce TOPIC`: a record for each line of a file, a pipe, or the keyboard; or a stream of log lines.
 
 import { type FileHandle, open } from "node:fs/promises";
-import type { ClusterClient } from "@millrace/client-core";
+import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
+import { quoteInput } from "@millrace/client-core/internal";
 import { Producer } from "@millrace/client-producer";
 import type { CompressionCodec } from "@millrace/runtime";
 import { Argument, Command, Option } from "commander";
@@ -18,7 +19,6 @@ import {
 } from "../../options.js";
 import {
   type Acks,
-  type ParsedHeader,
   parseAcks,
   parseDurationMs,
   parseHeaders,
@@ -30,21 +30,16 @@ import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import type { Waiting } from "../../terminal/waiting.js";
 import { watchDelivery } from "./delivery-lookout.js";
+import { produceError, storedText } from "./failure.js";
+import { addFormatOptions, checkInputOptions, type InputOptions, readInput } from "./input.js";
+import type { InputRecord } from "./input-line.js";
 import { produceInteractively } from "./interactive.js";
 import { lineToRecord } from "./line-record.js";
 import { LineSender } from "./line-sender.js";
-import { splitLines } from "./line-splitter.js";
 import { streamLogLines } from "./log-stream.js";
 import { type ProduceResult, printSummary } from "./summary.js";
 
-interface ProduceOptions extends ClientOptions, OutputOptions {
-  readonly file?: string;
-  readonly keySeparator?: string;
-  readonly headerSeparator?: string;
-  readonly delimiter?: string;
-  readonly nullValue?: string;
-  readonly headers?: readonly ParsedHeader[];
-  readonly partition?: number;
+interface ProduceOptions extends ClientOptions, OutputOptions, Omit<InputOptions, "topic"> {
   readonly acks: Acks;
   readonly compression: CompressionCodec;
   readonly stream?: boolean;
@@ -55,33 +50,44 @@ interface ProduceOptions extends ClientOptions, OutputOptions {
 const STOP_TIMEOUT_MS = 2_000;
 
 /** One way of producing. @returns undefined when everything has been said */
-type Source = (producer: Producer) => Promise<Omit<ProduceResult, "seconds" | "topic"> | undefined>;
+type Source = (
+  producer: Producer,
+  topic: TopicMetadata,
+) => Promise<Omit<ProduceResult, "seconds" | "topic"> | undefined>;
 
-async function sendLines(
-  context: CommandContext,
+/** @throws CliError that names the line that failed, and says what is stored */
+async function sendAll(
+  { signal, terminal }: CommandContext,
   sender: LineSender,
-  input: { readonly lines: AsyncIterable<Buffer>; readonly max: number | undefined },
+  input: { readonly records: AsyncIterable<InputRecord>; readonly max: number | undefined },
 ): Promise<void> {
   const { max = Number.POSITIVE_INFINITY } = input;
   const progress = new Progress({
-    terminal: context.terminal,
+    terminal,
     label: "sending",
     format: (value) => `${formatCount(value)} records`,
   });
+  let inputError: unknown;
   try {
-    for await (const line of input.lines) {
-      await sender.add(line);
-      progress.update(
-        sender.acknowledged,
-        `${formatCount(sender.handedIn - sender.acknowledged)} on their way`,
-      );
-      if (sender.handedIn >= max) {
+    for await (const record of input.records) {
+      await sender.add(record);
+      if (terminal.showsProgress) {
+        progress.update(sender.acknowledged, `${formatCount(sender.inFlight)} on their way`);
+      }
+      if (sender.handedIn >= max || sender.failures.length > 0) {
         break;
       }
     }
-    await sender.finish();
-  } finally {
-    progress.stop();
+  } catch (error) {
+    inputError = error;
+  }
+  await sender.finish();
+  progress.stop();
+  if (inputError !== undefined || sender.failures.length > 0) {
+    if (signal.aborted) {
+      terminal.note(storedText(sender));
+    }
+    throw produceError(sender, inputError);
   }
 }
 
@@ -89,11 +95,13 @@ async function sendLines(
 async function* untilAborted(
   source: AsyncIterable<Buffer | string> & { destroy?(): unknown },
   signal: AbortSignal,
-): AsyncGenerator<Buffer | string, void, undefined> {
+): AsyncGenerator<Buffer, void, undefined> {
   const stop = (): void => void source.destroy?.();
   signal.addEventListener("abort", stop, { once: true });
   try {
-    yield* source;
+    for await (const chunk of source) {
+      yield typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+    }
   } catch (error) {
     // A source destroyed in the middle of a read complains of just that.
     if (!signal.aborted) {
@@ -118,18 +126,19 @@ function chooseSource(
     const { interval: intervalMs, max } = options;
     return (producer) => streamLogLines(context, { producer, record, intervalMs, max });
   }
-  if (file === undefined && terminal.isInteractive && !options.json) {
+  const isLines = (options.inputFormat ?? "lines") === "lines";
+  if (file === undefined && terminal.isInteractive && !options.json && isLines) {
     return async (producer) => {
       await produceInteractively(context, producer, toRecord);
       return undefined;
     };
   }
-  return async (producer) => {
-    const sender = new LineSender({ producer, toRecord, signal });
+  const note = (text: string): void => terminal.note(`note: ${text}`);
+  return async (producer, metadata) => {
+    const sender = new LineSender(producer, metadata);
     const input = file?.createReadStream() ?? terminal.streams.stdin;
-    const { delimiter, max } = options;
-    const lines = splitLines(untilAborted(input, signal), { delimiter });
-    await sendLines(context, sender, { lines, max });
+    const records = readInput(untilAborted(input, signal), record, note);
+    await sendAll(context, sender, { records, max: options.max });
     return sender;
   };
 }
@@ -140,8 +149,12 @@ async function produce(
   options: ProduceOptions,
 ): Promise<void> {
   const { signal } = context;
-  if (options.stream && options.file !== undefined) {
-    throw usageError("--stream makes up its lines; it takes no --file.");
+  if (options.stream && (options.file ?? options.inputFormat) !== undefined) {
+    throw usageError("--stream makes up its lines; it takes no --file and no --input-format.");
+  }
+  checkInputOptions({ ...options, topic });
+  for (const { key } of options.headers?.filter(({ value }) => value === null) ?? []) {
+    context.terminal.note(`note: the header ${quoteInput(key)} has no value.`);
   }
   const isFile = options.file !== undefined && options.file !== "-";
   const file = isFile ? await open(options.file ?? "") : undefined;
@@ -169,7 +182,7 @@ async function produceFrom(
 ): Promise<void> {
   const { options, source, topic, waiting } = request;
   // Told now, not after the first line.
-  await client.metadata.topic(topic, { signal: context.signal });
+  const metadata = await client.metadata.topic(topic, { signal: context.signal });
   const { acks, compression } = options;
   await using producer = new Producer({ client, acks, compression });
   waiting.watch(watchDelivery(producer));
@@ -177,7 +190,7 @@ async function produceFrom(
   const stop = (): void => void producer.close({ timeoutMs: STOP_TIMEOUT_MS });
   context.signal.addEventListener("abort", stop, { once: true });
   const startedMs = performance.now();
-  const result = await source(producer);
+  const result = await source(producer, metadata);
   if (result !== undefined) {
     const seconds = (performance.now() - startedMs) / 1000;
     // Named one by one: a sender's are getters, which do not spread.
@@ -196,7 +209,7 @@ function addLineOptions(command: Command): Command {
     )
     .option(
       "-H, --headers <list>",
-      "headers of every record: source=shop,trace=42 (repeatable)",
+      "headers of every record: source=shop,trace=42 or 'source: shop' (repeatable)",
       parseHeaders,
     )
     .option(
@@ -231,11 +244,13 @@ export function produceCommand(context: CommandContext): Command {
         .default(1_000, "1s"),
     )
     .action((topic: string, options: ProduceOptions) => produce(context, topic, options));
-  addLineOptions(command);
+  addFormatOptions(addLineOptions(command));
   addClientOptions(command, context);
   return addExamples(command, [
     "echo 'hello' | millrace produce greetings",
-    "millrace produce orders --file orders.csv -k , --compression gzip",
+    "echo '42:paid' | millrace produce orders -k : --compression gzip",
+    "millrace produce orders --file orders.csv -i csv --key-column id",
+    "millrace consume orders --json | millrace produce copy -i records",
     "millrace produce greetings      # type lines; exit ends",
     "millrace produce greetings --stream --interval 1s",
   ]);

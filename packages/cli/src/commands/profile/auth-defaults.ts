@@ -1,8 +1,9 @@
 // The user that commands log in as: from the environment, or from the profile, which names a file with the password. Never from
 // the command line, which every user of a machine can read.
 
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import type { Auth } from "@millrace/client-core";
+import { cleanPassword, readTextFileSync, TextError } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
 import type { Profile } from "./profile-file.js";
@@ -53,9 +54,10 @@ function readPassword(path: string): string {
   let text = "";
   try {
     mode = statSync(path).mode;
-    text = readFileSync(path, "utf8");
+    text = readTextFileSync(path);
   } catch (error) {
-    throw refusal(`The password's file ${path} cannot be read.`, undefined, error);
+    const why = error instanceof TextError ? `: ${error.message}` : "";
+    throw refusal(`The password's file ${path} cannot be read${why}.`, undefined, error);
   }
   if (process.platform !== "win32" && (mode & FOREIGN_MODE) !== 0) {
     throw refusal(
@@ -63,7 +65,7 @@ function readPassword(path: string): string {
       `\`chmod 600 ${path}\` keeps it yours.`,
     );
   }
-  return text.replace(/\r?\n$/, "");
+  return cleanPassword(text);
 }
 
 const refusal = (message: string, hint?: string, cause?: unknown): CliError =>

@@ -1,6 +1,7 @@
 // Which profile counts for a command line, and what options default to because of it. An explicit --profile beats
 // MILLRACE_BOOTSTRAP, which beats a profile that was chosen earlier.
 
+import { cleanEnvironment } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
 import type { CommandDefaults } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
@@ -68,7 +69,8 @@ function chooseProfile(argv: readonly string[], env: Environment): ChosenProfile
 }
 
 /** @throws CliError when the profile does not exist or its file cannot be understood */
-export function commandDefaults(argv: readonly string[], env: Environment): CommandDefaults {
+export function commandDefaults(argv: readonly string[], given: Environment): CommandDefaults {
+  const env = cleanEnvironment(given);
   const chosen = chooseProfile(argv, env);
   const fromProfile =
     chosen?.profile.bootstrap === undefined

@@ -4,6 +4,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
+import { decodeText, parseJsonText } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
 
@@ -63,9 +64,9 @@ export function profilePath(env: Readonly<Record<string, string | undefined>>): 
 
 /** An absent file holds no profiles. @throws CliError when it cannot be understood */
 export function readProfileFile(path: string): ProfileFile {
-  let text: string;
+  let bytes: Uint8Array;
   try {
-    text = readFileSync(path, "utf8");
+    bytes = readFileSync(path);
   } catch (error) {
     if (error instanceof Error && "code" in error && isAbsent(error.code)) {
       return { current: undefined, profiles: {} };
@@ -73,7 +74,8 @@ export function readProfileFile(path: string): ProfileFile {
     throw error;
   }
   try {
-    return parseProfileFile(JSON.parse(text));
+    const text = decodeText(bytes);
+    return parseProfileFile(text.trim() === "" ? {} : parseJsonText(text));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new CliError(`${path} cannot be understood: ${why}.`, {
@@ -95,7 +97,11 @@ export function parseProfileFile(value: unknown): ProfileFile {
   if (!isObject(value) || !isObject(value["profiles"] ?? {})) {
     throw new Error('expected {"current": NAME, "profiles": {NAME: {...}}}');
   }
-  const { current, profiles = {} } = value;
+  const { current, profiles = {}, ...others } = value;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined && value["profiles"] === undefined) {
+    throw new Error(`there is no key ${JSON.stringify(unknown)}; profiles go inside "profiles"`);
+  }
   if (current !== undefined && typeof current !== "string") {
     throw new Error("current: expected the name of a profile");
   }

@@ -1,7 +1,7 @@
 // Whom the command line trusts when a broker speaks TLS, and what it shows: options, else the environment, else the profile.
 
-import { readFileSync } from "node:fs";
 import type { TlsTrust } from "@millrace/runtime/node";
+import { readTextFileSync } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
 import type { Profile } from "./profile-file.js";
@@ -61,7 +61,7 @@ function certificateIn({ env, option, profile }: TlsSources): TlsTrust | undefin
 function readPem(path: string, kind: string, what: string): string {
   let text = "";
   try {
-    text = readFileSync(path, "utf8");
+    text = readTextFileSync(path, { isLenient: true });
   } catch (error) {
     throw refusal(`${path}, which should hold ${what}, cannot be read.`, error);
   }

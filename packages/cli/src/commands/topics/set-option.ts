@@ -2,12 +2,13 @@
 // and a word about keys that change nothing.
 
 import type { Admin } from "@millrace/client-admin";
+import { plainSetting } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { isTopicConfigKey } from "@millrace/storage";
 import { type Command, Option } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
-import { collectKeyValue } from "../../parse.js";
+import { asArgument, collectKeyValue } from "../../parse.js";
 
 type Settings = Readonly<Record<string, string>>;
 
@@ -17,15 +18,21 @@ export interface SetOptions {
   readonly config?: Settings;
 }
 
+/** Collects the settings, with durations such as `7d` converted to the numbers that brokers take. */
+function collectSetting(text: string, previous: Settings = {}): Settings {
+  const [key = "", value = ""] = Object.entries(collectKeyValue(text))[0] ?? [];
+  return { ...previous, [key]: asArgument(() => plainSetting(key, value)) };
+}
+
 /** Kafka's tools say `--config`: it is taken, too, and shown nowhere. */
 export function addSetOption(command: Command): Command {
   return command
     .option(
       "-s, --set <key=value>",
-      "set a configuration key (repeatable); `millrace config describe --topics` lists them",
-      collectKeyValue,
+      "set a configuration key, such as retention.ms=7d (repeatable); `millrace config describe --topics` lists them",
+      collectSetting,
     )
-    .addOption(new Option("-c, --config <key=value>").argParser(collectKeyValue).hideHelp());
+    .addOption(new Option("-c, --config <key=value>").argParser(collectSetting).hideHelp());
 }
 
 export const settingsOf = ({ config, set }: SetOptions): Settings => ({ ...config, ...set });

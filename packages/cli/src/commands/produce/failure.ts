@@ -1,0 +1,58 @@
+// The report of a `produce` that ended early: the line, the cause, and what is stored.
+
+import { isMillraceError } from "@millrace/protocol";
+import { CliError } from "../../cli-error.js";
+import { describeError } from "../../describe-error.js";
+import { counted } from "../../terminal/numbers.js";
+import type { FailedLine, LineSender } from "./line-sender.js";
+
+type Outcome = Pick<LineSender, "acknowledged" | "failures" | "lastLine">;
+
+/** `line 2`, or `lines 2-5, 9`. */
+function lineList(failures: readonly FailedLine[]): string {
+  const ranges: { readonly first: number; last: number }[] = [];
+  for (const line of failures.map((failure) => failure.line).sort((a, b) => a - b)) {
+    const range = ranges.at(-1);
+    if (range?.last === line - 1) {
+      range.last = line;
+    } else {
+      ranges.push({ first: line, last: line });
+    }
+  }
+  const texts = ranges.map(({ first, last }) => (first === last ? first : `${first}-${last}`));
+  return `${failures.length === 1 ? "line" : "lines"} ${texts.join(", ")}`;
+}
+
+/** Says which lines are stored, so that the user can send exactly the others. */
+export function storedText({ acknowledged, failures, lastLine }: Outcome): string {
+  const refused = failures.filter(({ isDefinite }) => isDefinite);
+  const unanswered = failures.filter(({ isDefinite }) => !isDefinite);
+  if (acknowledged === 0 && unanswered.length === 0) {
+    return "Nothing was stored.";
+  }
+  return [
+    `Stored: ${counted(acknowledged, "record")}.`,
+    ...(refused.length === 0 ? [] : [`Not stored: ${lineList(refused)}.`]),
+    ...(unanswered.length === 0 ? [] : [`Stored or not: ${lineList(unanswered)}.`]),
+    `No record after that of line ${lastLine} was sent.`,
+  ].join(" ");
+}
+
+/** Returns the error for the first record that failed, else for `inputError`. */
+export function produceError(outcome: Outcome, inputError: unknown): CliError {
+  const [first] = outcome.failures.toSorted((a, b) => a.line - b.line);
+  const cause = first === undefined ? inputError : first.error;
+  const { code, exitCode, hint, message, cause: reason } = describeError(cause);
+  const isPartitionMissing =
+    isMillraceError(cause) && code === "INVALID_ARGUMENT" && "partition" in cause.details;
+  const advice = isPartitionMissing
+    ? "Add partitions to the topic, or let --repartition or --partition choose others."
+    : hint;
+  const place = first === undefined ? "" : `Line ${first.line}: `;
+  return new CliError(`${place}${message}${reason === undefined ? "" : `: ${reason}`}`, {
+    code,
+    exitCode,
+    hint: advice === undefined ? storedText(outcome) : `${storedText(outcome)} ${advice}`,
+    cause,
+  });
+}
