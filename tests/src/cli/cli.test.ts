@@ -249,7 +249,7 @@ describe("millrace and what goes wrong", () => {
       ["frobnicate"],
       ["topics", "list", "--frobnicate"],
       ["topics", "create"],
-      ["consume", "orders", "--from", "yesterday"],
+      ["consume", "orders", "--from", "05.03.2026"],
       ["consume", "orders", "--format", "%x"],
     ]) {
       expect(await run(parameters), parameters.join(" ")).toMatchObject({ code: 64, stdout: "" });

@@ -98,7 +98,7 @@ class Oddities {
   readonly #found = new Map<string, { count: number; readonly firstLine: number }>();
 
   count({ line, record }: InputRecord, bytes: Buffer, options: LinesOptions): void {
-    const { encoding, inputFormat, keySeparator } = options;
+    const { delimiter, encoding, inputFormat, keySeparator } = options;
     if (bytes.length === 0) {
       this.#add("empty", line);
     } else if (keySeparator !== undefined && record.key === null) {
@@ -110,7 +110,7 @@ class Oddities {
         line,
       );
     }
-    if (encoding === undefined && !isUtf8(bytes)) {
+    if (encoding === undefined && delimiter === undefined && !isUtf8(bytes)) {
       this.#add("not in UTF-8, sent as bytes (--encoding converts text)", line);
     }
   }

@@ -26,13 +26,14 @@ import {
   parsePositiveCount,
   parseSeparator,
 } from "../../parse.js";
+import { jsonLine } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
 import type { Waiting } from "../../terminal/waiting.js";
 import { watchDelivery } from "./delivery-lookout.js";
 import { produceError, storedText } from "./failure.js";
 import { addFormatOptions, checkInputOptions, type InputOptions, readInput } from "./input.js";
-import type { InputRecord } from "./input-line.js";
+import type { InputRecord, Note } from "./input-line.js";
 import { produceInteractively } from "./interactive.js";
 import { lineToRecord } from "./line-record.js";
 import { LineSender } from "./line-sender.js";
@@ -55,11 +56,20 @@ type Source = (
   topic: TopicMetadata,
 ) => Promise<Omit<ProduceResult, "seconds" | "topic"> | undefined>;
 
+/** With --json, standard error has lines of JSON only. */
+function noteOf({ terminal }: CommandContext, { json }: OutputOptions): Note {
+  return (text) => terminal.note(json ? jsonLine({ note: text }) : `note: ${text}`);
+}
+
 /** @throws CliError that names the line that failed, and says what is stored */
 async function sendAll(
   { signal, terminal }: CommandContext,
   sender: LineSender,
-  input: { readonly records: AsyncIterable<InputRecord>; readonly max: number | undefined },
+  input: {
+    readonly records: AsyncIterable<InputRecord>;
+    readonly max: number | undefined;
+    readonly note: Note;
+  },
 ): Promise<void> {
   const { max = Number.POSITIVE_INFINITY } = input;
   const progress = new Progress({
@@ -85,7 +95,7 @@ async function sendAll(
   progress.stop();
   if (inputError !== undefined || sender.failures.length > 0) {
     if (signal.aborted) {
-      terminal.note(storedText(sender));
+      input.note(storedText(sender));
     }
     throw produceError(sender, inputError);
   }
@@ -133,12 +143,12 @@ function chooseSource(
       return undefined;
     };
   }
-  const note = (text: string): void => terminal.note(`note: ${text}`);
+  const note = noteOf(context, options);
   return async (producer, metadata) => {
     const sender = new LineSender(producer, metadata);
     const input = file?.createReadStream() ?? terminal.streams.stdin;
     const records = readInput(untilAborted(input, signal), record, note);
-    await sendAll(context, sender, { records, max: options.max });
+    await sendAll(context, sender, { records, max: options.max, note });
     return sender;
   };
 }
@@ -154,7 +164,7 @@ async function produce(
   }
   checkInputOptions({ ...options, topic });
   for (const { key } of options.headers?.filter(({ value }) => value === null) ?? []) {
-    context.terminal.note(`note: the header ${quoteInput(key)} has no value.`);
+    noteOf(context, options)(`the header ${quoteInput(key)} has no value.`);
   }
   const isFile = options.file !== undefined && options.file !== "-";
   const file = isFile ? await open(options.file ?? "") : undefined;
