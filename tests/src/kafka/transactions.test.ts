@@ -132,3 +132,19 @@ it("makes one invoice of each order, while the broker is killed", async () => {
   await done;
   expect(await invoices()).toEqual(orders);
 });
+
+it("keeps the last stable offset inside a log that is trimmed in an open transaction", async () => {
+  const transaction = await (await producer("billing-0")).transaction();
+  await transaction.send({ topic: "invoices", messages: [..."abc"].map((value) => ({ value })) });
+  await broker
+    .client()
+    .admin()
+    .deleteRecords("invoices", [{ partition: 0, beforeOffset: 2 }]);
+  const admin = kafka.admin();
+  await admin.connect();
+  open.push(() => admin.disconnect());
+  expect(await admin.fetchTopicOffsets("invoices")).toMatchObject([{ low: "2", high: "2" }]);
+  expect(await invoices()).toEqual([]);
+  await transaction.commit();
+  await expect.poll(invoices).toEqual(["c"]);
+});

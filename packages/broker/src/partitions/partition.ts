@@ -150,10 +150,12 @@ export class Partition {
 
   /**
    * All transactions that began below it have ended. A marker counts before it is durable: the coordinator's decision is, and
-   * the marker comes again until it is.
+   * the marker comes again until it is. A transaction whose first records were deleted holds it at
+   * the log start, as in Kafka.
    */
   get lastStableOffset(): number {
-    return Math.min(this.highWatermark, this.log.producers.transactions.firstOpenOffset);
+    const { firstOpenOffset } = this.log.producers.transactions;
+    return Math.min(this.highWatermark, Math.max(firstOpenOffset, this.logStartOffset));
   }
 
   /** Readers see everything below: only what is committed, or all records. */
