@@ -18,6 +18,7 @@ it.each([
   ["remote.storage.enable", "false", "false"],
   ["retention.bytes", "-2", "-2"],
   ["retention.ms", " +01000 ", "1000"],
+  ["retention.ms", "0000000000000000000001000", "1000"],
   ["unclean.leader.election.enable", "False", "false"],
 ])("%s takes %j as Kafka does, and stores %j", (key, value, stored) => {
   expect(topicConfigProblem(key, value)).toBeUndefined();

@@ -27,7 +27,7 @@ export function parseValue(key: TopicConfigKey, text: string): ParsedValue {
 }
 
 function parseInteger({ min, max }: IntegerKey, value: string): ParsedValue {
-  if (!/^[+-]?\d{1,19}$/.test(value)) {
+  if (!/^[+-]?0{0,100}\d{1,19}$/.test(value)) {
     return { expected: "a whole number" };
   }
   const integer = BigInt(value);
