@@ -225,10 +225,17 @@ export interface ListenOptions {
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code: "ADDRESS_IN_USE" | "ADDRESS_NOT_AVAILABLE" | "PERMISSION_DENIED" | "OTHER";
+  /** The port that could not be bound, if the runtime reports it. */
+  readonly port: number | undefined;
 
-  constructor(code: ListenError["code"], message: string, options?: { cause?: unknown }) {
+  constructor(
+    code: ListenError["code"],
+    message: string,
+    options?: { cause?: unknown; port?: number },
+  ) {
     super(message, options);
     this.code = code;
+    this.port = options?.port;
   }
 }
 

@@ -49,6 +49,15 @@ describe("millrace start", () => {
     expect(result.stderr).toContain("--port N --data-dir DIR");
   });
 
+  it("names the listener whose port is in use", async () => {
+    const listener = `outside:${new URL(broker.url).port}=ws://localhost:29092`;
+    const place = ["--port", "0", "--data-dir", join(directory, "listener")];
+    const result = await millrace(["start", ...place, "--listener", listener]);
+    expect(result.code).toBe(69);
+    expect(result.stderr).toContain("--listener");
+    expect(result.stderr).not.toContain("--port");
+  });
+
   it("does not take another program at its port for a broker", async () => {
     const other = createServer((socket) => socket.end("hello\n"));
     await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));

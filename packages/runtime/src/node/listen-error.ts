@@ -24,6 +24,7 @@ export function bind(
       reject(
         new ListenError(code, `cannot listen on ${host}:${port}: ${error.message}`, {
           cause: error,
+          port,
         }),
       );
     };

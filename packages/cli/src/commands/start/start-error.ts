@@ -9,18 +9,31 @@ const ANSWER_TIMEOUT_MS = 1_000;
 
 export async function startError(error: unknown, settings: ServerSettings): Promise<CliError> {
   const described = describeError(error);
-  const isTaken = error instanceof ListenError && error.code === "ADDRESS_IN_USE";
-  const running = isTaken ? await runningBroker(settings) : undefined;
-  const hint =
-    running === undefined
-      ? described.hint
-      : "Use that one, or start another beside it, with a port and a directory of its own: --port N --data-dir DIR";
-  return new CliError(running ?? described.message, {
+  const taken = await takenPort(error, settings);
+  return new CliError(taken?.message ?? described.message, {
     code: described.code,
     exitCode: serverExitCodeOf(error),
-    hint: described.code === "UNEXPECTED" ? undefined : hint,
+    hint: described.code === "UNEXPECTED" ? undefined : (taken?.hint ?? described.hint),
     cause: error,
   });
+}
+
+/** Returns a more precise text when a listener's port is taken, or a broker has the main port. */
+async function takenPort(
+  error: unknown,
+  settings: ServerSettings,
+): Promise<{ readonly message?: string; readonly hint: string } | undefined> {
+  if (!(error instanceof ListenError) || error.code !== "ADDRESS_IN_USE") {
+    return undefined;
+  }
+  const { listeners = [], port = serverDefaults.port } = settings;
+  if (listeners.length > 0 && error.port !== port) {
+    return { hint: "Another program listens there; choose another port in --listener." };
+  }
+  const message = await runningBroker(settings);
+  const hint =
+    "Use that one, or start another beside it, with a port and a directory of its own: --port N --data-dir DIR";
+  return message === undefined ? undefined : { message, hint };
 }
 
 /** Undefined when something else has the port. */
