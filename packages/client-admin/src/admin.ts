@@ -272,13 +272,13 @@ export class Admin implements AsyncDisposable {
   /** How far the group is behind, in each partition that it reads or has read. @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
   async groupLag(
     groupId: string,
-    options: CallOptions = {},
+    options: progress.GroupLagOptions = {},
   ): Promise<readonly progress.GroupLag[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return progress.groupLag(
       this.#open,
       id,
-      readCallOptions(this.#context, options, takes.callOptions),
+      readCallOptions(this.#context, options, takes.groupLagOptions),
     );
   }
 

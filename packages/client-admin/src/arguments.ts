@@ -180,6 +180,7 @@ export const groupTarget: Rule<GroupTarget> = (value, name) => {
   }
   return target.by === undefined ? { offset: target.offset ?? 0 } : { by: target.by };
 };
+export const groupLagOptions = { ...callOptions, allowOffline: optional(trueOrFalse) };
 export const groupMoveOptions = { ...listOffsetsOptions, topic: optional(topicName) };
 
 export const groupOffsets = listOf(

@@ -2,7 +2,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
-import type { AdminContext, CallOptions } from "./item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 import { listOffsets, type OffsetSpec } from "./partition-offsets.js";
 
 /** How far a group is behind in one partition. */
@@ -18,6 +18,14 @@ export interface GroupLag {
   readonly memberId: string | null;
   /** What the consumer stored beside the offset; null: nothing. */
   readonly metadata: string | null;
+  /** Set with `allowOffline`: the partition has no leader, so `endOffset` and `lag` are lower bounds. */
+  readonly isOffline?: true;
+}
+
+/** Options of `Admin.groupLag`. */
+export interface GroupLagOptions extends CallOptions {
+  /** Marks partitions without a leader as `isOffline`. By default the call waits for their leaders. */
+  readonly allowOffline?: boolean | undefined;
 }
 
 /** Where to move a group. `{ by }`: this many records back (negative) or on from where it is. */
@@ -45,7 +53,7 @@ export interface GroupMove {
 export async function groupLag(
   context: AdminContext,
   groupId: string,
-  options: CallOptions,
+  options: GroupLagOptions,
 ): Promise<readonly GroupLag[]> {
   const group = await describeGroup(context, groupId, options);
   const offsets = await listGroupOffsets(context, groupId, options);
@@ -61,26 +69,31 @@ export async function groupLag(
     ...offsets.map(({ topic }) => topic),
     ...group.members.flatMap(({ partitions }) => partitions.map(({ topic }) => topic)),
   ]);
+  const findRanges = options.allowOffline === true ? rangesWithOffline : rangesOf;
   const rows: GroupLag[] = [];
   for (const topic of [...topics].sort()) {
-    const ends = await rangesOf(context, { topic }, options);
-    for (const { end, partition, start } of ends) {
+    for (const range of await findRanges(context, { topic }, options)) {
+      const { partition } = range;
       const known = offsets.find((each) => each.topic === topic && each.partition === partition);
       const memberId = owners.get(`${topic}-${partition}`) ?? null;
       if (known !== undefined || memberId !== null) {
-        rows.push({
-          topic,
-          partition,
-          committedOffset: known?.offset ?? null,
-          endOffset: end,
-          lag: Math.max(0, end - Math.max(start, known?.offset ?? start)),
-          memberId,
-          metadata: known?.metadata ?? null,
-        });
+        const metadata = known?.metadata ?? null;
+        rows.push({ topic, partition, ...lagIn(range, known?.offset ?? null), memberId, metadata });
       }
     }
   }
   return rows;
+}
+
+function lagIn(
+  { end, isOffline, start }: PartitionRange,
+  committedOffset: Offset | null,
+): Pick<GroupLag, "committedOffset" | "endOffset" | "lag" | "isOffline"> {
+  if (isOffline) {
+    return { committedOffset, endOffset: committedOffset ?? 0, lag: 0, isOffline };
+  }
+  const lag = Math.max(0, end - Math.max(start, committedOffset ?? start));
+  return { committedOffset, endOffset: end, lag };
 }
 
 export async function planGroupMove(
@@ -113,6 +126,31 @@ interface PartitionRange {
   readonly partition: number;
   readonly start: Offset;
   readonly end: Offset;
+  /** The partition has no leader; `start` and `end` are 0. */
+  readonly isOffline?: true;
+}
+
+/** A leader that has just died is still in the metadata. Each further attempt waits twice as long. */
+const FIRST_ATTEMPT_MS = 1_000;
+
+/** Asks only the partitions that have a leader. */
+function rangesWithOffline(
+  context: AdminContext,
+  { topic }: { readonly topic: string },
+  options: CallOptions,
+): Promise<readonly PartitionRange[]> {
+  const { metadata } = context.client;
+  return call(context, options, async ({ number, signal, timeoutMs }) => {
+    await metadata.refresh([topic], { signal });
+    const { partitions: all } = await metadata.topic(topic, { signal });
+    const partitions = all.filter(({ leaderId }) => leaderId >= 0).map((led) => led.partition);
+    const limit = { signal, timeoutMs: Math.min(timeoutMs, FIRST_ATTEMPT_MS * 2 ** number) };
+    const ranges = await rangesOf(context, { topic, partitions }, limit);
+    const found = new Map(ranges.map((range) => [range.partition, range]));
+    return all.map(
+      ({ partition }) => found.get(partition) ?? { partition, start: 0, end: 0, isOffline: true },
+    );
+  });
 }
 
 async function rangesOf(

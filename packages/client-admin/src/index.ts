@@ -25,7 +25,13 @@ export type {
   ResourceChange,
 } from "./configs.js";
 // Consumer groups
-export type { GroupLag, GroupMove, GroupMoveOptions, GroupTarget } from "./group-progress.js";
+export type {
+  GroupLag,
+  GroupLagOptions,
+  GroupMove,
+  GroupMoveOptions,
+  GroupTarget,
+} from "./group-progress.js";
 export type {
   GroupDescription,
   GroupListing,

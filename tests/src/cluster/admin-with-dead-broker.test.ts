@@ -127,3 +127,26 @@ it("answers every admin call after the controller is killed", async () => {
   }
   expect(failures).toEqual([]);
 });
+
+it("reports a group's lag while one of its partitions has no leader", async () => {
+  await using cluster = await createTestCluster();
+  const client = cluster.client();
+  const admin = client.admin({ timeoutMs: 30_000 });
+  await admin.createTopic("t", { partitions: 3, replicationFactor: 1 });
+  const places = [0, 1, 2].map((partition) => ({ topic: "t", partition }));
+  await client.producer().send([...places, ...places].map((place) => ({ ...place, value: "x" })));
+  await admin.alterGroupOffsets(
+    "g",
+    places.map((place) => ({ ...place, offset: 1 })),
+  );
+  await cluster.inSync("__consumer_offsets");
+  await (await cluster.leader("t", 1)).kill();
+
+  const online = { committedOffset: 1, endOffset: 2, lag: 1 };
+  expect(await admin.groupLag("g", { allowOffline: true })).toMatchObject([
+    online,
+    { partition: 1, committedOffset: 1, lag: 0, isOffline: true },
+    online,
+  ]);
+  await refused(admin.groupLag("g", { timeoutMs: 1_000 }), "LEADER_NOT_AVAILABLE");
+});
