@@ -13,7 +13,8 @@ import { dirname, join } from "node:path";
 import { pipeline } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { Millrace } from "../apps/sdk/dist/index.js";
-import { ClusterClient, scramKeys } from "../packages/client-core/dist/index.js";
+import { ClusterClient } from "../packages/client-core/dist/index.js";
+import { passwordKeys } from "../packages/client-core/dist/internal/index.js";
 import { createCertificate, createNodeRuntime } from "../packages/runtime/dist/node/index.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -34,11 +35,6 @@ const config = {
 
 /** What Millrace does not do (yet), by the words of a failed test. The first that fits counts. */
 const reasons = [
-  ["SCRAM-SHA-512", /requested SASL mechanism|SCRAM 512/],
-  [
-    "markers of transactions, and what was rolled back",
-    /transaction|txn|control batch|producer (id|epoch)|group coordinator/i,
-  ],
   ["a broker's configuration while it runs", /alter broker configs/],
   ["resets are kept as offsets, not as -1 or -2", /resetOffsets|resolvedOffsets/],
   ["what Kafka 4 has no more", /ListOffsets v0|max timestamp difference|describeConfigs/],
@@ -94,10 +90,11 @@ async function createUsers() {
   const runtime = createNodeRuntime();
   const cluster = new ClusterClient({ runtime, bootstrap: `ws://127.0.0.1:${ports[0]}` });
   for (const [name, password] of Object.entries(users)) {
-    const salting = { salt: runtime.random.fill(new Uint8Array(16)), iterations: 10_000 };
-    const { serverKey, storedKey } = await scramKeys(runtime.compute, password, salting);
-    const verifier = { ...salting, serverKey, storedKey };
-    await cluster.request("any", "alterUsers", { users: [{ name, change: "create", verifier }] });
+    const { verifier } = await passwordKeys(runtime, password);
+    // The suite's SCRAM user has another password for each mechanism.
+    const { sha512 } = await passwordKeys(runtime, password.replace("=256", "=512"));
+    const user = { name, change: "create", verifier, sha512 };
+    await cluster.request("any", "alterUsers", { users: [user] });
   }
   await cluster.close();
 }

@@ -3,7 +3,9 @@
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { scramKeys, toBase64 } from "@millrace/client-core";
+import { verifierToKeep } from "@millrace/broker/internal";
+import { toBase64 } from "@millrace/client-core";
+import { passwordKeys } from "@millrace/client-core/internal";
 import { type ClusterMetadata, userNames } from "@millrace/controller";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 
@@ -14,8 +16,6 @@ export interface FirstUser {
 }
 
 const USERNAME = "admin";
-const ITERATIONS = 10_000;
-const SALT_BYTES = 16;
 /** 144 bits: nothing that anybody could guess. */
 const PASSWORD_BYTES = 18;
 
@@ -35,14 +35,8 @@ export async function createFirstUser(
   }
   const drawn = toBase64(random.fill(new Uint8Array(PASSWORD_BYTES)));
   const password = drawn.replaceAll("+", "-").replaceAll("/", "_");
-  const salting = { salt: random.fill(new Uint8Array(SALT_BYTES)), iterations: ITERATIONS };
-  const { serverKey, storedKey } = await scramKeys(compute, password, salting);
-  const verifier = {
-    salt: toBase64(salting.salt),
-    iterations: ITERATIONS,
-    storedKey: toBase64(storedKey),
-    serverKey: toBase64(serverKey),
-  };
+  const keys = await passwordKeys({ compute, random }, password);
+  const verifier = verifierToKeep(keys.verifier, keys.sha512);
   const change = known.includes(USERNAME) ? "setPassword" : "create";
   const [created] = await controller.submit("alterUsers", {
     users: [{ name: USERNAME, change, verifier }],

@@ -6,17 +6,13 @@ import {
   type Rule,
   readArgument,
   refusal,
-  scramKeys,
   textOf,
 } from "@millrace/client-core";
+import { passwordKeys } from "@millrace/client-core/internal";
 import { isMillraceError, type RequestOf } from "@millrace/protocol";
 import { callOptions } from "./arguments.js";
 import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
-
-/** Of PBKDF2: each login costs a client some milliseconds, and each guess at a stolen verifier the same. */
-const ITERATIONS = 10_000;
-const SALT_BYTES = 16;
 
 /** One of the cluster's users. */
 export interface UserListing {
@@ -98,8 +94,12 @@ export class UserAdmin {
     const context = this.#context();
     const name = readArgument(user.name, "name", userName);
     const given = readCallOptions(this.#context(), options, callOptions);
-    const verifier = user.change === "delete" ? null : await this.#verifierOf(user.password);
-    const change: Change = { name, change: user.change, verifier };
+    const { runtime } = context.client;
+    const keys =
+      user.change === "delete"
+        ? { verifier: null }
+        : await passwordKeys(runtime, readArgument(user.password, "password", newPassword));
+    const change: Change = { name, change: user.change, ...keys };
     await call(context, given, async (attempt) => {
       const request = { users: [change] };
       const { body } = await context.client.request("any", "alterUsers", request, attempt);
@@ -110,14 +110,6 @@ export class UserAdmin {
         }
       }
     });
-  }
-
-  async #verifierOf(password: unknown): Promise<NonNullable<Change["verifier"]>> {
-    const checked = readArgument(password, "password", newPassword);
-    const { compute, random } = this.#context().client.runtime;
-    const salting = { salt: random.fill(new Uint8Array(SALT_BYTES)), iterations: ITERATIONS };
-    const { serverKey, storedKey } = await scramKeys(compute, checked, salting);
-    return { ...salting, serverKey, storedKey };
   }
 }
 

@@ -35,6 +35,12 @@ export interface Compute {
   hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array | Promise<Uint8Array>;
   /** PBKDF2 with HMAC-SHA-256 (RFC 8018): 32 bytes of a password, at the price of `iterations`. */
   pbkdf2Sha256(password: Uint8Array, salt: Uint8Array, iterations: number): Promise<Uint8Array>;
+  /** The same three with SHA-512: 64 bytes. Without them a new password serves SCRAM-SHA-256 only. */
+  readonly sha512?: {
+    readonly digest: (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>;
+    readonly hmac: (key: Uint8Array, message: Uint8Array) => Uint8Array | Promise<Uint8Array>;
+    readonly pbkdf2: Compute["pbkdf2Sha256"];
+  };
 }
 
 /** What brokers need besides. */
@@ -45,5 +51,6 @@ export interface ServerCompute extends Compute {
   readonly sha512?: {
     readonly digest: (bytes: Uint8Array) => Uint8Array;
     readonly hmac: (key: Uint8Array, message: Uint8Array) => Uint8Array;
+    readonly pbkdf2: Compute["pbkdf2Sha256"];
   };
 }

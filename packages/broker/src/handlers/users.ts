@@ -13,19 +13,23 @@ export const describeUsers: Handler<"describeUsers"> = (broker) => ({
 type WireVerifier = RequestOf<"createToken">["verifier"];
 
 /** In base64, as the metadata have it. */
-export const verifierToKeep = (verifier: WireVerifier): PasswordVerifier => ({
+export const verifierToKeep = (
+  verifier: WireVerifier,
+  sha512?: WireVerifier,
+): PasswordVerifier => ({
   salt: toBase64(verifier.salt),
   iterations: verifier.iterations,
   storedKey: toBase64(verifier.storedKey),
   serverKey: toBase64(verifier.serverKey),
+  ...(sha512 && { sha512: verifierToKeep(sha512) }),
 });
 
 export const alterUsers: Handler<"alterUsers"> = async (broker, request, { connection }) => {
   assertNoToken(connection);
-  const users = request.users.map(({ change, name, verifier }) => ({
+  const users = request.users.map(({ change, name, sha512, verifier }) => ({
     name,
     change,
-    verifier: verifier && verifierToKeep(verifier),
+    verifier: verifier && verifierToKeep(verifier, sha512),
   }));
   const altered = await broker.controller.submit("alterUsers", { users });
   return { body: { users: altered.map((user) => ({ name: user.name, ...wireResult(user) })) } };

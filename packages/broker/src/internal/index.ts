@@ -3,3 +3,4 @@
  * @packageDocumentation
  */
 export { effectiveBrokerConfig } from "../broker-config.js";
+export { verifierToKeep } from "../handlers/users.js";

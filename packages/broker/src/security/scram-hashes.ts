@@ -1,4 +1,4 @@
-// The hash functions of the two SCRAM mechanisms. Millrace's own clients use SHA-256 only.
+// The hash functions of the two SCRAM mechanisms. Millrace's own clients log in by SHA-256.
 
 import { SCRAM_MECHANISM } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";

@@ -9,6 +9,7 @@ export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";
 export { plainSetting } from "./duration-settings.js";
 export { InputError, quoteInput } from "./input-error.js";
+export { type PasswordKeys, passwordKeys } from "./password-keys.js";
 export {
   type DecodedRecord,
   decodeRecordLine,

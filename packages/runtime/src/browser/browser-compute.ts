@@ -74,36 +74,39 @@ function subtle(): SubtleCrypto {
   return crypto.subtle;
 }
 
+/** Returns the functions of one SHA-2 hash. */
+const sha2 = (bits: 256 | 512): NonNullable<Compute["sha512"]> => ({
+  async digest(bytes) {
+    return new Uint8Array(await subtle().digest(`SHA-${bits}`, bytes as BufferSource));
+  },
+  async hmac(key, message) {
+    const algorithm = { name: "HMAC", hash: `SHA-${bits}` };
+    const crypto = subtle();
+    const imported = await crypto.importKey("raw", key as BufferSource, algorithm, false, ["sign"]);
+    return new Uint8Array(await crypto.sign("HMAC", imported, message as BufferSource));
+  },
+  async pbkdf2(password, salt, iterations) {
+    const crypto = subtle();
+    const given = password as BufferSource;
+    const key = await crypto.importKey("raw", given, "PBKDF2", false, ["deriveBits"]);
+    const hash = `SHA-${bits}`;
+    const algorithm = { name: "PBKDF2", hash, salt: salt as BufferSource, iterations };
+    return new Uint8Array(await crypto.deriveBits(algorithm, key, bits));
+  },
+});
+const sha256 = sha2(256);
+
 class BrowserCompute implements Compute {
   readonly codecs: readonly CompressionCodec[];
   readonly crc32c = crc32c;
+  readonly sha256 = sha256.digest;
+  readonly hmacSha256 = sha256.hmac;
+  readonly pbkdf2Sha256 = sha256.pbkdf2;
+  readonly sha512 = sha2(512);
   readonly #hasGzip = "CompressionStream" in globalThis && "DecompressionStream" in globalThis;
 
   constructor() {
     this.codecs = this.#hasGzip ? ["none", "gzip", "snappy", "lz4"] : ["none", "snappy", "lz4"];
-  }
-
-  async sha256(bytes: Uint8Array): Promise<Uint8Array> {
-    return new Uint8Array(await subtle().digest("SHA-256", bytes as BufferSource));
-  }
-
-  async hmacSha256(key: Uint8Array, message: Uint8Array): Promise<Uint8Array> {
-    const algorithm = { name: "HMAC", hash: "SHA-256" };
-    const crypto = subtle();
-    const imported = await crypto.importKey("raw", key as BufferSource, algorithm, false, ["sign"]);
-    return new Uint8Array(await crypto.sign("HMAC", imported, message as BufferSource));
-  }
-
-  async pbkdf2Sha256(
-    password: Uint8Array,
-    salt: Uint8Array,
-    iterations: number,
-  ): Promise<Uint8Array> {
-    const crypto = subtle();
-    const given = password as BufferSource;
-    const key = await crypto.importKey("raw", given, "PBKDF2", false, ["deriveBits"]);
-    const algorithm = { name: "PBKDF2", hash: "SHA-256", salt: salt as BufferSource, iterations };
-    return new Uint8Array(await crypto.deriveBits(algorithm, key, 256));
   }
 
   async compress(codec: CompressionCodec, bytes: Uint8Array): Promise<Uint8Array> {

@@ -103,6 +103,11 @@ class NodeCompute implements ServerCompute {
     digest: (bytes: Uint8Array): Uint8Array => plain(createHash("sha512").update(bytes).digest()),
     hmac: (key: Uint8Array, message: Uint8Array): Uint8Array =>
       plain(createHmac("sha512", key).update(message).digest()),
+    pbkdf2: async (
+      password: Uint8Array,
+      salt: Uint8Array,
+      iterations: number,
+    ): Promise<Uint8Array> => plain(await derive(password, salt, iterations, 64, "sha512")),
   };
   readonly #zstd: NodeZstd | undefined;
   #compressor: Promise<ZstdCompressor> | undefined;

@@ -40,6 +40,8 @@ export const sha512 = {
     new Uint8Array(createHash("sha512").update(bytes).digest()),
   hmac: (key: Uint8Array, message: Uint8Array): Uint8Array =>
     new Uint8Array(createHmac("sha512", key).update(message).digest()),
+  pbkdf2: async (password: Uint8Array, salt: Uint8Array, iterations: number): Promise<Uint8Array> =>
+    new Uint8Array(pbkdf2Sync(password, salt, iterations, 64, "sha512")),
 };
 
 export const pbkdf2Sha256 = (
