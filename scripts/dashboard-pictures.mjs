@@ -165,7 +165,7 @@ function keepSending(producer, flights) {
 
 const wide = { width: 1280, height: 800 };
 const views = [
-  { name: "overview", hash: "#/", size: { width: 1280, height: 900 }, waitMs: 45_000 },
+  { name: "overview", hash: "#/", size: { width: 1280, height: 1200 }, waitMs: PAST_MS },
   {
     name: "records",
     hash: "#/topics/flights?q=delay%3E120",
@@ -176,7 +176,11 @@ const views = [
   {
     name: "group",
     hash: "#/groups/delays",
-    act: (page) => page.getByRole("button", { name: "Move…" }).click(),
+    act: async (page) => {
+      await page.getByRole("button", { name: "Reset offsets…" }).click();
+      await page.getByRole("combobox").selectOption("time");
+      await page.getByLabel("Time", { exact: true }).fill("45 min");
+    },
   },
   { name: "dead-letters", hash: "#/dead-letters", size: { width: 1280, height: 560 } },
   { name: "cluster", hash: "#/cluster", theme: "dark", size: { width: 1280, height: 420 } },
@@ -229,7 +233,6 @@ try {
     }
   })();
   const stop = keepSending(producer, flights);
-  await sleep(PAST_MS);
   await takePictures(`http://127.0.0.1:${port}`);
   stop();
   await follower.close();

@@ -3,7 +3,7 @@
 import type { TimestampMs } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";
-import { Consumer } from "./consumer.js";
+import { firstRecords } from "./first-records.js";
 
 /** Where a record is. */
 export interface RecordPlace {
@@ -21,22 +21,8 @@ export async function recordTimes(
   places: readonly RecordPlace[],
   signal: AbortSignalLike,
 ): Promise<ReadonlyMap<string, TimestampMs>> {
-  const times = new Map<string, TimestampMs>();
-  if (places.length === 0) {
-    return times;
-  }
-  await using consumer = new Consumer({
-    client,
-    partitions: places,
-    maxPartitionBytes: 1,
-    onCorrupt: "skip",
-  });
-  for await (const { partition, timestamp, topic } of consumer.records({ signal })) {
-    times.set(`${topic}-${partition}`, timestamp);
-    consumer.pause([{ topic, partition }]);
-    if (times.size === places.length) {
-      break;
-    }
-  }
-  return times;
+  const records = await firstRecords(client, places, signal);
+  return new Map(
+    [...records].flatMap(([name, record]) => (record ? [[name, record.timestamp]] : [])),
+  );
 }

@@ -3,7 +3,7 @@
 
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
-import { Millrace } from "millrace";
+import { Millrace, partitionForKey } from "millrace";
 import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
@@ -54,6 +54,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     report.check("a topic is created, and a record sent, with the page alone", true);
     await findByKey(page, client);
     report.check("a record is found by its key, and by a word in its value", true);
+    await findElsewhere(page, client, base);
+    report.check("a key is found outside its usual partition, and a 64-bit id exactly", true);
     await watchLive(page, client);
     report.check("a record that arrives is shown at once", true);
     const { group, moved } = await moveGroup(page, client, look);
@@ -128,6 +130,21 @@ async function findByKey(page: Page, client: Millrace): Promise<void> {
   await page.keyboard.press("Escape");
 }
 
+async function findElsewhere(page: Page, client: Millrace, base: string): Promise<void> {
+  await client.admin().createTopic("ids", { partitions: 3 });
+  const partition = (partitionForKey(new TextEncoder().encode("user-0"), 3) + 1) % 3;
+  const ids = ["9007199254740992", "9007199254740993"];
+  const values = ids.map((id) => `{"größe":${id}}`);
+  await client
+    .producer()
+    .send(values.map((value) => ({ topic: "ids", partition, key: "user-0", value })));
+  await page.goto(`${base}/#/topics/ids?key=user-0&q=${encodeURIComponent(`größe=${ids[1]}`)}`);
+  await page.getByText("1 shown, 2 of 2 read; partitions 0–2 complete").waitFor();
+  await page.getByRole("button", { name: ids[1] as string }).waitFor();
+  await page.goto(`${base}/#/topics/orders`);
+  await page.getByRole("heading", { name: "orders" }).waitFor();
+}
+
 async function watchLive(page: Page, client: Millrace): Promise<void> {
   await page.getByLabel("Search in values, keys and headers").fill("");
   await page.getByLabel("Show", { exact: true }).selectOption("live");
@@ -163,11 +180,17 @@ async function moveGroup(
   await consumer.close();
   await page.getByRole("link", { name: "Groups" }).first().click();
   await page.getByRole("link", { name: group }).click();
-  await page.getByRole("button", { name: "Move…" }).click();
+  await page.getByRole("button", { name: "Reset offsets…" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("combobox").selectOption("time");
+  await dialog.getByLabel("Time", { exact: true }).fill("05.03.2020");
+  await dialog.getByRole("alert").getByText("2020-03-05 or 2020-05-03").waitFor();
+  await dialog.getByLabel("Pick a date and time").fill("2020-03-05T09:30");
+  await dialog.getByText(/from 2020-03-05 09:30:00\.000 UTC/).waitFor();
   await page.getByText("again").first().waitFor();
   await look();
-  await page.getByRole("button", { name: /^Move it in/ }).click();
-  await page.getByText("was moved").waitFor();
+  await page.getByRole("button", { name: /^Reset offsets in/ }).click();
+  await page.getByText("were reset").waitFor();
   const offsets = await client.admin().listGroupOffsets(group);
   return { group, moved: offsets.reduce((sum, { offset }) => sum + offset, 0) };
 }
@@ -190,10 +213,14 @@ async function replayDeadLetter(
   );
   await run;
   await consumer.close();
-  await page.getByRole("link", { name: "Dead letters" }).click();
+  await page.getByRole("link", { name: "Overview", exact: true }).click();
+  await page.getByRole("link", { name: "Group mailer has no members" }).waitFor();
+  await page.getByRole("heading", { name: "Lag in records" }).waitFor();
+  await look();
+  await page.getByRole("link", { name: "payments-dead has 1 open dead letter" }).click();
   await page.getByText("gateway timeout").first().waitFor();
   await look();
-  await page.getByRole("button", { name: "Send 1 again" }).click();
+  await page.getByRole("button", { name: "Replay 1" }).click();
   await page.getByText("Nothing is waiting here").waitFor();
   const [end0] = await client.admin().listOffsets("payments", "latest");
   return end0?.offset === 2;

@@ -34,6 +34,8 @@ export interface Harness {
   tryToReach(url: string, timeoutMs: number): Promise<Failure | null>;
   /** What a web worker read back after it sent `value`. */
   roundTripInWorker(url: string, topic: string, value: string): Promise<unknown>;
+  /** Whether a date, a 64-bit integer, a map and bytes survive a typed topic with `cbor()`. */
+  roundTripCbor(topic: string): Promise<boolean>;
   close(): Promise<void>;
 }
 

@@ -179,6 +179,8 @@ class PageScenario {
     const args = [this.#broker.url, "worker", "hello from a worker"] as const;
     const text = await call(this.#page, "roundTripInWorker", ...args);
     this.#check("a web worker sends and reads by itself", text === "hello from a worker", text);
+    const isSame = await call(this.#page, "roundTripCbor", "typed-cbor");
+    this.#check("a typed topic with cbor() keeps dates, 64-bit integers, maps and bytes", isSame);
   }
 
   async #foreign(): Promise<void> {

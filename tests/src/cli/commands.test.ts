@@ -112,6 +112,7 @@ describe("millrace cluster, brokers and partitions", () => {
     expect(JSON.parse((await run(["cluster", "health", "--json"])).stdout)).toEqual({
       isHealthy: true,
       problems: [],
+      work: [],
     });
     expect((await run(["brokers", "list"])).stdout).toMatch(/running +\d+ +\d+/);
     expect((await run(["partitions", "elect"])).stderr).toContain("No partition got another");

@@ -53,6 +53,22 @@ async function work(
 }
 
 describe("millrace groups", () => {
+  it("reports a stalled group and open dead letters, and fails for them only with --strict", async () => {
+    await send("tickets", "a");
+    const handler = () => Promise.reject(new Error("printer is off"));
+    await work("printing", "tickets", { count: 1, handler, deadLetter: "tickets-failed" });
+    await send("tickets", "b", "c");
+    const health = await run("cluster", "health", "--json");
+    expect(health.code).toBe(0);
+    expect(JSON.parse(health.stdout).work).toMatchObject([
+      { kind: "stalled-group", name: "printing" },
+      { kind: "dead-letters", name: "tickets-failed" },
+    ]);
+    expect((await run("cluster", "health", "--strict")).code).toBe(1);
+    expect((await run("groups", "list")).stdout).toMatch(/printing +stalled +0 +2 /);
+    expect((await run("top")).stdout).toContain("tickets-failed has 1 open dead letter");
+  });
+
   it("shows how far a group is that consumes from the terminal, and deletes it without members", async () => {
     await send("parcels", "a", "b", "c");
     const consume = ["consume", "parcels", "--group", "post", "--from", "earliest", "--max", "2"];

@@ -1,7 +1,7 @@
 // The test page: the SDK's browser entry, bundled as an application would bundle it, behind a few functions that
 // a script can call from outside.
 
-import { type Consumer, type ConsumerOptions, isMillraceError, Millrace } from "millrace";
+import { type Consumer, type ConsumerOptions, cbor, isMillraceError, Millrace } from "millrace";
 import type { Failure, Harness, HarnessHost } from "../harness.js";
 
 let client: Millrace | undefined;
@@ -92,6 +92,32 @@ const harness: Harness = {
       worker.onerror = ({ message }) => reject(new Error(message));
       worker.postMessage({ url, topic, value });
     }),
+  roundTripCbor: async (name) => {
+    const sent = {
+      at: new Date(86_400_000),
+      id: 2n ** 63n + 1n,
+      tags: new Map([[1, "one"]]),
+      raw: new Uint8Array([0, 255]),
+    };
+    await connected().admin().createTopic(name);
+    const topic = connected().topic(name, { value: cbor<typeof sent>() });
+    await topic.send({ value: sent });
+    const reader = topic.consumer({ from: "earliest" });
+    try {
+      for await (const { value } of reader) {
+        const { at, id, raw, tags } = value;
+        return (
+          at.getTime() === sent.at.getTime() &&
+          id === sent.id &&
+          tags.get(1) === "one" &&
+          raw[1] === 255
+        );
+      }
+      return false;
+    } finally {
+      await reader.close();
+    }
+  },
   close: async () => {
     await client?.close();
   },

@@ -1,7 +1,15 @@
 // `millrace cluster health`: what is wrong, and what to do. For people, and for monitors by its exit code.
 
-import { Admin, type ClusterDescription, type ClusterProblem } from "@millrace/client-admin";
-import { Command } from "commander";
+import {
+  Admin,
+  type ClusterDescription,
+  type ClusterProblem,
+  ClusterWatch,
+} from "@millrace/client-admin";
+import type { WorkProblem } from "@millrace/client-admin/internal";
+import type { ClusterClient } from "@millrace/client-core";
+import { reasonOf } from "@millrace/protocol";
+import { Command, Option } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
@@ -13,8 +21,12 @@ import {
 } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { escapeControls } from "../../terminal/text.js";
+import { workWatchOf } from "../groups/work-watch.js";
 
-type HealthOptions = ClientOptions & OutputOptions;
+interface HealthOptions extends ClientOptions, OutputOptions {
+  readonly strict?: boolean;
+  readonly brokersOnly?: boolean;
+}
 
 /** It may have stopped just now. */
 const CONTROLLER_MS = 2_000;
@@ -43,45 +55,86 @@ export function healthLines(
   ];
 }
 
+async function describeCluster(
+  client: ClusterClient,
+  signal: AbortSignal,
+): Promise<ClusterDescription> {
+  const described = await new Admin({ client }).describeCluster({ signal });
+  const { brokers, controllerId, nodeId } = described;
+  const isThere = brokers.some(
+    (broker) => broker.nodeId === controllerId && broker.state === "running",
+  );
+  if (controllerId === nodeId || !isThere) {
+    return described;
+  }
+  // It knows more: which brokers it did not let in.
+  const asked = client.request(
+    { nodeId: controllerId },
+    "describeCluster",
+    {},
+    { signal, timeoutMs: CONTROLLER_MS },
+  );
+  return await asked.then(
+    ({ body }) => body,
+    () => described,
+  );
+}
+
+/** A failure of these checks is reported like their findings: it must not fail the command. */
+async function workProblems(
+  client: ClusterClient,
+  cluster: ClusterDescription,
+  signal: AbortSignal,
+): Promise<readonly WorkProblem[]> {
+  try {
+    const admin = new Admin({ client });
+    // The command does not wait for brokers that are known to be down.
+    const brokers = cluster.brokers.filter(({ state }) => state !== "fenced");
+    const watch = new ClusterWatch({
+      describeCluster: () => Promise.resolve({ ...cluster, brokers }),
+      describeStats: (options) => admin.describeStats(options),
+    });
+    const traffic = await watch.read({ include: ["groups", "topics"], signal });
+    return (await workWatchOf(client).read(traffic, { signal })).problems;
+  } catch (error) {
+    const message = `Groups and dead letters could not be checked: ${reasonOf(error)}`;
+    return [{ kind: "unchecked", name: null, message }];
+  }
+}
+
 async function showHealth(context: CommandContext, options: HealthOptions): Promise<void> {
   const { terminal, signal } = context;
-  const cluster = await withClient(context, options, async (client) => {
-    const described = await new Admin({ client }).describeCluster({ signal });
-    const { brokers, controllerId, nodeId } = described;
-    const isThere = brokers.some(
-      (broker) => broker.nodeId === controllerId && broker.state === "running",
-    );
-    if (controllerId === nodeId || !isThere) {
-      return described;
-    }
-    // It knows more: which brokers it did not let in.
-    const asked = client.request(
-      { nodeId: controllerId },
-      "describeCluster",
-      {},
-      { signal, timeoutMs: CONTROLLER_MS },
-    );
-    return await asked.then(
-      ({ body }) => body,
-      () => described,
-    );
+  const { cluster, work } = await withClient(context, options, async (client) => {
+    const described = await describeCluster(client, signal);
+    const found = options.brokersOnly === true ? [] : await workProblems(client, described, signal);
+    return { cluster: described, work: found };
   });
+  signal.throwIfAborted();
   const { problems } = cluster;
   const isHealthy = problems.every(({ severity }) => severity === "notice");
-  context.exitCode = isHealthy ? exitCodes.OK : exitCodes.FAILURE;
+  // A stalled consumer is no reason to stop a rolling update of the brokers.
+  const hasFailed = !isHealthy || (options.strict === true && work.length > 0);
+  context.exitCode = hasFailed ? exitCodes.FAILURE : exitCodes.OK;
   if (options.json) {
-    terminal.out(jsonText({ isHealthy, problems }));
+    terminal.out(jsonText({ isHealthy, problems, work }));
     return;
   }
   for (const line of healthLines(context, cluster)) {
     terminal.out(line);
+  }
+  for (const { message } of work) {
+    terminal.out(`${terminal.colors.yellow("attention:")} ${escapeControls(message)}`);
   }
 }
 
 export function clusterHealthCommand(context: CommandContext): Command {
   const command = new Command("health")
     .description("say what is wrong and what to do; exit code 1 when something is")
+    .option("--strict", "exit with 1 also for stalled groups and open dead letters")
+    .addOption(
+      new Option("--brokers-only", "do not check groups and dead letters").conflicts("strict"),
+    )
     .action((options: HealthOptions) => showHealth(context, options));
   addClientOptions(command, context);
-  return addExamples(command, ["millrace cluster health"]);
+  return addExamples(command, ["millrace cluster health", "millrace cluster health --strict"]);
 }

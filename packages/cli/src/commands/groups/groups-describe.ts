@@ -1,6 +1,7 @@
 // `millrace groups describe NAME`: how far the group is in each partition, and who its members are.
 
 import { Admin, type GroupDescription, type GroupMember } from "@millrace/client-admin";
+import type { PartitionLag } from "@millrace/client-admin/internal";
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -16,7 +17,7 @@ import { counted, formatCount, formatMs } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls } from "../../terminal/text.js";
-import { groupLag, type PartitionLag } from "./group-lag.js";
+import { workWatchOf } from "./work-watch.js";
 
 const BAR_WIDTH = 12;
 
@@ -102,7 +103,7 @@ async function describeGroup(
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
     const group = await new Admin({ client }).describeGroup(name, { signal });
-    const partitions = await groupLag(client, name, signal);
+    const partitions = await workWatchOf(client).partitions(name, { signal });
     if (options.json) {
       const lag = partitions.reduce((sum, row) => sum + row.lag, 0);
       terminal.out(jsonText({ ...group, lag, partitions }));

@@ -1,6 +1,7 @@
 // `millrace groups list`
 
 import { Admin, type GroupListing } from "@millrace/client-admin";
+import { type GroupHealth, userGroups } from "@millrace/client-admin/internal";
 import { Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -11,13 +12,31 @@ import {
   type OutputOptions,
 } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
+import { formatCount, formatMs } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
+import type { Colors } from "../../terminal/terminal.js";
 import { escapeControls } from "../../terminal/text.js";
+import { workWatchOf } from "./work-watch.js";
 
-const columns: readonly Column<GroupListing>[] = [
+/** Groups whose lag is not known by then are listed without it. */
+const LAG_TIMEOUT_MS = 20_000;
+
+type Row = GroupListing & GroupHealth;
+
+const columnsOf = (colors: Colors): readonly Column<Row>[] => [
   { title: "Group", value: (group) => escapeControls(group.groupId), isFlexible: true },
-  { title: "State", value: (group) => escapeControls(group.state) },
+  {
+    title: "State",
+    value: ({ stall, state }) => (stall === null ? escapeControls(state) : "stalled"),
+    paint: (text, { stall }) => (stall === null ? text : colors.yellow(text)),
+  },
   { title: "Members", value: (group) => String(group.memberCount), align: "right" },
+  { title: "Lag", value: ({ lag }) => (lag === null ? "?" : formatCount(lag)), align: "right" },
+  {
+    title: "Behind",
+    value: ({ lagMs }) => (lagMs === null ? "-" : formatMs(lagMs)),
+    align: "right",
+  },
   { title: "Type", value: (group) => escapeControls(group.type), isOptional: true },
 ];
 
@@ -26,18 +45,26 @@ async function listGroups(
   options: ClientOptions & OutputOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const groups = await withClient(context, options, (client) =>
-    new Admin({ client }).listGroups({ signal }),
-  );
+  const all = await withClient(context, options, async (client): Promise<readonly Row[]> => {
+    const listed = await new Admin({ client }).listGroups({ signal });
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(LAG_TIMEOUT_MS)]);
+    const health = await workWatchOf(client).groups(listed, { signal: limit });
+    signal.throwIfAborted();
+    return listed.map((group, index) => ({ ...group, ...(health[index] as GroupHealth) }));
+  });
+  const groups = userGroups(all);
+  for (const { failure, groupId } of groups.filter((group) => group.failure !== null)) {
+    terminal.note(escapeControls(`The lag of ${groupId} could not be read: ${failure}`));
+  }
   if (options.json) {
-    terminal.out(jsonText(groups));
+    terminal.out(jsonText(all));
   } else if (groups.length === 0) {
     terminal.note(
       "There are no consumer groups yet. `millrace consume TOPIC --group NAME` makes one.",
     );
   } else {
     const { colors, columns: width } = terminal;
-    terminal.out(renderTable(groups, columns, { colors, width }));
+    terminal.out(renderTable(groups, columnsOf(colors), { colors, width }));
   }
 }
 

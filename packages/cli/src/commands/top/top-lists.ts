@@ -1,8 +1,20 @@
 // The three lists of `millrace top`: what their columns show, how they are sorted and filtered.
 
-import type { ClientStats, ClusterTraffic, GroupStats, TopicTraffic } from "@millrace/client-admin";
+import type { ClusterTraffic, TopicTraffic } from "@millrace/client-admin";
+import {
+  type ConnectedClient,
+  connectedClients,
+  type GroupHealth,
+  topicState,
+  type WorkReading,
+} from "@millrace/client-admin/internal";
 import { formatBytes, formatCount, formatMs } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
+
+/** The traffic of a cluster with the latest check of its groups and dead letters. */
+export interface TopReading extends ClusterTraffic {
+  readonly work: WorkReading;
+}
 
 /** One column of a list: the first is as wide as there is room. */
 interface Column<Row> {
@@ -65,10 +77,10 @@ const topicColumns = (nowMs: number): readonly Column<TopicTraffic>[] => [
     text: ({ lastAppendMs }) => (lastAppendMs < 0 ? "-" : age(nowMs - lastAppendMs)),
     sort: (row) => row.lastAppendMs,
   },
-  { title: "STATE", width: 8, text: ({ state }) => (state === "online" ? "ok" : state) },
+  { title: "STATE", width: 12, text: (row) => topicState(row).replace(/^online$/, "ok") },
 ];
 
-const groupColumns: readonly Column<GroupStats>[] = [
+const groupColumns: readonly Column<GroupHealth>[] = [
   { title: "GROUP", width: 0, text: ({ groupId }) => groupId },
   {
     title: "MEMBERS",
@@ -76,13 +88,25 @@ const groupColumns: readonly Column<GroupStats>[] = [
     text: (row) => formatCount(row.memberCount),
     sort: (row) => row.memberCount,
   },
-  { title: "LAG", width: 12, text: (row) => formatCount(row.lag), sort: (row) => row.lag },
-  { title: "STATE", width: 12, text: ({ state }) => state },
+  {
+    title: "LAG",
+    width: 12,
+    text: ({ isEstimate, lag }) =>
+      lag === null ? "?" : `${isEstimate ? "~" : ""}${formatCount(lag)}`,
+    sort: ({ lag }) => lag ?? -1,
+  },
+  {
+    title: "BEHIND",
+    width: 8,
+    text: ({ lagMs }) => (lagMs === null ? "-" : age(lagMs)),
+    sort: ({ lagMs }) => lagMs ?? -1,
+  },
+  { title: "STATE", width: 12, text: ({ stall, state }) => (stall === null ? state : "stalled") },
 ];
 
-const clientColumns = (nowMs: number): readonly Column<ClientStats>[] => [
+const clientColumns = (nowMs: number): readonly Column<ConnectedClient>[] => [
   { title: "CLIENT", width: 0, text: ({ clientId }) => clientId ?? "-" },
-  { title: "ADDRESS", width: 22, text: ({ address }) => address },
+  { title: "ADDRESS", width: 22, text: ({ host }) => host },
   {
     title: "SENT",
     width: 10,
@@ -127,7 +151,7 @@ export interface ListView {
   readonly filter: string;
 }
 
-export function listOf(traffic: ClusterTraffic, view: ListView): DrawnList {
+export function listOf(traffic: TopReading, view: ListView): DrawnList {
   const nowMs = Math.max(0, ...traffic.nodes.map((node) => node?.nowMs ?? 0));
   switch (view.name) {
     case "topics":
@@ -137,13 +161,9 @@ export function listOf(traffic: ClusterTraffic, view: ListView): DrawnList {
         view,
       );
     case "groups":
-      return drawn(traffic.groups, groupColumns, view);
+      return drawn(traffic.work.groups, groupColumns, view);
     case "clients":
-      return drawn(
-        traffic.nodes.flatMap((node) => node?.clients ?? []),
-        clientColumns(nowMs),
-        view,
-      );
+      return drawn(connectedClients(traffic.nodes), clientColumns(nowMs), view);
   }
 }
 

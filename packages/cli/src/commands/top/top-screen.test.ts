@@ -1,7 +1,7 @@
-import type { ClusterTraffic } from "@millrace/client-admin";
 import { createColors } from "picocolors";
 import { expect, test } from "vitest";
 import { pressed } from "./top.js";
+import type { TopReading } from "./top-lists.js";
 import { type ScreenView, screenOf } from "./top-screen.js";
 
 const topic = (index: number, rest = {}) => ({
@@ -18,10 +18,11 @@ const topic = (index: number, rest = {}) => ({
 });
 
 const traffic = {
-  cluster: { topicCount: 40, partitionCount: 480 },
+  cluster: { brokers: [], problems: [] },
   nodes: [
     {
       nowMs: 61_000,
+      series: {},
       clients: [
         {
           clientId: "\u001b[31mred",
@@ -35,8 +36,9 @@ const traffic = {
   ],
   topics: Array.from({ length: 40 }, (_, index) => topic(index)),
   groups: [{ groupId: "mailer", state: "stable", memberCount: 2, lag: 1_234, topics: ["a"] }],
+  work: { groups: [], deadLetters: [], problems: [] },
   series: (name: string) => (name === "appendedBytes" ? [Number.NaN, 0, 4e6] : [7]),
-} as unknown as ClusterTraffic;
+} as unknown as TopReading;
 
 const view: ScreenView = {
   name: "topics",
@@ -87,4 +89,23 @@ test("keys change the list, its order and its filter", () => {
   }
   expect(choice).toMatchObject({ name: "groups", filter: "maq", offset: 0, isHeld: true });
   expect(pressed(choice, "q")).toBe("quit");
+});
+
+test("a stalled group is named in the head, and marked in the list", () => {
+  const group = {
+    groupId: "mailer",
+    memberCount: 0,
+    lag: 9,
+    lagMs: 7_200_000,
+    stall: "no-members",
+  };
+  const work = { groups: [group], problems: [{ message: "Group mailer has no members" }] };
+  const lines = screenOf({ ...traffic, work } as unknown as TopReading, {
+    ...view,
+    name: "groups",
+  });
+  expect(lines).toHaveLength(24);
+  expect(lines[1]).toMatch(/^1 problem /);
+  expect(lines[5]).toBe("Group mailer has no members");
+  expect(lines[9]).toMatch(/^mailer +0 +9 +2h +stalled$/);
 });

@@ -1,13 +1,22 @@
 // What `millrace top` shows, as lines of text. Readable at 80 columns and 24 rows. Pure.
 
 import type { ClusterTraffic } from "@millrace/client-admin";
+import { clusterFigures, recentValue, trafficProblems } from "@millrace/client-admin/internal";
 import { sparkline } from "../../terminal/bar.js";
 import { counted, formatBytes } from "../../terminal/numbers.js";
 import type { Colors } from "../../terminal/terminal.js";
-import { truncate } from "../../terminal/text.js";
-import { type ListView, listNames, listOf, milliseconds, shortCount } from "./top-lists.js";
+import { escapeControls, truncate } from "../../terminal/text.js";
+import {
+  type ListView,
+  listNames,
+  listOf,
+  milliseconds,
+  shortCount,
+  type TopReading,
+} from "./top-lists.js";
 
 const SPARK_WIDTH = 12;
+const PROBLEMS_SHOWN = 4;
 
 export interface ScreenView extends ListView {
   readonly columns: number;
@@ -33,13 +42,7 @@ const last = (traffic: ClusterTraffic, name: string): number => {
   return value === undefined || Number.isNaN(value) ? 0 : value;
 };
 
-/** The last three seconds: one alone jumps about. */
-function recent(traffic: ClusterTraffic, name: string): number {
-  const values = traffic.series(name).slice(-3).filter(Number.isFinite);
-  return values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
-}
-
-export function screenOf(traffic: ClusterTraffic, view: ScreenView): readonly string[] {
+export function screenOf(traffic: TopReading, view: ScreenView): readonly string[] {
   const { colors, columns, rows } = view;
   const list = listOf(traffic, view);
   const fixed = list.widths.reduce((sum, width) => sum + width, 0);
@@ -52,7 +55,7 @@ export function screenOf(traffic: ClusterTraffic, view: ScreenView): readonly st
           : truncate(cell, (list.widths[index] ?? 8) - 1).padStart(list.widths[index] ?? 8),
       )
       .join("");
-  const head = [...headOf(traffic, view), "", tabsOf(view)];
+  const head = [...headOf(traffic, view), ...problemLines(traffic, view), "", tabsOf(view)];
   const room = Math.max(1, rows - head.length - 2);
   const shown = list.rows.slice(view.offset, view.offset + room);
   const left = list.rows.length - view.offset - shown.length;
@@ -69,32 +72,35 @@ export function screenOf(traffic: ClusterTraffic, view: ScreenView): readonly st
 
 const keys = "q quit   arrows scroll   tab next list   s sort   / filter   space hold";
 
-function headOf(traffic: ClusterTraffic, { colors, columns, time, url }: ScreenView): string[] {
-  const { cluster, groups, nodes, topics } = traffic;
-  const answered = nodes.filter((node) => node !== undefined);
-  const damaged = topics.filter(({ state }) => state !== "online").length;
-  const missing = nodes.length - answered.length;
+/** Returns one line for each of the first problems, the cluster's before those of the work. */
+function problemLines(traffic: TopReading, { colors, columns }: ScreenView): string[] {
+  const lines = [
+    ...trafficProblems(traffic).map(({ message }) => ({ message, paint: colors.red })),
+    ...traffic.work.problems.map(({ message }) => ({ message, paint: colors.yellow })),
+  ];
+  return lines
+    .slice(0, PROBLEMS_SHOWN)
+    .map(({ message, paint }) =>
+      paint(truncate(escapeControls(message).replaceAll("\n", " "), columns)),
+    );
+}
+
+function headOf(traffic: TopReading, { colors, columns, time, url }: ScreenView): string[] {
+  const { nodes, work } = traffic;
+  const { clientCount, diskFreeBytes, groupCount, partitionCount, topicCount } =
+    clusterFigures(traffic);
+  const ofCluster = trafficProblems(traffic).length;
+  const problemCount = ofCluster + work.problems.length;
+  const paint = ofCluster > 0 ? colors.red : colors.yellow;
   const health =
-    missing + damaged === 0
-      ? colors.green("healthy")
-      : colors.red(
-          [
-            missing > 0 && `${missing} nodes gone`,
-            damaged > 0 && `${counted(damaged, "topic")} damaged`,
-          ]
-            .filter(Boolean)
-            .join(", "),
-        );
-  const connections = last(traffic, "connections");
-  const free = last(traffic, "diskFreeBytes");
-  const capacity = last(traffic, "diskCapacityBytes");
+    problemCount === 0 ? colors.green("healthy") : paint(counted(problemCount, "problem"));
   const title = `millrace top   ${url}   ${counted(nodes.length, "node")}`;
   return [
     `${colors.bold(truncate(title, columns - 9)).padEnd(0)}${time.padStart(Math.max(9, columns - Math.min(title.length, columns - 9)))}`,
-    `${health}   ${counted(cluster.topicCount, "topic")}   ${counted(cluster.partitionCount, "partition")}   ${counted(connections, "client")}   ${counted(groups.length, "group")}`,
-    `cpu ${Math.round(last(traffic, "cpuPermille") / 10)}%   mem ${formatBytes(last(traffic, "residentBytes"))}   loop p99 ${milliseconds(last(traffic, "loopDelayP99Us"))}   disk ${capacity === 0 ? "-" : `${formatBytes(free)} free`}`,
-    `in  ${shortCount(recent(traffic, "appendedRecords")).padStart(7)} rec/s ${formatBytes(recent(traffic, "appendedBytes")).padStart(9)}/s ${spark(traffic.series("appendedBytes"))}   produce p50 ${milliseconds(last(traffic, "produceP50Us"))} p99 ${milliseconds(last(traffic, "produceP99Us"))}`,
-    `out ${" ".repeat(14)}${formatBytes(recent(traffic, "fetchedBytes")).padStart(9)}/s ${spark(traffic.series("fetchedBytes"))}   sync    p50 ${milliseconds(last(traffic, "syncP50Us"))} p99 ${milliseconds(last(traffic, "syncP99Us"))}`,
+    `${health}   ${counted(topicCount, "topic")}   ${counted(partitionCount, "partition")}   ${counted(clientCount, "client")}   ${counted(groupCount, "group")}`,
+    `cpu ${Math.round(last(traffic, "cpuPermille") / 10)}%   mem ${formatBytes(last(traffic, "residentBytes"))}   loop p99 ${milliseconds(recentValue(traffic, "loopDelayP99Us"))}   disk ${diskFreeBytes === undefined ? "-" : `${formatBytes(diskFreeBytes)} free`}`,
+    `in  ${shortCount(recentValue(traffic, "appendedRecords")).padStart(7)} rec/s ${formatBytes(recentValue(traffic, "appendedBytes")).padStart(9)}/s ${spark(traffic.series("appendedBytes"))}   produce p50 ${milliseconds(recentValue(traffic, "produceP50Us"))} p99 ${milliseconds(recentValue(traffic, "produceP99Us"))}`,
+    `out ${" ".repeat(14)}${formatBytes(recentValue(traffic, "fetchedBytes")).padStart(9)}/s ${spark(traffic.series("fetchedBytes"))}   sync    p50 ${milliseconds(recentValue(traffic, "syncP50Us"))} p99 ${milliseconds(recentValue(traffic, "syncP99Us"))}`,
   ];
 }
 

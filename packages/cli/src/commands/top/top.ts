@@ -13,7 +13,8 @@ import {
 import { parsePositiveCount } from "../../parse.js";
 import { FullScreen } from "../../terminal/full-screen.js";
 import { jsonText } from "../../terminal/json.js";
-import { type ListName, listNames } from "./top-lists.js";
+import { workWatchOf } from "../groups/work-watch.js";
+import { type ListName, listNames, type TopReading } from "./top-lists.js";
 import { type ScreenView, screenOf } from "./top-screen.js";
 
 interface TopOptions extends ClientOptions, OutputOptions {
@@ -23,6 +24,7 @@ interface TopOptions extends ClientOptions, OutputOptions {
 
 /** For sparklines and the rates of the last seconds. */
 const POINTS = 30;
+const WORK_INTERVAL_MS = 3_000;
 const include = ["topics", "groups", "clients"] as const;
 
 /** What somebody chose with the keys. */
@@ -42,16 +44,36 @@ async function top(context: CommandContext, options: TopOptions): Promise<void> 
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
     const watch = new ClusterWatch(new Admin({ client }));
-    const read = (): Promise<ClusterTraffic> => watch.read({ points: POINTS, include, signal });
-    await read();
-    await client.runtime.clock.sleep(1_000, signal);
+    const workWatch = workWatchOf(client);
+    const readTraffic = (): Promise<ClusterTraffic> =>
+      watch.read({ points: POINTS, include, signal });
+    let [work] = await Promise.all([
+      workWatch.read(await readTraffic(), { signal }),
+      client.runtime.clock.sleep(1_000, signal),
+    ]);
+    let nextCheckMs = Date.now() + WORK_INTERVAL_MS;
+    // The checks of the work may take seconds, so the screen does not wait for them.
+    const checkWork = async (latest: ClusterTraffic): Promise<void> => {
+      nextCheckMs = Number.POSITIVE_INFINITY;
+      work = await workWatch.read(latest, { signal });
+      nextCheckMs = Date.now() + WORK_INTERVAL_MS;
+    };
+    const read = async (): Promise<TopReading> => {
+      const latest = await readTraffic();
+      if (Date.now() >= nextCheckMs) {
+        void checkWork(latest);
+      }
+      return { ...latest, work };
+    };
     const traffic = await read();
     const choice = firstChoice();
     if (options.json) {
       const { cluster, groups, nodes, topics } = traffic;
-      terminal.out(jsonText({ cluster, nodes: nodes.map((node) => node ?? null), topics, groups }));
+      terminal.out(
+        jsonText({ cluster, nodes: nodes.map((node) => node ?? null), topics, groups, work }),
+      );
     } else if (options.once === true || !terminal.isTerminal || !terminal.isInteractive) {
-      const rows = traffic.topics.length + 12;
+      const rows = traffic.topics.length + 16;
       const view = viewOf(context, options, choice, { columns: terminal.columns ?? 100, rows });
       terminal.out(screenOf(traffic, view).slice(0, -1).join("\n").trimEnd());
     } else {
@@ -85,8 +107,8 @@ async function show(
   options: TopOptions,
   work: {
     readonly choice: Choice;
-    readonly first: ClusterTraffic;
-    readonly read: () => Promise<ClusterTraffic>;
+    readonly first: TopReading;
+    readonly read: () => Promise<TopReading>;
   },
 ): Promise<void> {
   const { choice, read } = work;

@@ -89,6 +89,12 @@ export function time(atMs: number, nowMs = Date.now()): string {
   return at.day === parts(nowMs).day ? at.time : `${at.day} ${at.time}`;
 }
 
+/** Returns 2026-12-17T12:03, the value of a date picker. */
+export function wallClock(atMs: number): string {
+  const { day, time: clock } = parts(atMs);
+  return `${day}T${clock.slice(0, 5)}`;
+}
+
 /** Date, time and zone. */
 export function fullTime(atMs: number): string {
   if (atMs < 0) {

@@ -1,16 +1,15 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is half of the client.
 
-import { Consumer, readDeadLetters, recordTimes } from "@millrace/client-consumer";
+import { Consumer, readDeadLetters } from "@millrace/client-consumer";
 import { type Millrace, Producer } from "millrace";
 import { cluster } from "./cluster.js";
 
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();
 
-export const client: Pick<Millrace, "consumer" | "deadLetters" | "recordTimes"> = {
+export const client: Pick<Millrace, "consumer" | "deadLetters"> = {
   consumer: (options) => new Consumer({ ...options, client: cluster() }),
   deadLetters: (topic) => readDeadLetters(cluster(), topic),
-  recordTimes: (places, { signal }) => recordTimes(cluster(), places, signal),
 };
 
 export function sharedProducer(): Producer {

@@ -1,6 +1,7 @@
+import { decodeRecordLine } from "@millrace/client-core/internal";
 import type { ConsumerRecord } from "millrace";
 import { expect, test } from "vitest";
-import { asCommand, asCsv, asJson } from "./copies.js";
+import { asCommand, asCsv, asJsonLines } from "./copies.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const record = {
@@ -15,7 +16,7 @@ const record = {
 
 test("a spreadsheet gets text, never a formula", () => {
   expect(asCsv([record]).split("\r\n")[1]).toBe(
-    `1970-01-01T00:00:00.000Z,1,7,"'=1+1","say ""hi"""`,
+    `1970-01-01T00:00:00.000Z,1,7,"'=1+1","say ""hi""","[{""key"":""raw"",""value"":{""base64"":""AP8=""}}]",text,text`,
   );
 });
 
@@ -23,9 +24,34 @@ test("a shell takes a topic's name literally", () => {
   expect(asCommand(record, "ws://h:1")).toContain(`consume 'it'\\''s' --partition 1`);
 });
 
-test("JSON has text as it is, and other bytes as hex", () => {
-  expect(JSON.parse(asJson(record))).toMatchObject({
-    key: "=1+1",
-    headers: [{ key: "raw", value: "hex:00ff" }],
-  });
+test("JSON lines restore the records, in log order", () => {
+  const tombstone = { ...record, offset: 8, value: null } as ConsumerRecord;
+  const { headers, key, value } = record;
+  expect(asJsonLines([tombstone, record]).trimEnd().split("\n").map(decodeRecordLine)).toEqual([
+    { partition: 1, timestamp: 0, key, value, headers },
+    { partition: 1, timestamp: 0, key, value: null, headers },
+  ]);
+});
+
+test("CSV has a byte-order mark, and tells null, empty text, numbers and bytes apart", () => {
+  const values = [null, bytes(""), bytes("-5"), bytes("-5+1"), new Uint8Array([0, 255])];
+  const csv = asCsv(
+    values.map(
+      (value) => ({ ...record, key: null, headers: [], value }) as unknown as ConsumerRecord,
+    ),
+  );
+  expect(csv.startsWith("\ufefftime,")).toBe(true);
+  expect(
+    csv
+      .trimEnd()
+      .split("\r\n")
+      .slice(1)
+      .map((row) => row.split(",").slice(4).join()),
+  ).toEqual([
+    ",,null,null",
+    '"",,null,text',
+    '"-5",,null,text',
+    `"'-5+1",,null,text`,
+    '"AP8=",,null,base64',
+  ]);
 });

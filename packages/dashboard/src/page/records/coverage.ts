@@ -23,7 +23,8 @@ export function partitionList(partitions: readonly number[]): string {
 export function failureTexts(failures: readonly ReadFailure[]): readonly string[] {
   return [...new Set(failures.map(({ reason }) => reason))].map((reason) => {
     const same = failures.filter((failure) => failure.reason === reason);
-    return `Could not read ${partitionList(same.map(({ partition }) => partition))}: ${reason}`;
+    const partitions = partitionList(same.map(({ partition }) => partition));
+    return `Could not read ${partitions}: ${reason.replace(/\.$/, "")}.`;
   });
 }
 

@@ -5,7 +5,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 test("text with control characters stays readable", () => {
   expect(preview(bytes("\u001b[31mdisk full\u001b[0m\u0007"))).toEqual({
-    text: "␛[31mdisk full␛[0m␇",
+    text: String.raw`\x1b[31mdisk full\x1b[0m\x07`,
     isBinary: false,
   });
 });

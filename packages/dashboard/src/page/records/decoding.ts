@@ -80,11 +80,10 @@ export interface Preview {
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.
 const controls = /[\u0000-\u001f]/g;
-const CONTROL_PICTURES = 0x2400;
 /** A table cell decodes CBOR up to this size. */
 const PREVIEW_CBOR_BYTES = 16 * 1024;
 
-/** Returns one line for a table. Control characters appear as their symbols, such as ␛. */
+/** Returns one line for a table. Control characters appear as escapes, such as \x1b. */
 export function preview(bytes: Uint8Array, length = 300): Preview {
   let end = Math.min(bytes.length, length * 4);
   // The cut moves back to the start of a UTF-8 sequence.
@@ -100,6 +99,6 @@ export function preview(bytes: Uint8Array, length = 300): Preview {
   const line = text
     .replace(/\s+/g, " ")
     .slice(0, length)
-    .replace(controls, (control) => String.fromCharCode(CONTROL_PICTURES + control.charCodeAt(0)));
+    .replace(controls, (control) => `\\x${hex(Uint8Array.of(control.charCodeAt(0)))}`);
   return { text: line, isBinary: false };
 }

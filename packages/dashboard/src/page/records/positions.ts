@@ -1,30 +1,42 @@
 // Where to begin, in the words of the command line's `--from`, and the stretches of the partitions that this means.
 
 import { admin, cluster, reason } from "../data/cluster.js";
+import { isUtc } from "../data/format.js";
+import { typedMoment } from "../data/typed-time.js";
 import type { Range, ReadFailure } from "./read-ranges.js";
 
 export type From =
   | { readonly kind: "latest" | "earliest" | "live" }
   | { readonly kind: "offset"; readonly offset: number }
-  | { readonly kind: "time"; readonly atMs: number };
+  | { readonly kind: "time"; readonly atMs: number }
+  | { readonly kind: "invalid"; readonly error: string };
 
-const unitsMs = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
-/** `latest`, `earliest`, `live`, `offset:1041`, `10m` (back from now), or a date. Anything else is the latest. */
-export function parseFrom(text: string, nowMs = Date.now()): From {
+/**
+ * Reads `latest`, `earliest`, `live`, `offset:1041`, or a time. An empty text means the latest.
+ */
+export function parseFrom(text: string): From {
+  if (text === "" || text === "latest") {
+    return { kind: "latest" };
+  }
   if (text === "earliest" || text === "live") {
     return { kind: text };
   }
-  const offset = /^offset:(\d{1,15})$/.exec(text)?.[1];
-  if (offset !== undefined) {
-    return { kind: "offset", offset: Number(offset) };
+  if (text.startsWith("offset:")) {
+    const offset = typedInteger(text.slice("offset:".length)) ?? -1;
+    const error = "Expected an offset: a whole number such as 1041.";
+    return offset < 0 ? { kind: "invalid", error } : { kind: "offset", offset };
   }
-  const [, amount, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? [];
-  if (amount !== undefined) {
-    return { kind: "time", atMs: nowMs - Number(amount) * unitsMs[unit as keyof typeof unitsMs] };
+  try {
+    return { kind: "time", atMs: typedMoment(text, isUtc.value) };
+  } catch (error) {
+    return { kind: "invalid", error: reason(error) };
   }
-  const atMs = Date.parse(text);
-  return Number.isNaN(atMs) ? { kind: "latest" } : { kind: "time", atMs };
+}
+
+/** Reads a whole number, also with the thousands separators that the page prints. */
+export function typedInteger(text: string): number | undefined {
+  const isInteger = /^[+-]?(\d{1,15}|\d{1,3}(,\d{3}){1,4})$/.test(text.trim());
+  return isInteger ? Number(text.replaceAll(",", "")) : undefined;
 }
 
 export interface Ranges {

@@ -140,7 +140,7 @@ class Progress implements RangeReading {
     }
     if (this.#ends.size === 0) {
       this.#finished.abort();
-    } else if (this.#consumer.position(this.#topic, partition) !== undefined) {
+    } else if (this.#consumer.partitions().some((each) => each.partition === partition)) {
       this.#consumer.pause([{ topic: this.#topic, partition }]);
     }
   }

@@ -5,9 +5,10 @@ import type { JSX } from "preact";
 import { brokerUrl } from "../data/cluster.js";
 import { count, fullTime } from "../data/format.js";
 import { link } from "../data/router.js";
+import { encodeRecordLine } from "../data/shared.js";
 import { Button, CopyButton } from "../ui/bits.js";
 import { BytesPreview } from "./bytes-preview.js";
-import { asCommand, asJson } from "./copies.js";
+import { asCommand } from "./copies.js";
 import { ValueView } from "./value-view.js";
 
 export const placeOf = ({ offset, partition }: ConsumerRecord): string => `${partition}:${offset}`;
@@ -50,7 +51,7 @@ export function RecordPanel({
         <Button icon="again" onClick={() => onSendAgain(record)}>
           Send again…
         </Button>
-        <CopyButton label="Copy the record as JSON" text={() => asJson(record)}>
+        <CopyButton label="Copy the record as JSON" text={() => encodeRecordLine(record)}>
           JSON
         </CopyButton>
         <CopyButton label="Copy a command that reads it" text={() => asCommand(record, brokerUrl)}>

@@ -38,7 +38,7 @@ function topicOf(times: readonly (readonly number[])[], dead?: number) {
         }
       },
       on() {},
-      position: () => 0,
+      partitions: () => partitions,
       // Offsets behind the last record hold transaction markers, which the consumer passes.
       positions: () =>
         partitions.map(({ partition }) => ({ partition, offset: partition === dead ? 0 : 1e9 })),

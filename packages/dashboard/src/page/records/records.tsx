@@ -9,7 +9,7 @@ import { route, setQuery } from "../data/router.js";
 import { Button, Empty, Problem, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { BytesPreview } from "./bytes-preview.js";
-import { asCsv, asJson, save } from "./copies.js";
+import { asCsv, asJsonLines, save } from "./copies.js";
 import { coverageOf, failureTexts, isComplete, partitionList } from "./coverage.js";
 import { placeOf, RecordPanel } from "./record-panel.js";
 import { SendDialog } from "./send-dialog.js";
@@ -81,6 +81,7 @@ export function RecordsView({
     <>
       <Toolbar
         query={query}
+        from={records.from}
         partitionCount={partitionCount}
         onSend={() => setSending({ record: undefined })}
       />
@@ -173,9 +174,9 @@ function NothingFound({
 function ReadFailures({ records }: { readonly records: Records }): JSX.Element | null {
   const texts = failureTexts((records.search ?? records.live)?.failures ?? []);
   const advice = `Check the brokers under “Cluster”. This browser must reach each of them at its advertised address (--advertise).`;
-  const more = texts.length > 3 ? ["More partitions failed"] : [];
+  const more = texts.length > 3 ? ["More partitions failed."] : [];
   return texts.length === 0 ? null : (
-    <Problem error={[...texts.slice(0, 3), ...more, advice].join(". ")} />
+    <Problem error={[...texts.slice(0, 3), ...more, advice].join(" ")} />
   );
 }
 
@@ -211,9 +212,7 @@ function Foot({
           <Button
             icon="save"
             look="link"
-            onClick={() =>
-              save(`${topic}.jsonl`, "application/jsonl", `${found.map(asJson).join("\n")}\n`)
-            }
+            onClick={() => save(`${topic}.jsonl`, "application/jsonl", asJsonLines(found))}
           >
             JSON lines
           </Button>

@@ -2,9 +2,12 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { fullTime } from "../data/format.js";
 import { setQuery } from "../data/router.js";
 import { Button } from "../ui/bits.js";
+import { DatePicker } from "../ui/date-picker.js";
 import { Icon } from "../ui/icons.js";
+import type { From } from "./positions.js";
 
 export interface RecordQuery {
   readonly from: string;
@@ -30,6 +33,9 @@ const positions = [
 
 /** The entry of the list for what the address says. */
 function positionOf(from: string): string {
+  if (from === "latest") {
+    return "";
+  }
   if (positions.some(([value]) => value === from)) {
     return from;
   }
@@ -38,10 +44,12 @@ function positionOf(from: string): string {
 
 export function Toolbar({
   query,
+  from,
   partitionCount,
   onSend,
 }: {
   readonly query: RecordQuery;
+  readonly from: From;
   readonly partitionCount: number;
   readonly onSend: () => void;
 }): JSX.Element {
@@ -73,6 +81,12 @@ export function Toolbar({
           onChange={(text) =>
             setQuery({ from: position === "time" ? text : `offset:${text || 0}`, at: "" })
           }
+        />
+      ) : null}
+      {position === "time" ? (
+        <DatePicker
+          atMs={from.kind === "time" ? from.atMs : undefined}
+          onPick={(text) => setQuery({ from: text, at: "" })}
         />
       ) : null}
       {partitionCount > 1 ? (
@@ -110,6 +124,7 @@ export function Toolbar({
       <Button icon="send" look="main" onClick={onSend} title="Send a record (p)">
         Send…
       </Button>
+      {from.kind === "time" ? <p class="understood">From {fullTime(from.atMs)}</p> : null}
     </search>
   );
 }

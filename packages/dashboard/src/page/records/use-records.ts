@@ -1,7 +1,8 @@
 // The records that the page's address asks for: found by a search, or arriving.
 
 import { partitionForKey } from "millrace";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isUtc } from "../data/format.js";
 import { client } from "../data/records.js";
 import { type LiveState, watchLive } from "./live.js";
 import { type From, parseFrom, rangesOf } from "./positions.js";
@@ -41,11 +42,16 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
   const [state, setState] = useState<Pick<Records, "search" | "live" | "error">>(nothing);
   const running = useRef<{ search: RecordSearch; wanted: number } | undefined>(undefined);
   const [attempt, setAttempt] = useState(0);
-  const from = parseFrom(query.from);
+  // A time such as "10m" is fixed when it is entered, so the page shows the moment that it read from.
+  const from = useMemo(() => parseFrom(query.from), [query.from, isUtc.value, attempt]);
   useEffect(() => {
     let isOver = false;
     setState(nothing);
     running.current = undefined;
+    if (from.kind === "invalid") {
+      setState({ ...nothing, error: from.error });
+      return undefined;
+    }
     const partitions =
       query.partition === ""
         ? Array.from({ length: partitionCount }, (_, index) => index)
@@ -88,7 +94,7 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
       isOver = true;
       running.current?.search.stop();
     };
-  }, [topic, partitionCount, attempt, ...Object.values(query)]);
+  }, [topic, partitionCount, from, ...Object.values(query)]);
   return {
     ...state,
     from,

@@ -2,11 +2,11 @@
 
 import type { BrokerDescription, ClusterProblem, ClusterTraffic, NodeStats } from "millrace";
 import type { JSX } from "preact";
-import { type ConnectedClient, connectedClients } from "../data/clients.js";
 import { brokerUrl } from "../data/cluster.js";
 import { bytes, count, duration, micros, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
+import { type ConnectedClient, connectedClients } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
 import { Problem, State, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
@@ -40,10 +40,10 @@ function Disk({ stats }: { readonly stats: NodeStats | undefined }): JSX.Element
 
 function NodeState({ isController, isDraining, state, stats }: NodeRow): JSX.Element {
   if (state !== "running" || stats === undefined) {
-    return <State tone="bad">{stats === undefined ? "does not answer" : state}</State>;
+    return <State tone="bad">{stats === undefined ? "not responding" : state}</State>;
   }
   return isDraining ? (
-    <State tone="warn">is being emptied</State>
+    <State tone="warn">draining</State>
   ) : (
     <State tone="good">{isController ? "controller" : "ok"}</State>
   );

@@ -1,11 +1,12 @@
 // Settings with their meaning, edited in place. What differs from the default comes first.
 
-import type { ConfigEntry, ConfigResource } from "millrace";
+import { type ConfigEntry, type ConfigResource, isMillraceError } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { bytes, duration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
+import { parseDuration } from "../data/shared.js";
 import { Button, notify, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { Command } from "./command.js";
@@ -29,6 +30,11 @@ export function ConfigTable({ resource }: { readonly resource: ConfigResource })
     JSON.stringify(resource),
   );
   const [editing, setEditing] = useState<ConfigEntry>();
+  if (data === undefined && isMillraceError(error) && error.code === "BROKER_NOT_AVAILABLE") {
+    return (
+      <Problem error="Could not read the configuration: the node is down or does not exist." />
+    );
+  }
   if (data === undefined) {
     return error === undefined ? <Waiting /> : <Problem error={error} />;
   }
@@ -106,7 +112,9 @@ function EditSetting({
     notify(`${entry.key} is changed.`);
   };
   const save = async (): Promise<void> => {
-    await admin.alterConfig(resource, { set: { [entry.key]: value } });
+    const hasUnit = entry.key.endsWith(".ms") && /\d\s*[a-z]/i.test(value);
+    const sent = hasUnit ? String(parseDuration(value)) : value;
+    await admin.alterConfig(resource, { set: { [entry.key]: sent } });
     done();
   };
   const reset = async (): Promise<void> => {
@@ -118,7 +126,12 @@ function EditSetting({
     <Dialog title={entry.key} onClose={onClose}>
       <Form action="Change" disabled={value === entry.value} onSubmit={save}>
         <p>{entry.documentation}</p>
-        <Field label="Value">
+        <Field
+          label="Value"
+          {...(entry.key.endsWith(".ms")
+            ? { hint: "Milliseconds, or a duration such as 7d or 1h30m" }
+            : {})}
+        >
           <input
             spellcheck={false}
             value={value}
@@ -131,7 +144,7 @@ function EditSetting({
             look="link"
             onClick={() => reset().catch((error: unknown) => notify(String(error)))}
           >
-            Back to the default
+            Reset to default
           </Button>
         ) : null}
       </Form>

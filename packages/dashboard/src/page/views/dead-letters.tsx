@@ -2,19 +2,16 @@
 
 import { type DeadLetterTopic, type FailedRecord, kindOfFailure, originalOf } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { useRef, useState } from "preact/hooks";
 import { count, fullTime, plural, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { client, sharedProducer } from "../data/records.js";
 import { link } from "../data/router.js";
+import { useWork } from "../data/use-work.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { linkTo } from "../records/record-panel.js";
 import { Button, Empty, notify, Problem, Snippet, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
-
-/** How such topics are usually called; what is in them is looked at before anything is claimed. */
-export const isDeadLetterName = (name: string): boolean => /dead|dlq|dlt/i.test(name);
 
 const code = `await consumer.run(handle, {
   retry: { attempts: 5 },
@@ -22,18 +19,21 @@ const code = `await consumer.run(handle, {
 });`;
 
 export function DeadLettersView({ topic }: { readonly topic: string | undefined }): JSX.Element {
-  const { data, error } = usePolling(() => admin.listTopics(), 0);
-  const names = data?.map(({ name }) => name).filter(isDeadLetterName);
-  if (names === undefined) {
+  const { data, error } = useWork();
+  const first = useRef<string>(undefined);
+  if (data === undefined) {
     return error === undefined ? <Waiting /> : <Problem error={error} />;
   }
-  const chosen = topic ?? names[0];
+  const names = data.deadLetters.map((each) => each.topic);
+  // The view stays on its first topic while the counts change.
+  first.current ??= data.deadLetters.find(({ open }) => open !== 0)?.topic ?? names[0];
+  const chosen = topic ?? first.current;
   return (
     <>
       <div class="head">
         <h1>Dead letters</h1>
         <nav class="choices fill" aria-label="Dead-letter topics">
-          {names.length < 2
+          {names.length === 0
             ? null
             : names.map((name) => (
                 <a
@@ -47,11 +47,11 @@ export function DeadLettersView({ topic }: { readonly topic: string | undefined 
         </nav>
       </div>
       {chosen === undefined ? (
-        <Empty title="No dead letters">
+        <Empty title="No dead letters found">
           <p>
             A record that a handler fails on again and again can go to a topic of its own, so that
-            those behind it are not held up. Topics whose names contain “dead” or “dlq” are shown
-            here.
+            those behind it are not held up. A topic appears here when its first record is a dead
+            letter.
           </p>
           <Snippet label="the code" code={code} />
         </Empty>
@@ -163,7 +163,7 @@ const columnsOf = (
     class: "wide cause",
     cell: (letter) => <span title={letter.cause}>{letter.cause}</span>,
   },
-  { title: "Tries", isNumber: true, class: "minor", cell: ({ attempts }) => attempts ?? "–" },
+  { title: "Attempts", isNumber: true, class: "minor", cell: ({ attempts }) => attempts ?? "–" },
   {
     title: "Value",
     class: "data wide minor",
@@ -265,7 +265,7 @@ function Actions({
           disabled={isBusy || withOrigin.length === 0}
           onClick={() => run(replay)}
         >
-          Send {count(withOrigin.length)} again
+          Replay {count(withOrigin.length)}
         </Button>
         <Button disabled={isBusy || chosen.length === 0} onClick={() => run(drop)}>
           Drop {count(chosen.length)}

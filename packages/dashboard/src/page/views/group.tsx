@@ -1,45 +1,23 @@
 // One group: where it is in each partition, who its members are, and moving it elsewhere.
 
-import type { GroupDescription, GroupLag, GroupMember } from "millrace";
+import type { GroupDescription, GroupMember } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { admin, reason } from "../data/cluster.js";
 import { count, duration, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { client } from "../data/records.js";
 import { go, link } from "../data/router.js";
+import type { PartitionLag } from "../data/shared.js";
+import { useWork } from "../data/use-work.js";
+import { workWatch } from "../data/work.js";
 import { Button, notify, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
 import { GroupState } from "./group-state.js";
+import { LagChart } from "./lag-chart.js";
 import { MoveGroup } from "./move-group.js";
 
-interface Row extends GroupLag {
-  /** Since the first open record was written; undefined: there is none, or nobody knows. */
-  readonly behindMs: number | undefined;
-}
-
-interface Loaded {
-  readonly group: GroupDescription;
-  readonly rows: readonly Row[];
-}
-
-async function load(groupId: string): Promise<Loaded> {
-  const [group, lags] = await Promise.all([admin.describeGroup(groupId), admin.groupLag(groupId)]);
-  const behind = lags.flatMap(({ committedOffset: offset, lag, partition, topic }) =>
-    lag > 0 && offset !== null ? [{ topic, partition, offset }] : [],
-  );
-  const signal = AbortSignal.timeout(2_000);
-  const times = await client.recordTimes(behind.slice(0, 100), { signal });
-  const nowMs = Date.now();
-  const rows = lags.map((row) => {
-    const atMs = times.get(`${row.topic}-${row.partition}`);
-    return { ...row, behindMs: atMs === undefined ? undefined : Math.max(0, nowMs - atMs) };
-  });
-  return { group, rows };
-}
-
-const columns: readonly Column<Row>[] = [
+const columns: readonly Column<PartitionLag>[] = [
   {
     title: "Topic",
     class: "name wide",
@@ -73,9 +51,9 @@ const columns: readonly Column<Row>[] = [
     title: "Behind",
     isNumber: true,
     class: "minor",
-    cell: ({ behindMs }) => (behindMs === undefined ? "–" : duration(behindMs)),
+    cell: ({ lagMs }) => (lagMs === null ? "–" : duration(lagMs)),
   },
-  { title: "Member", class: "data extra", cell: ({ memberId }) => memberId ?? <em>nobody</em> },
+  { title: "Member", class: "data extra", cell: ({ memberId }) => memberId ?? <em>none</em> },
 ];
 
 const memberColumns: readonly Column<GroupMember>[] = [
@@ -96,12 +74,17 @@ const memberColumns: readonly Column<GroupMember>[] = [
 ];
 
 export function GroupView({ groupId }: { readonly groupId: string }): JSX.Element {
-  const { data, error, reload } = usePolling(() => load(groupId), 2_000, groupId);
+  const { data: group, error } = usePolling(() => admin.describeGroup(groupId), 2_000, groupId);
+  // The lag needs every partition's leader; the members are shown without them.
+  const lags = usePolling(() => workWatch().partitions(groupId), 2_000, groupId);
+  const health = useWork().data?.groups.find((each) => each.groupId === groupId);
   const [dialog, setDialog] = useState<"move" | "delete">();
-  if (data === undefined) {
+  if (group === undefined) {
     return error === undefined ? <Waiting /> : <Problem error={error} />;
   }
-  const { group, rows } = data;
+  const rows = lags.data ?? [];
+  const lagError =
+    lags.error === undefined ? undefined : `Could not read the lag: ${reason(lags.error)}`;
   const lag = rows.reduce((sum, row) => sum + row.lag, 0);
   const close = (): void => setDialog(undefined);
   return (
@@ -110,30 +93,36 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         <h1>
           <a href={link(["groups"])}>Groups</a> <span>/</span> {groupId}
         </h1>
-        <GroupState state={group.state} />
+        <GroupState state={group.state} stall={health?.stall ?? null} />
         <span class="fill facts">
-          {lag === 0 ? "Up to date" : `${plural(lag, "record")} behind`}
+          {lags.data === undefined
+            ? ""
+            : lag === 0
+              ? "Up to date"
+              : `${plural(lag, "record")} behind`}
         </span>
         <Button icon="again" onClick={() => setDialog("move")}>
-          Move…
+          Reset offsets…
         </Button>
         <Button
           icon="trash"
           look="bare"
-          aria-label="Forget the group"
-          title="Forget the group"
+          aria-label="Delete group"
+          title="Delete group"
           onClick={() => setDialog("delete")}
         />
       </div>
+      <Problem error={error ?? lagError} />
+      <LagChart groups={health === undefined ? [] : [health]} />
       <Table
-        label="Where the group is"
+        label="Offsets and lag"
         columns={columns}
         rows={rows}
         keyOf={({ partition, topic }) => `${topic}-${partition}`}
       />
       <h2>Members</h2>
       {group.members.length === 0 ? (
-        <p class="quiet">None at the moment. The group keeps its place.</p>
+        <p class="quiet">None at the moment. The group keeps its committed offsets.</p>
       ) : (
         <Table
           label="Members"
@@ -143,32 +132,32 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         />
       )}
       {dialog === "move" ? (
-        <MoveGroup group={group} rows={rows} onClose={close} onMoved={reload} />
+        <MoveGroup group={group} rows={rows} onClose={close} onMoved={lags.reload} />
       ) : null}
-      {dialog === "delete" ? <ForgetGroup group={group} onClose={close} /> : null}
+      {dialog === "delete" ? <DeleteGroup group={group} onClose={close} /> : null}
     </>
   );
 }
 
-function ForgetGroup({
+function DeleteGroup({
   group: { groupId, members },
   onClose,
 }: {
   readonly group: GroupDescription;
   readonly onClose: () => void;
 }): JSX.Element {
-  const forget = async (): Promise<void> => {
+  const remove = async (): Promise<void> => {
     await admin.deleteGroup(groupId);
-    notify(`${groupId} is forgotten.`);
+    notify(`${groupId} is deleted.`);
     go(link(["groups"]));
   };
   return (
-    <Dialog title={`Forget ${groupId}?`} onClose={onClose}>
-      <Form action="Forget it" look="danger" disabled={members.length > 0} onSubmit={forget}>
+    <Dialog title={`Delete group ${groupId}?`} onClose={onClose}>
+      <Form action="Delete group" look="danger" disabled={members.length > 0} onSubmit={remove}>
         <p>
           {members.length > 0
             ? `It has ${plural(members.length, "member")}: stop them first.`
-            : "Its place in every topic is lost. Records stay."}
+            : "Its committed offsets are deleted. The records stay."}
         </p>
       </Form>
     </Dialog>

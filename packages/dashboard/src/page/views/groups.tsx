@@ -1,19 +1,19 @@
 // All consumer groups: who is behind.
 
-import type { GroupStats } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { count, plural } from "../data/format.js";
-import { usePolling } from "../data/polling.js";
+import { count, duration, plural } from "../data/format.js";
 import { go, link, route, setQuery } from "../data/router.js";
-import { clusterWatch } from "../data/stats.js";
+import type { GroupHealth } from "../data/shared.js";
+import { useWork } from "../data/use-work.js";
 import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
-import { GroupState, isOwn } from "./group-state.js";
+import { GroupState } from "./group-state.js";
+import { LagChart } from "./lag-chart.js";
 import { isWhole, SilentNodes } from "./silent-nodes.js";
 import { consumerCode } from "./snippets.js";
 
-const columns: readonly Column<GroupStats>[] = [
+const columns: readonly Column<GroupHealth>[] = [
   {
     title: "Name",
     class: "name wide",
@@ -22,8 +22,8 @@ const columns: readonly Column<GroupStats>[] = [
   },
   {
     title: "State",
-    sortBy: ({ state }) => state,
-    cell: ({ state }) => <GroupState state={state} />,
+    sortBy: ({ stall, state }) => stall ?? state,
+    cell: ({ stall, state }) => <GroupState state={state} stall={stall} />,
   },
   {
     title: "Members",
@@ -37,10 +37,27 @@ const columns: readonly Column<GroupStats>[] = [
     cell: ({ topics }) =>
       topics.length > 3 ? plural(topics.length, "topic") : topics.join(", ") || "–",
   },
-  { title: "Lag", isNumber: true, sortBy: ({ lag }) => lag, cell: ({ lag }) => count(lag) },
+  {
+    title: "Lag",
+    isNumber: true,
+    sortBy: ({ lag }) => lag ?? -1,
+    cell: ({ failure, isEstimate, lag }) =>
+      lag === null ? (
+        <em title={failure ?? ""}>unknown</em>
+      ) : (
+        `${isEstimate ? "~" : ""}${count(lag)}`
+      ),
+  },
+  {
+    title: "Behind",
+    isNumber: true,
+    class: "minor",
+    sortBy: ({ lagMs }) => lagMs ?? -1,
+    cell: ({ lagMs }) => (lagMs === null ? "–" : duration(lagMs)),
+  },
 ];
 
-export function GroupsTable({ groups }: { readonly groups: readonly GroupStats[] }): JSX.Element {
+export function GroupsTable({ groups }: { readonly groups: readonly GroupHealth[] }): JSX.Element {
   const [sort, setSort] = useState<Sort>({ column: "Lag", isDescending: true });
   return (
     <Table
@@ -56,10 +73,10 @@ export function GroupsTable({ groups }: { readonly groups: readonly GroupStats[]
 }
 
 export function GroupsView(): JSX.Element {
-  const { data, error } = usePolling(() => clusterWatch.read({ include: ["groups"] }), 2_000);
+  const { data, error } = useWork();
   const filter = route.value.query.get("q") ?? "";
-  const groups = data?.groups.filter(
-    (group) => !isOwn(group) && group.groupId.toLowerCase().includes(filter.toLowerCase()),
+  const groups = data?.groups.filter((group) =>
+    group.groupId.toLowerCase().includes(filter.toLowerCase()),
   );
   return (
     <>
@@ -76,14 +93,17 @@ export function GroupsView(): JSX.Element {
         <span class="fill">{groups === undefined ? "" : plural(groups.length, "group")}</span>
       </div>
       <Problem error={error} />
-      <SilentNodes traffic={data} effect="groups that it coordinates are not listed" />
+      <SilentNodes traffic={data?.traffic} effect="groups that it coordinates are not listed" />
       {data === undefined || groups === undefined ? (
         error === undefined ? (
           <Waiting />
         ) : null
       ) : groups.length > 0 ? (
-        <GroupsTable groups={groups} />
-      ) : !isWhole(data) ? null : (
+        <>
+          <LagChart groups={groups} />
+          <GroupsTable groups={groups} />
+        </>
+      ) : !isWhole(data.traffic) ? null : (
         <Empty title={filter === "" ? "No groups yet" : "No group has this in its name"}>
           {filter === "" ? (
             <>

@@ -2,35 +2,48 @@
 
 import type { GroupDescription, GroupLag, GroupMove, GroupTarget } from "millrace";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
-import { count, plural } from "../data/format.js";
+import { count, fullTime, isUtc, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { parseFrom } from "../records/positions.js";
+import { typedMoment } from "../data/typed-time.js";
+import { typedInteger } from "../records/positions.js";
 import { notify, Problem } from "../ui/bits.js";
+import { DatePicker } from "../ui/date-picker.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 
 const choices = [
-  ["earliest", "the oldest record", ""],
-  ["latest", "the end: skip everything", ""],
-  ["time", "a time", "10m, 2h, 2026-01-31 14:00"],
-  ["offset", "an offset", "1041"],
-  ["by", "records back (-) or on (+)", "-100"],
+  ["earliest", "the oldest record", "", ""],
+  ["latest", "the end: skip everything", "", ""],
+  ["time", "a time", "10m, 2h, 2026-01-31 14:00", "Time"],
+  ["offset", "an offset", "1041", "Offset"],
+  ["by", "records back (-) or on (+)", "-100", "Records"],
 ] as const;
 
-/** Undefined while it is not complete. */
-function targetOf(choice: string, text: string): GroupTarget | undefined {
+/** Neither field is set while the input is empty. */
+function targetOf(choice: string, text: string): { target?: GroupTarget; error?: unknown } {
   if (choice === "earliest" || choice === "latest") {
-    return choice;
+    return { target: choice };
+  }
+  if (text.trim() === "") {
+    return {};
   }
   if (choice === "time") {
-    const from = parseFrom(text);
-    return from.kind === "time" ? { timestamp: Math.round(from.atMs) } : undefined;
+    try {
+      return { target: { timestamp: typedMoment(text, isUtc.value) } };
+    } catch (error) {
+      return { error };
+    }
   }
-  if (!/^[+-]?\d{1,15}$/.test(text)) {
-    return undefined;
+  const number = typedInteger(text);
+  if (choice === "by") {
+    return number === undefined
+      ? { error: "Expected a number of records, such as -100." }
+      : { target: { by: number } };
   }
-  return choice === "by" ? { by: Number(text) } : { offset: Math.max(0, Number(text)) };
+  return number === undefined || number < 0
+    ? { error: "Expected an offset, such as 1041." }
+    : { target: { offset: number } };
 }
 
 export function MoveGroup({
@@ -48,7 +61,9 @@ export function MoveGroup({
   const [text, setText] = useState("");
   const [topic, setTopic] = useState("");
   const topics = [...new Set(rows.map((row) => row.topic))];
-  const target = targetOf(choice, text);
+  // A time such as "10m" is fixed when it is entered, so the plan that is shown is the one applied.
+  const { error, target } = useMemo(() => targetOf(choice, text), [choice, text]);
+  const atMs = typeof target === "object" && "timestamp" in target ? target.timestamp : undefined;
   const plan = usePolling(
     async () =>
       target === undefined
@@ -67,20 +82,24 @@ export function MoveGroup({
     await admin.alterGroupOffsets(groupId, offsets);
     onClose();
     onMoved();
-    notify(`${groupId} was moved in ${plural(moves.length, "partition")}.`);
+    notify(`The offsets of ${groupId} were reset in ${plural(moves.length, "partition")}.`);
   };
-  const [, , example] = choices.find(([name]) => name === choice) ?? choices[0];
+  const [, , example, valueLabel] = choices.find(([name]) => name === choice) ?? choices[0];
   return (
-    <Dialog wide title={`Move ${groupId}`} onClose={onClose}>
+    <Dialog wide title={`Reset the offsets of ${groupId}`} onClose={onClose}>
       <Form
-        action={`Move it in ${plural(moves.length, "partition")}`}
+        action={
+          moves.length === 0
+            ? "Reset offsets"
+            : `Reset offsets in ${plural(moves.length, "partition")}`
+        }
         disabled={members.length > 0 || moves.length === 0}
         onSubmit={move}
       >
         {members.length > 0 ? (
           <p class="problem">
-            The group has {plural(members.length, "member")}, and a group that works cannot be
-            moved. Stop them first.
+            The group has {plural(members.length, "member")}. Stop them before you reset its
+            offsets.
           </p>
         ) : null}
         <div class="row">
@@ -94,7 +113,7 @@ export function MoveGroup({
             </select>
           </Field>
           {example === "" ? null : (
-            <Field label="Which">
+            <Field label={valueLabel}>
               <input
                 placeholder={example}
                 value={text}
@@ -102,8 +121,9 @@ export function MoveGroup({
               />
             </Field>
           )}
+          {choice === "time" ? <DatePicker atMs={atMs} onPick={setText} /> : null}
           {topics.length < 2 ? null : (
-            <Field label="In">
+            <Field label="Topic">
               <select value={topic} onChange={(event) => setTopic(event.currentTarget.value)}>
                 <option value="">all topics</option>
                 {topics.map((name) => (
@@ -113,7 +133,15 @@ export function MoveGroup({
             </Field>
           )}
         </div>
-        <Problem error={plan.error} />
+        {atMs === undefined ? null : (
+          <p class="understood">The group continues at the first record from {fullTime(atMs)}.</p>
+        )}
+        <Problem error={error ?? plan.error} />
+        {moves.some(({ isCut }) => isCut) ? (
+          <p class="quiet">
+            Where a partition does not reach that far, the group goes to its start or end.
+          </p>
+        ) : null}
         <Plan moves={moves} />
       </Form>
     </Dialog>
@@ -133,8 +161,8 @@ function Plan({ moves }: { readonly moves: readonly GroupMove[] }): JSX.Element 
           <tr>
             <th>Topic</th>
             <th class="number">Partition</th>
-            <th class="number">Now</th>
-            <th class="number">Then</th>
+            <th class="number">Current offset</th>
+            <th class="number">New offset</th>
             <th class="number">Records</th>
           </tr>
         </thead>

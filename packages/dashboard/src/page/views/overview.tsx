@@ -1,16 +1,20 @@
 // How the cluster is, in one sentence, four numbers and four plots.
 
-import type { ClusterTraffic, GroupStats, TopicTraffic } from "millrace";
+import type { ClusterTraffic, TopicTraffic } from "millrace";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { bytes, count, micros, plural, short } from "../data/format.js";
+import { bytes, count, micros, short } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { link } from "../data/router.js";
+import { clusterFigures, type GroupHealth, recentValue, trafficProblems } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
+import { useWork } from "../data/use-work.js";
 import { Choices, Problem, Waiting } from "../ui/bits.js";
 import { Chart, Spark } from "../ui/chart.js";
 import { later } from "../ui/later.js";
-import { GroupState, isOwn } from "./group-state.js";
+import { GroupState } from "./group-state.js";
+import { Health } from "./health.js";
+import { byLag, LagChart } from "./lag-chart.js";
 
 const FirstSteps = later(async () => (await import("./first-steps.js")).FirstSteps);
 
@@ -44,6 +48,8 @@ export function Overview(): JSX.Element {
     return all;
   };
   const { data, error } = usePolling(load, everyMs, label);
+  const work = useWork();
+  const groups = work.data?.groups ?? [];
   const last = useRef<ClusterTraffic>(undefined);
   last.current = data ?? last.current;
   const stats = last.current;
@@ -51,11 +57,16 @@ export function Overview(): JSX.Element {
     return error === undefined ? <Waiting /> : <Problem error={error} />;
   }
   if (stats.topics.every(({ isInternal }) => isInternal)) {
-    return <FirstSteps />;
+    return (
+      <>
+        {trafficProblems(stats).length > 0 ? <Health stats={stats} work={work} /> : null}
+        <FirstSteps />
+      </>
+    );
   }
   return (
     <>
-      <Health stats={stats} />
+      {error === undefined ? <Health stats={stats} work={work} /> : <Problem error={error} />}
       <Numbers stats={stats} />
       <div class="head">
         <h2>Traffic</h2>
@@ -67,99 +78,34 @@ export function Overview(): JSX.Element {
         />
       </div>
       <Plots stats={stats} span={span} />
+      <LagChart groups={groups} />
       <div class="lists">
         <Busiest topics={stats.topics} />
-        <Behind groups={stats.groups} />
+        <Behind groups={groups} />
       </div>
     </>
   );
 }
 
-function problemsOf({
-  cluster,
-  nodes,
-  topics,
-}: ClusterTraffic): readonly (readonly [string, string])[] {
-  // A notice asks nobody to do anything.
-  const problems = cluster.problems
-    .filter(({ severity }) => severity !== "notice")
-    .map(({ message }): readonly [string, string] => [message, link(["cluster"])]);
-  for (const [index, node] of nodes.entries()) {
-    const nodeId = cluster.brokers[index]?.nodeId ?? index;
-    const free = node?.series["diskFreeBytes"]?.at(-1) ?? -1;
-    const capacity = node?.series["diskCapacityBytes"]?.at(-1) ?? -1;
-    if (node === undefined) {
-      // What the cluster misses is among its own problems, with what to do.
-      if (cluster.brokers[index]?.state !== "fenced") {
-        problems.push([`Node ${nodeId} does not answer`, link(["cluster"])]);
-      }
-    } else if (capacity > 0 && free / capacity < 0.05) {
-      problems.push([`The disk of node ${nodeId} is nearly full`, link(["cluster"])]);
-    }
-  }
-  for (const { name, state } of topics.filter((topic) => topic.state !== "online").slice(0, 5)) {
-    problems.push([
-      `${name} has damaged partitions (${state})`,
-      link(["topics", name, "partitions"]),
-    ]);
-  }
-  return problems;
-}
-
-function Health({ stats }: { readonly stats: ClusterTraffic }): JSX.Element {
-  const problems = problemsOf(stats);
-  const topics = stats.topics.filter(({ isInternal }) => !isInternal).length;
-  return (
-    <section class={`health ${problems.length === 0 ? "good" : "bad"}`}>
-      <h1>{problems.length === 0 ? "All is well" : plural(problems.length, "problem")}</h1>
-      {problems.length === 0 ? (
-        <p>
-          {plural(topics, "topic")}, {plural(stats.groups.length, "group")},{" "}
-          {plural(stats.cluster.brokers.length, "node")}
-        </p>
-      ) : (
-        <ul>
-          {problems.map(([text, href]) => (
-            <li key={text}>
-              <a href={href}>{text}</a>
-            </li>
-          ))}
-        </ul>
-      )}
-    </section>
-  );
-}
-
-/** Of the last ten seconds: one second jumps about. */
-function recent(stats: ClusterTraffic, name: string): number {
-  const values = stats.series(name).slice(-10).filter(Number.isFinite);
-  if (values.length === 0) {
-    return 0;
-  }
-  return name.endsWith("P99Us")
-    ? Math.max(...values)
-    : values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
 function Numbers({ stats }: { readonly stats: ClusterTraffic }): JSX.Element {
-  // Each node needs room of its own, and nodes on one machine share a disk: the least is what counts.
-  const free = stats.nodes
-    .map((node) => node?.series["diskFreeBytes"]?.at(-1) ?? -1)
-    .filter((bytesFree) => bytesFree >= 0);
-  const size = stats.topics.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  const acknowledgedUs = recent(stats, "produceP50Us");
+  const { diskFreeBytes, storedBytes } = clusterFigures(stats);
+  const acknowledgedUs = recentValue(stats, "produceP50Us");
   const numbers = [
-    ["Written", `${short(recent(stats, "appendedRecords"))}`, "records/s"],
-    ["In", bytes(recent(stats, "appendedBytes")), "per second"],
-    ["Out", bytes(recent(stats, "fetchedBytes")), "per second"],
+    ["Written", `${short(recentValue(stats, "appendedRecords"))}`, "records/s"],
+    ["In", bytes(recentValue(stats, "appendedBytes")), "per second"],
+    ["Out", bytes(recentValue(stats, "fetchedBytes")), "per second"],
     [
-      "Acknowledged in",
+      "Produce latency, p50",
       acknowledgedUs > 0 ? micros(acknowledgedUs) : "–",
       acknowledgedUs > 0
-        ? `99 of 100 in ${micros(recent(stats, "produceP99Us"))}`
+        ? `p99 ${micros(recentValue(stats, "produceP99Us"))}`
         : "nothing written lately",
     ],
-    ["Stored", bytes(size), free.length === 0 ? "" : `${bytes(Math.min(...free))} free`],
+    [
+      "Stored",
+      bytes(storedBytes),
+      diskFreeBytes === undefined ? "" : `${bytes(diskFreeBytes)} free`,
+    ],
   ] as const;
   return (
     <dl class="numbers">
@@ -201,7 +147,7 @@ function Plots({
       />
       <Chart
         {...common}
-        title="Acknowledgement"
+        title="Produce latency"
         format={micros}
         lines={[
           line("p99", "produceP99Us"),
@@ -267,26 +213,25 @@ function Busiest({ topics }: { readonly topics: readonly TopicTraffic[] }): JSX.
   );
 }
 
-/** What people ask first when something is late. */
-function Behind({ groups }: { readonly groups: readonly GroupStats[] }): JSX.Element | null {
-  const rows = groups
-    .filter((group) => !isOwn(group))
-    .sort((a, b) => b.lag - a.lag)
-    .slice(0, 10);
-  return rows.length === 0 ? null : (
+function Behind({ groups }: { readonly groups: readonly GroupHealth[] }): JSX.Element | null {
+  return groups.length === 0 ? null : (
     <section>
       <div class="head">
         <h2>Groups</h2>
         <a href={link(["groups"])}>All groups</a>
       </div>
       <ul class="busiest behind">
-        {rows.map(({ groupId, lag, state }) => (
-          <li key={groupId}>
-            <a href={link(["groups", groupId])}>{groupId}</a>
-            <GroupState state={state} />
-            <span>{lag === 0 ? "up to date" : `${count(lag)} behind`}</span>
-          </li>
-        ))}
+        {byLag(groups)
+          .slice(0, 10)
+          .map(({ groupId, lag, stall, state }) => (
+            <li key={groupId}>
+              <a href={link(["groups", groupId])}>{groupId}</a>
+              <GroupState state={state} stall={stall} />
+              <span>
+                {lag === null ? "lag unknown" : lag === 0 ? "up to date" : `${count(lag)} behind`}
+              </span>
+            </li>
+          ))}
       </ul>
     </section>
   );

@@ -139,9 +139,10 @@ type Found = { readonly record: ConsumerRecord } | { readonly start: number; rea
 /** That record, or where the partition begins and ends now. */
 async function findRecord(topic: string, partition: number, offset: number): Promise<Found> {
   const partitions = [partition];
+  const timeoutMs = 2 * LEADER_TIMEOUT_MS;
   const [[start], [end]] = await Promise.all([
-    admin.listOffsets(topic, "earliest", { partitions }),
-    admin.listOffsets(topic, "latest", { partitions }),
+    admin.listOffsets(topic, "earliest", { partitions, timeoutMs }),
+    admin.listOffsets(topic, "latest", { partitions, timeoutMs }),
   ]);
   const range = { start: start?.offset ?? 0, end: end?.offset ?? 0 };
   if (offset < range.start || offset >= range.end) {

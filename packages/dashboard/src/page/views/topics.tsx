@@ -7,6 +7,7 @@ import { admin } from "../data/cluster.js";
 import { ago, bytes, count, plural, short } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { go, link, route, setQuery } from "../data/router.js";
+import { topicState } from "../data/shared.js";
 import { clusterWatch } from "../data/stats.js";
 import { Button, Empty, notify, Problem, State, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
@@ -68,11 +69,11 @@ const columnsAt = (nowMs: number): readonly Column<TopicTraffic>[] => [
   },
   {
     title: "State",
-    class: "extra",
-    sortBy: ({ state }) => state,
-    cell: ({ state }) => (
-      <State tone={state === "online" ? "good" : "bad"}>{state === "online" ? "ok" : state}</State>
-    ),
+    sortBy: topicState,
+    cell: (topic) => {
+      const state = topicState(topic);
+      return state === "online" ? <State tone="good">ok</State> : <State tone="bad">{state}</State>;
+    },
   },
 ];
 

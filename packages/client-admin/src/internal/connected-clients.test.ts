@@ -1,6 +1,6 @@
-import type { NodeStats } from "millrace";
 import { expect, test } from "vitest";
-import { connectedClients } from "./clients.js";
+import type { NodeStats } from "../stats.js";
+import { connectedClients } from "./connected-clients.js";
 
 const node = (...clients: readonly (readonly [string | null, string, number])[]) =>
   ({

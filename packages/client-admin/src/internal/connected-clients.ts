@@ -1,6 +1,6 @@
 // Who is connected: a program has a connection to each node, often several, and is one line.
 
-import type { ClientStats, NodeStats } from "millrace";
+import type { ClientStats, NodeStats } from "../stats.js";
 
 /** The connections of one client from one machine, over all nodes. */
 export interface ConnectedClient

@@ -1,0 +1,143 @@
+// The lag of a consumer group in records and in time, and whether the group has stalled.
+
+import { isMillraceError } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { GroupLag } from "../group-progress.js";
+import type { GroupListing } from "../groups.js";
+import type { RecordFacts, WorkSources } from "./work-sources.js";
+
+export interface PartitionLag extends GroupLag {
+  /** The age of the first unprocessed record; null if there is none or it cannot be read. */
+  readonly lagMs: number | null;
+}
+
+export type GroupSummary = Pick<GroupListing, "groupId" | "state" | "memberCount">;
+
+export interface GroupHealth extends GroupSummary {
+  /** The topics that the group reads or has offsets for. */
+  readonly topics: readonly string[];
+  /** The unprocessed records of all partitions; null if `failure` is set. */
+  readonly lag: number | null;
+  /** True when `lag` is the coordinator's figure, which covers only its own replicas. */
+  readonly isEstimate: boolean;
+  /** The age of the oldest unprocessed record; null if there is none or it cannot be read. */
+  readonly lagMs: number | null;
+  /** The reason why waiting records are not processed; null if the group works or is idle. */
+  readonly stall: "no-members" | "no-progress" | null;
+  /** The reason why the group could not be checked. */
+  readonly failure: string | null;
+}
+
+/** A group with members has stalled when a record has waited this long without a commit. */
+const STALLED_AFTER_MS = 60_000;
+
+const nameOf = ({ partition, topic }: Pick<GroupLag, "topic" | "partition">): string =>
+  `${topic}-${partition}`;
+
+interface Measured {
+  readonly rows: readonly PartitionLag[];
+  readonly firstRecords: ReadonlyMap<string, RecordFacts | null>;
+}
+
+export interface LagOptions {
+  readonly nowMs: number;
+  readonly signal: AbortSignalLike;
+  /** Runs the reading of record ages under a time limit; ages that are missing stay unknown. */
+  readonly withAgeLimit: <Result>(
+    read: (signal: AbortSignalLike) => Promise<Result>,
+  ) => Promise<Result>;
+}
+
+async function measure(
+  { admin, probe }: WorkSources,
+  groupId: string,
+  { nowMs, signal, withAgeLimit }: LagOptions,
+): Promise<Measured> {
+  const lags = await admin.groupLag(groupId, { signal });
+  const waiting = lags
+    .filter(({ lag }) => lag > 0)
+    .map(({ endOffset: end, lag, partition, topic }) => ({
+      topic,
+      partition,
+      offset: end - lag,
+      end,
+    }));
+  const reading = withAgeLimit((limit) => probe.firstRecords(waiting, limit));
+  const firstRecords = await reading.catch((error: unknown) => {
+    // A user who may describe a topic but not read it still gets the lag in records.
+    if (isMillraceError(error) && error.code === "TOPIC_AUTHORIZATION_FAILED") {
+      return new Map<string, RecordFacts | null>();
+    }
+    throw error;
+  });
+  const rows = lags.map((row) => {
+    const timestamp = firstRecords.get(nameOf(row))?.timestamp ?? -1;
+    return { ...row, lagMs: timestamp < 0 ? null : Math.max(0, nowMs - timestamp) };
+  });
+  return { rows, firstRecords };
+}
+
+/** Returns the group's lag in each partition, in records and in time. */
+export async function partitionLags(
+  sources: WorkSources,
+  groupId: string,
+  options: LagOptions,
+): Promise<readonly PartitionLag[]> {
+  return (await measure(sources, groupId, options)).rows;
+}
+
+/** Checks one group repeatedly. Earlier checks reveal stalls that a single check cannot see. */
+export class GroupCheck {
+  readonly #sources: WorkSources;
+  /** The time since which each `topic-partition@offset` has been seen waiting. */
+  #waitingSince = new Map<string, number>();
+  #committed = new Map<string, number>();
+  #advancedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(sources: WorkSources) {
+    this.#sources = sources;
+  }
+
+  async check(group: GroupSummary, options: LagOptions): Promise<GroupHealth> {
+    const { groupId, memberCount, state } = group;
+    const { nowMs, signal } = options;
+    const [{ firstRecords, rows }, commits] = await Promise.all([
+      measure(this.#sources, groupId, options),
+      this.#sources.admin.listGroupOffsets(groupId, { signal }),
+    ]);
+    if (commits.some((each) => each.offset > (this.#committed.get(nameOf(each)) ?? each.offset))) {
+      this.#advancedAtMs = nowMs;
+    }
+    this.#committed = new Map(commits.map((each) => [nameOf(each), each.offset]));
+    const committedAt = new Map(commits.map((each) => [nameOf(each), each.committedAtMs]));
+    // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
+    const waiting = rows.filter((row) => row.lag > 0 && firstRecords.get(nameOf(row)) !== null);
+    const waitingSince = new Map<string, number>();
+    let longestWaitMs = 0;
+    for (const row of waiting) {
+      const place = `${nameOf(row)}@${row.committedOffset}`;
+      const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
+      waitingSince.set(place, seenAtMs);
+      // An old record proves no stall while the group still commits: the group is catching up.
+      const idleMs = Math.min(row.lagMs ?? 0, nowMs - (committedAt.get(nameOf(row)) ?? nowMs));
+      longestWaitMs = Math.max(longestWaitMs, idleMs, nowMs - seenAtMs);
+    }
+    this.#waitingSince = waitingSince;
+    // Consumers that assign partitions themselves commit without being members.
+    const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STALLED_AFTER_MS;
+    const hasWaitedLong = longestWaitMs >= STALLED_AFTER_MS;
+    const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
+    return {
+      groupId,
+      state,
+      memberCount,
+      topics: [...new Set(rows.map(({ topic }) => topic))],
+      lag: rows.reduce((sum, { lag }) => sum + lag, 0),
+      lagMs: ages.length === 0 ? null : ages.reduce((most, age) => Math.max(most, age)),
+      stall:
+        isAbandoned && waiting.length > 0 ? "no-members" : hasWaitedLong ? "no-progress" : null,
+      isEstimate: false,
+      failure: null,
+    };
+  }
+}

@@ -1,0 +1,17 @@
+/**
+ * Names that only Millrace's own packages use. They may change in any release.
+ * @packageDocumentation
+ */
+export {
+  type ClusterFigures,
+  clusterFigures,
+  recentValue,
+  type TrafficProblem,
+  topicState,
+  trafficProblems,
+  userGroups,
+} from "./cluster-figures.js";
+export { type ConnectedClient, connectedClients } from "./connected-clients.js";
+export type { DeadLetterCount } from "./dead-letter-counts.js";
+export type { GroupHealth, PartitionLag } from "./group-health.js";
+export { type WorkProblem, type WorkReading, WorkWatch } from "./work-watch.js";

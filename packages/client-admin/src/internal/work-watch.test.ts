@@ -1,0 +1,132 @@
+import { describe, expect, test } from "vitest";
+import type { ClusterTraffic } from "../cluster-watch.js";
+import { clusterFigures, topicState } from "./cluster-figures.js";
+import { WorkWatch, type WorkWatchOptions } from "./work-watch.js";
+
+const HOUR = 3_600_000;
+
+/** One group on one partition with 10 records, and topics whose first record may be a letter. */
+function setUp(change = {}) {
+  const state = {
+    nowMs: 10 * HOUR,
+    committed: 4,
+    committedAtMs: 9 * HOUR,
+    recordAtMs: (9 * HOUR) as number | null,
+    end: 10,
+    failure: undefined as Error | undefined,
+    ...change,
+  };
+  const place = { topic: "orders", partition: 0 };
+  const watch = new WorkWatch({
+    clock: { nowMs: () => state.nowMs, setTimer: () => ({ cancel() {} }) },
+    admin: {
+      groupLag: async () => {
+        if (state.failure) {
+          throw state.failure;
+        }
+        const { committed: committedOffset } = state;
+        return [{ ...place, committedOffset, endOffset: 10, lag: 10 - committedOffset }];
+      },
+      listGroupOffsets: async () => [
+        { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
+      ],
+      listOffsets: async (_: string, at: string) => [
+        { partition: 0, offset: at === "latest" ? state.end : 0 },
+      ],
+    },
+    probe: {
+      firstRecords: async (ranges: { topic: string }[]) =>
+        new Map(
+          ranges.map(({ topic }) => [
+            `${topic}-0`,
+            state.recordAtMs && { timestamp: state.recordAtMs, isDeadLetter: topic === "failed" },
+          ]),
+        ),
+      countOpenLetters: async () => 7,
+    },
+  } as unknown as WorkWatchOptions);
+  const read = (memberCount: number, names: string[] = []) =>
+    watch.read({
+      groups: [{ groupId: "billing", state: "stable", memberCount, lag: 0 }],
+      topics: names.map((name) => ({
+        name,
+        topicId: name,
+        records: 10,
+        ledCount: 1,
+        partitionCount: 1,
+      })),
+    } as unknown as ClusterTraffic);
+  const stall = async (memberCount: number) => (await read(memberCount)).groups[0]?.stall;
+  return { state, read, stall, watch };
+}
+
+describe("a group", () => {
+  test.each([
+    ["is behind without members", 0, {}, "no-members"],
+    ["has a member that stopped committing", 1, {}, "no-progress"],
+    ["catches up with old records", 1, { committedAtMs: 10 * HOUR - 5_000 }, null],
+    ["was idle and has just got a record", 1, { recordAtMs: 10 * HOUR - 100 }, null],
+    ["is up to date without members", 0, { committed: 10 }, null],
+    ["has only a transaction marker ahead", 0, { committed: 9, recordAtMs: null }, null],
+  ])("that %s", async (_, memberCount, change, expected) => {
+    expect(await setUp(change).stall(memberCount)).toBe(expected);
+  });
+
+  test("that commits the same offset again and again stalls", async () => {
+    const { stall, state } = setUp({ committedAtMs: 10 * HOUR });
+    expect(await stall(1)).toBeNull();
+    state.nowMs += 61_000;
+    state.committedAtMs = state.nowMs;
+    expect(await stall(1)).toBe("no-progress");
+  });
+
+  test("that advances without members works", async () => {
+    const { stall, state } = setUp({ committedAtMs: 10 * HOUR });
+    await stall(0);
+    state.committed += 1;
+    expect(await stall(0)).toBeNull();
+  });
+
+  test("that cannot be read has no lag, and is reported", async () => {
+    expect(await setUp({ failure: new Error("refused") }).read(1)).toMatchObject({
+      groups: [{ lag: null, stall: null }],
+      problems: [{ kind: "unchecked" }],
+    });
+  });
+});
+
+test("groups beyond the first 200 get the coordinator's figure", async () => {
+  const groups = Array.from({ length: 201 }, (_, lag) => ({ groupId: `g${lag}`, lag }));
+  const reading = await setUp().watch.read({ groups, topics: [] } as unknown as ClusterTraffic);
+  expect(reading.groups.filter(({ isEstimate }) => isEstimate)).toMatchObject([{ groupId: "g0" }]);
+});
+
+test("a topic is not online while a partition has no leader", () => {
+  const topic = { state: "online", ledCount: 2, partitionCount: 3 };
+  expect(topicState(topic as Parameters<typeof topicState>[0])).toBe("leaderless");
+});
+
+test("dead letters are recognised by their headers, whatever the topic is called", async () => {
+  const { deadLetters, problems } = await setUp({ committed: 10 }).read(1, ["failed", "deadlines"]);
+  expect(deadLetters).toEqual([{ topic: "failed", open: 7, isUpperBound: false, failure: null }]);
+  expect(problems).toMatchObject([{ kind: "dead-letters", name: "failed" }]);
+});
+
+test("a large dead-letter topic is counted from its offsets", async () => {
+  const { deadLetters } = await setUp({ end: 1e6 }).read(1, ["failed"]);
+  expect(deadLetters).toMatchObject([{ open: 1e6, isUpperBound: true }]);
+});
+
+test("the figures show the fullest disk, and leave out internal topics and groups", () => {
+  const traffic = {
+    nodes: [900, 5, 700].map((free) => ({ series: { diskFreeBytes: [free] }, clients: [] })),
+    topics: [true, false].map((isInternal) => ({ isInternal, partitionCount: 3, sizeBytes: 1 })),
+    groups: ["a", "a", "millrace-dead-letters-x"].map((groupId) => ({ groupId })),
+  } as unknown as ClusterTraffic;
+  expect(clusterFigures(traffic)).toMatchObject({
+    diskFreeBytes: 5,
+    topicCount: 1,
+    partitionCount: 3,
+    groupCount: 1,
+  });
+});

@@ -1,0 +1,192 @@
+// The health of the work in a cluster: groups that have stalled, and dead letters that are open.
+// `cluster health`, `top`, `groups list` and the dashboard all show these results.
+
+import { AbortSource, onAbort } from "@millrace/client-core";
+import { reasonOf } from "@millrace/protocol";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import type { ClusterTraffic } from "../cluster-watch.js";
+import type { GroupStats } from "../stats.js";
+import { userGroups } from "./cluster-figures.js";
+import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";
+import {
+  GroupCheck,
+  type GroupHealth,
+  type GroupSummary,
+  type LagOptions,
+  type PartitionLag,
+  partitionLags,
+} from "./group-health.js";
+import { mapBounded, type WorkSources } from "./work-sources.js";
+
+export interface WorkProblem {
+  readonly kind: "stalled-group" | "dead-letters" | "unchecked";
+  /** The group or the topic; null when the problem concerns several. */
+  readonly name: string | null;
+  readonly message: string;
+}
+
+export interface WorkReading {
+  readonly groups: readonly GroupHealth[];
+  readonly deadLetters: readonly DeadLetterCount[];
+  readonly problems: readonly WorkProblem[];
+}
+
+export interface WorkWatchOptions extends WorkSources {
+  readonly clock: ClientRuntime["clock"];
+}
+
+interface ReadOptions {
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+/** A whole reading ends after this time, and reports what it could not check. */
+const READING_TIMEOUT_MS = 8_000;
+/** A reading checks the groups with the most lag, and estimates the others. */
+const CHECKED_GROUPS_MAX = 200;
+const GROUP_TIMEOUT_MS = 5_000;
+const AGE_TIMEOUT_MS = 3_000;
+
+const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+
+/** Reads the health of the work, once or repeatedly. */
+export class WorkWatch {
+  readonly #options: WorkWatchOptions;
+  readonly #deadLetters: DeadLetterCounter;
+  #checks = new Map<string, GroupCheck>();
+
+  constructor(options: WorkWatchOptions) {
+    this.#options = options;
+    this.#deadLetters = new DeadLetterCounter(options);
+  }
+
+  /** `traffic` must include groups and topics. A check that fails becomes a problem. */
+  read(traffic: ClusterTraffic, { signal }: ReadOptions = {}): Promise<WorkReading> {
+    return this.#within(READING_TIMEOUT_MS, signal, async (limit) => {
+      const byLag = userGroups(traffic.groups).toSorted((one, other) => other.lag - one.lag);
+      const [checked, deadLetters] = await Promise.all([
+        this.groups(byLag.slice(0, CHECKED_GROUPS_MAX), { signal: limit }),
+        this.#deadLetters.count(traffic, limit),
+      ]);
+      const groups = [...checked, ...byLag.slice(CHECKED_GROUPS_MAX).map(estimateOf)];
+      return { groups, deadLetters, problems: problemsOf(groups, deadLetters) };
+    });
+  }
+
+  /** Returns the health of these groups in their order, and forgets the history of all others. */
+  groups(groups: readonly GroupSummary[], { signal }: ReadOptions = {}): Promise<GroupHealth[]> {
+    const before = this.#checks;
+    const checks = new Map<string, GroupCheck>();
+    this.#checks = checks;
+    return mapBounded(groups, async (group) => {
+      const { groupId, memberCount, state } = group;
+      const check = before.get(groupId) ?? new GroupCheck(this.#options);
+      checks.set(groupId, check);
+      return await this.#measuring(GROUP_TIMEOUT_MS, signal, (options) =>
+        check.check(group, options).catch((error: unknown) => {
+          const failure = options.signal.aborted ? "no response in time" : reasonOf(error);
+          return {
+            groupId,
+            state,
+            memberCount,
+            topics: [],
+            lag: null,
+            isEstimate: false,
+            lagMs: null,
+            stall: null,
+            failure,
+          };
+        }),
+      );
+    });
+  }
+
+  /** Returns one group's lag in each partition. @throws MillraceError as `Admin.groupLag` */
+  partitions(groupId: string, { signal }: ReadOptions = {}): Promise<readonly PartitionLag[]> {
+    return this.#measuring(undefined, signal, (options) =>
+      partitionLags(this.#options, groupId, options),
+    );
+  }
+
+  #measuring<Result>(
+    timeoutMs: number | undefined,
+    outer: AbortSignalLike | undefined,
+    work: (options: LagOptions) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#within(timeoutMs, outer, (signal) =>
+      work({
+        nowMs: this.#options.clock.nowMs(),
+        signal,
+        withAgeLimit: (read) => this.#within(AGE_TIMEOUT_MS, signal, read),
+      }),
+    );
+  }
+
+  /** Runs `work` with a signal that aborts with `outer`, or after the timeout. */
+  async #within<Result>(
+    timeoutMs: number | undefined,
+    outer: AbortSignalLike | undefined,
+    work: (signal: AbortSignalLike) => Promise<Result>,
+  ): Promise<Result> {
+    const limit = new AbortSource();
+    const abort = (): void => limit.abort("the check has ended");
+    const timer =
+      timeoutMs === undefined ? undefined : this.#options.clock.setTimer(timeoutMs, abort);
+    const stopListening = onAbort(outer, abort);
+    if (outer?.aborted === true) {
+      abort();
+    }
+    try {
+      return await work(limit.signal);
+    } finally {
+      timer?.cancel();
+      stopListening();
+    }
+  }
+}
+
+function estimateOf(group: GroupStats): GroupHealth {
+  const stall = group.memberCount === 0 && group.lag > 0 ? "no-members" : null;
+  return { ...group, isEstimate: true, lagMs: null, stall, failure: null };
+}
+
+function ageText(ms: number): string {
+  const minutes = Math.floor(ms / 60_000);
+  if (minutes < 120) {
+    return minutes < 1 ? `${Math.floor(ms / 1000)} s` : `${minutes} min`;
+  }
+  return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
+}
+
+function stallMessage({ groupId, lag, lagMs, stall }: GroupHealth): string {
+  const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
+  return stall === "no-members"
+    ? `Group ${groupId} has no members and is ${behind} behind. Start its consumers, or delete the group.`
+    : `Group ${groupId} has stopped committing and is ${behind} behind. Check its consumers.`;
+}
+
+function problemsOf(
+  groups: readonly GroupHealth[],
+  deadLetters: readonly DeadLetterCount[],
+): readonly WorkProblem[] {
+  const problems: WorkProblem[] = groups
+    .filter(({ stall }) => stall !== null)
+    .map((group) => ({ kind: "stalled-group", name: group.groupId, message: stallMessage(group) }));
+  for (const { failure, isUpperBound, open, topic } of deadLetters) {
+    if (open === null) {
+      const message = `The dead letters in ${topic} could not be counted: ${failure}`;
+      problems.push({ kind: "unchecked", name: null, message });
+    } else if (open > 0) {
+      const letters = `${isUpperBound ? "up to " : ""}${counted(open, "open dead letter")}`;
+      const message = `Topic ${topic} has ${letters}. Replay or drop them.`;
+      problems.push({ kind: "dead-letters", name: topic, message });
+    }
+  }
+  const [first, ...others] = groups.filter(({ failure }) => failure !== null);
+  if (first !== undefined) {
+    const rest = others.length === 0 ? "" : ` and ${counted(others.length, "other group")}`;
+    const message = `The lag of ${first.groupId}${rest} could not be read: ${first.failure}`;
+    problems.push({ kind: "unchecked", name: null, message });
+  }
+  return problems;
+}

@@ -1,0 +1,14 @@
+// The code that the page shares with the command line, so that both give the same results.
+
+export {
+  type ConnectedClient,
+  clusterFigures,
+  connectedClients,
+  type GroupHealth,
+  type PartitionLag,
+  recentValue,
+  topicState,
+  trafficProblems,
+  type WorkProblem,
+} from "@millrace/client-admin/internal";
+export { encodeRecordLine, jsonBytes, parseDuration } from "@millrace/client-core/internal";
