@@ -1,4 +1,4 @@
-// Kafka's clients with both brokers behind them, as tables in docs/kafka.md.
+// Kafka's clients with both brokers behind them, as tables in docs/kafka-benchmarks.md.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -47,15 +47,15 @@ export function kafkaClientsText(results: Results): string {
   return `${table(true)}\n\n${table(false)}`;
 }
 
-/** Puts figures where docs/kafka.md names the command that measures them. */
+/** Puts figures where docs/kafka-benchmarks.md names the command that measures them. */
 export function writeFigures(option: string, text: string): void {
-  const file = join(checkout, "docs", "kafka.md");
+  const file = join(checkout, "docs", "kafka-benchmarks.md");
   const before = `<!-- npm run bench:peers -- ${option} -->\n`;
   const document = readFileSync(file, "utf8");
   const from = document.indexOf(before) + before.length;
   const to = document.indexOf("<!-- end -->", from);
   if (from < before.length || to < 0) {
-    throw new Error(`docs/kafka.md has no place for ${option}`);
+    throw new Error(`docs/kafka-benchmarks.md has no place for ${option}`);
   }
   writeFileSync(file, `${document.slice(0, from)}\n${text}\n\n${document.slice(to)}`);
 }
