@@ -1,12 +1,14 @@
 // npm run docs:api
 //
 // Writes the reference of the public packages to docs/api (Markdown, made from the docstrings), and fails when
-// a public name of theirs has no docstring, or a link in one leads nowhere.
+// a public name of theirs has no docstring, or a link in one leads nowhere. It also fails when
+// docs/sdk.md, the committed summary, is out of date; `--update` writes that page.
 
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Application, ReflectionKind } from "typedoc";
+import { sdkPage } from "./sdk-page.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const output = join(root, "docs", "api");
@@ -117,6 +119,19 @@ function undocumented(project) {
     .map((one) => one.getFullName());
 }
 
+/**
+ * @param {import("typedoc").ProjectReflection} project
+ * @returns {boolean} whether docs/sdk.md is current
+ */
+function checkSdkPage(project) {
+  const path = join(root, "docs", "sdk.md");
+  const page = sdkPage(project);
+  if (process.argv.includes("--update")) {
+    writeFileSync(path, page);
+  }
+  return readFileSync(path, "utf8") === page;
+}
+
 const tsconfig = writeConfig();
 if (existsSync(output)) {
   rmSync(output, { recursive: true });
@@ -129,6 +144,10 @@ for (const entry of documented) {
     console.error(`docs: ${entry.name}: ${name} has no docstring`);
   }
   problems += missing.length + app.logger.errorCount + app.logger.warningCount;
+  if (entry.name === "millrace" && !checkSdkPage(project)) {
+    console.error("docs: docs/sdk.md is out of date; run npm run docs:update");
+    problems += 1;
+  }
   const folder = join(output, entry.name.replace("@millrace/", ""));
   await app.outputs.writeOutput({ name: "markdown", path: folder }, project);
   const count = project.getReflectionsByKind(kinds).length;

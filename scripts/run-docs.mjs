@@ -38,14 +38,7 @@ const readers = [
 ];
 
 /** Sections for a clone, for several machines or for a damaged disk, and those that take minutes. */
-const withoutSections = [
-  "Start",
-  "Contribute",
-  "Several brokers",
-  "Move",
-  "Repairing",
-  "Measuring",
-];
+const withoutSections = ["Start", "Several brokers", "Repairing", "Measuring"];
 
 /** A program as one saves it: TypeScript without its types. */
 function javaScriptOf(text) {
@@ -135,9 +128,6 @@ class Reader {
   }
 }
 
-/** Their programs wait for records that come later, so only their types are checked. */
-const notRun = ["packages/client-consumer/README.md"];
-
 async function readPage(reader, path, log) {
   log(`\n${path}`);
   const steps = stepsOf(readFileSync(join(root, path), "utf8"));
@@ -145,7 +135,7 @@ async function readPage(reader, path, log) {
     const startedMs = performance.now();
     const title = step.name ?? step.text.trim().split("\n")[0];
     try {
-      await (notRun.includes(path) ? reader.keep(step.text) : reader.follow(step));
+      await reader.follow(step);
     } catch (error) {
       throw new Error(`${path}, "${step.section}": ${title}\n${error.message}`);
     }

@@ -10,6 +10,7 @@ import "./async-dispose.js";
 export {
   type AccessQuestion,
   type AccessVerdict,
+  type AclAdmin,
   type AclListing,
   Admin,
   type AdminOptions,
@@ -50,11 +51,14 @@ export {
   type OpenTransaction,
   type PartitionDescription,
   type PartitionOffset,
+  type Quorum,
+  type QuotaAdmin,
   type QuotaDescription,
   type QuotaLimits,
   type QuotaTarget,
   type RecordDeletion,
   type ResourceChange,
+  type TokenAdmin,
   type TokenListing,
   type TokenOptions,
   type TopicConfigEntry,
@@ -64,8 +68,10 @@ export {
   type TopicSettings,
   type TopicStats,
   type TopicTraffic,
+  type TransactionAdmin,
   type TransactionListing,
   type TransactionName,
+  type UserAdmin,
   type UserListing,
 } from "@millrace/client-admin";
 // Consumer

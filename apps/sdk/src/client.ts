@@ -47,33 +47,33 @@ import {
 } from "./tracing.js";
 import { Topic, type TopicTypes } from "./typed/topic.js";
 
-/** Bootstrap addresses, or those and more. */
+/** Options of a client. */
 export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
   /**
-   * Receives log lines: pino's logger, say, or `console`, which gets one text with the time for each line of level info or worse.
-   * Default: the same on standard error, or on the browser's console. Nothing is written while all is well.
+   * The logger: pino's, or `console`, which receives level info and above. Default: standard error,
+   * or the browser's console. A healthy client logs nothing.
    */
   readonly logger?: Logger | ConsoleLike | undefined;
   /** Replaces the platform altogether: clock, network, randomness, compression. Default: the platform's own. */
   readonly runtime?: ClientRuntime | undefined;
   /**
-   * Whom to trust at `wss://` addresses. Default: the authorities that Node knows. Browsers decide by themselves: there it is
-   * refused.
+   * TLS settings for `wss://` addresses. Default: Node's certificate authorities. Browsers refuse
+   * this option.
    */
   readonly tls?: TlsOptions | undefined;
   /** `openTelemetry()` of `millrace/opentelemetry`: spans for what is sent and processed. Default: none. */
   readonly tracing?: Tracing | undefined;
 }
 
-/** Whom to trust, and what to show of oneself. */
+/** The trusted certificate authority (CA), and the client's own certificate. */
 export interface TlsOptions {
-  /** The authority that signed the brokers' certificates, in PEM: `readFileSync("ca.pem", "utf8")`. Several may follow each other. */
+  /** One or more CA certificates in PEM: `readFileSync("ca.pem", "utf8")`. */
   readonly ca?: string | undefined;
-  /** The SHA-256 fingerprint, in hexadecimal, of the broker's certificate or of the authority that signed it. */
+  /** The hexadecimal SHA-256 fingerprint of the broker's certificate or of its CA. */
   readonly fingerprint?: string | undefined;
-  /** The client's own certificate, in PEM: brokers that know its authority need no `auth`. */
+  /** The client certificate in PEM, for mutual TLS. It replaces `auth`. */
   readonly cert?: string | undefined;
-  /** Its private key, in PEM. */
+  /** The private key of `cert`, in PEM. */
   readonly key?: string | undefined;
 }
 
@@ -170,18 +170,18 @@ export abstract class Client implements AsyncDisposable {
     };
   }
 
-  /** The cluster's id; null until a broker has answered. */
+  /** The cluster's id; null until a broker has responded. */
   get clusterId(): string | null {
     return this.#cluster.clusterId;
   }
 
-  /** From the first call of `close` on. */
+  /** True once `close` has been called. */
   get isClosed(): boolean {
     return this.#closed !== undefined;
   }
 
   /**
-   * A producer: make one and keep it, it batches what is sent through it.
+   * Creates a producer. Reuse it, because each producer batches its own records.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
   producer(options: ProducerOptions = {}): Producer {
@@ -189,10 +189,10 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
-   * Commits what `callback` sends: readers see all of these records, or none. Nothing is sent before the callback has returned, nor
-   * when it throws. As many transactions at a time as you like.
-   * @throws what the callback throws; MillraceError `TRANSACTION_ABORTABLE`: rolled back, run it again. `isDefinite(error)` tells
-   *   whether the transaction is surely rolled back. `CLOSED`
+   * Commits the records that `callback` sends, atomically. The client sends them after the callback
+   * returns, and sends nothing if it throws. Transactions may run concurrently.
+   * @throws what the callback throws; MillraceError `TRANSACTION_ABORTABLE`: rolled back, run it
+   *   again. `isDefinite(error)` tells whether the transaction is surely rolled back. `CLOSED`
    */
   async transaction<T>(
     callback: (transaction: Transaction) => T | Promise<T>,
@@ -204,7 +204,7 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
-   * A consumer of topics or partitions: `for await (const record of client.consumer({ topics: ["orders"] }))`.
+   * Creates a consumer: `for await (const record of client.consumer({ topics: ["orders"] }))`.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
   consumer(options: ConsumerOptions): Consumer {
@@ -228,9 +228,9 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
-   * A topic with types: what fits is checked when it is sent and when it is read.
-   * `client.topic("orders", { key: text(), value: json<Order>() })`; a Standard Schema validator (zod, valibot, ...)
-   * can stand for a serde. Creates nothing in the cluster.
+   * Returns a typed view of a topic, which validates records on sending and reading:
+   * `client.topic("orders", { key: text(), value: json<Order>() })`. A Standard Schema validator
+   * can replace a codec. The call does not create the topic.
    */
   topic<ValueIn, ValueOut, KeyIn = AnyKey, KeyOut = AnyKey>(
     name: string,
@@ -240,7 +240,8 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
-   * Reads a dead-letter topic: what is `open` there can be sent again (`originalOf`) and marked as done (`finish`).
+   * Reads a dead-letter topic. Its `open` letters can be replayed (`originalOf`) and marked as done
+   * (`finish`).
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `CLOSED`, ...
    */
   deadLetters(
@@ -251,8 +252,9 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
-   * When these records were written, or if they are gone, the next ones: how old a group's first open record is, say. By
-   * `topic-partition`, each partition once. What is not there when `signal` aborts is left out.
+   * Returns the timestamps of these records, or of their successors if they were deleted, keyed by
+   * `topic-partition`. Each partition may be named once. The result omits records that have not
+   * arrived when `signal` aborts.
    */
   recordTimes(
     places: readonly RecordPlace[],
@@ -261,15 +263,18 @@ export abstract class Client implements AsyncDisposable {
     return recordTimes(this.#open, places, options.signal);
   }
 
-  /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
+  /**
+   * Creates an admin client.
+   * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
+   */
   admin(options: AdminOptions = {}): Admin {
     return this.#adopt(new Admin({ ...copyOptions(options), client: this.#open }));
   }
 
   /**
-   * Closes every producer (which first sends what it holds, for at most `timeoutMs`, default 30,000; then those
-   * records fail with `CLOSED`; so do transactions), consumer and admin, then the connections. Idempotent: the first call's options
-   * hold.
+   * Flushes and closes all producers, then closes consumers, admin clients and connections. Records
+   * and transactions that are still unsent after `timeoutMs` (default 30,000) fail with `CLOSED`.
+   * Further calls return the first call's promise.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const given = readOptions(options, closeOptions, {}, warnerOf(this.#cluster.runtime.logger));

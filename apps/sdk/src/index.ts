@@ -8,6 +8,7 @@
 export {
   type AccessQuestion,
   type AccessVerdict,
+  type AclAdmin,
   type AclListing,
   Admin,
   type AdminOptions,
@@ -49,11 +50,14 @@ export {
   type OpenTransaction,
   type PartitionDescription,
   type PartitionOffset,
+  type Quorum,
+  type QuotaAdmin,
   type QuotaDescription,
   type QuotaLimits,
   type QuotaTarget,
   type RecordDeletion,
   type ResourceChange,
+  type TokenAdmin,
   type TokenListing,
   type TokenOptions,
   type TopicConfigEntry,
@@ -63,8 +67,10 @@ export {
   type TopicSettings,
   type TopicStats,
   type TopicTraffic,
+  type TransactionAdmin,
   type TransactionListing,
   type TransactionName,
+  type UserAdmin,
   type UserListing,
 } from "@millrace/client-admin";
 // Consumer

@@ -11,8 +11,8 @@ import { Client, type MillraceOptions } from "./client.js";
 const logger = createStderrLogger({ level: "info" });
 
 /**
- * A client of one cluster. Connects when it is first used and reconnects for as long as it lives.
- * `new Millrace("ws://127.0.0.1:9092")`; without an address the one in `MILLRACE_BOOTSTRAP`, else this one.
+ * A client of one cluster. It connects on first use and reconnects without limit. Without an
+ * address, `new Millrace()` uses `MILLRACE_BOOTSTRAP`, or else `ws://127.0.0.1:9092`.
  */
 export class Millrace extends Client {
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */

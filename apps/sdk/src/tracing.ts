@@ -36,15 +36,21 @@ export interface TracedAttempt extends TracedClient {
   readonly group: string | undefined;
 }
 
-/** What `new Millrace({ tracing })` takes. Each method does the work that it gets, and returns or throws what that does. */
+/**
+ * The interface of the option `tracing`. Each method runs the given function, and returns its
+ * result or throws its error.
+ */
 export interface Tracing {
-  /** Around each call of `producer.send`. `send` takes the records as they shall travel, with headers for the reader, say. */
+  /**
+   * Wraps each call of `producer.send`. `send` takes the final records, for example with added
+   * trace headers.
+   */
   traceSend<T>(
     records: RecordsToSend,
     send: (records: RecordsToSend) => Promise<T>,
     about: TracedSend,
   ): Promise<T>;
-  /** Around each call of a handler of `consumer.run`. */
+  /** Wraps each call of a `consumer.run` handler. */
   traceAttempt<T>(
     record: ConsumerRecord,
     work: () => T | Promise<T>,

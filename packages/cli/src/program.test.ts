@@ -97,7 +97,7 @@ describe("the command tree", async () => {
     const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
     const all = new Set(leaves(program).flatMap((command) => [...optionNames(command)]));
     const named = readme.match(/(?<![\w-])--[a-z][a-z-]+/g) ?? [];
-    const foreign = new Set(["--global", "--no-json", "--prefix"]);
+    const foreign = new Set(["--global", "--no-json", "--no-install", "--prefix"]);
     expect(named.filter((name) => !(all.has(name) || foreign.has(name)))).toEqual([]);
     for (const [name] of commands.filter(([path]) => path !== "complete")) {
       const [group = "", verb] = name.split(" ");

@@ -51,7 +51,7 @@ const question: Rule<AccessQuestion> = objectOf({
   name: right.name,
 });
 
-/** Who may do what: Kafka's access rules, without hosts. */
+/** Manages ACLs. They are Kafka's, without host restrictions. */
 export class AclAdmin {
   readonly #context: () => AdminContext;
 
@@ -59,7 +59,7 @@ export class AclAdmin {
     this.#context = context;
   }
 
-  /** All rules, by user. */
+  /** Lists all ACLs, sorted by user. */
   async list(options: CallOptions = {}): Promise<AclListing> {
     const context = this.#context();
     return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
@@ -68,28 +68,35 @@ export class AclAdmin {
     });
   }
 
-  /** All of them, or none. Rules that are there already stay. @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION` */
+  /**
+   * Adds ACLs atomically. Existing ones are kept.
+   * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION`
+   */
   add(added: readonly AclRule[], options: CallOptions = {}): Promise<void> {
     const create = readArgument(added, "rules", rules);
     return this.#alter({ create, delete: [], isEnforced: null }, options);
   }
 
-  /** All of them, or none. Rules that are not there are no error. @throws MillraceError `POLICY_VIOLATION` */
+  /**
+   * Removes ACLs atomically. Missing ones are ignored.
+   * @throws MillraceError `POLICY_VIOLATION`
+   */
   remove(removed: readonly AclRule[], options: CallOptions = {}): Promise<void> {
     const gone = readArgument(removed, "rules", rules);
     return this.#alter({ create: [], delete: gone, isEnforced: null }, options);
   }
 
   /**
-   * From now on users may do what rules allow, on all brokers at once; with false everything again.
-   * @throws MillraceError `POLICY_VIOLATION` while no user may do everything: the rules could not be changed any more
+   * Turns ACL enforcement on or off for the whole cluster.
+   * @throws MillraceError `POLICY_VIOLATION` while no user may do everything: the rules could not
+   *   be changed any more
    */
   enforce(isEnforced = true, options: CallOptions = {}): Promise<void> {
     const checked = readArgument(isEnforced, "isEnforced", trueOrFalse);
     return this.#alter({ create: [], delete: [], isEnforced: checked }, options);
   }
 
-  /** May this user do that, and why? */
+  /** Returns whether a user may perform an operation, and the reason. */
   async check(asked: AccessQuestion, options: CallOptions = {}): Promise<AccessVerdict> {
     const context = this.#context();
     const request = readArgument(asked, "question", question);

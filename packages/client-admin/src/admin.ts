@@ -29,7 +29,9 @@ import * as topicCalls from "./topics.js";
 import { TransactionAdmin } from "./transactions.js";
 import { UserAdmin } from "./users.js";
 
-/** Creates, describes, changes and deletes what a cluster holds. Each call retries by itself until its timeout. */
+/**
+ * Manages a cluster's topics, groups, brokers and security. Each call retries until its timeout.
+ */
 export class Admin implements AsyncDisposable {
   readonly users = new UserAdmin(() => this.#open);
   readonly tokens = new TokenAdmin(() => this.#open);
@@ -50,7 +52,10 @@ export class Admin implements AsyncDisposable {
     this.#context = { client, timeoutMs: config.timeoutMs };
   }
 
-  /** @throws MillraceError `TOPIC_ALREADY_EXISTS` (not with `ifNotExists`), `INVALID_CONFIG`, ... */
+  /**
+   * Creates a topic.
+   * @throws MillraceError `TOPIC_ALREADY_EXISTS` (not with `ifNotExists`), `INVALID_CONFIG`, ...
+   */
   async createTopic(
     name: string,
     options: topicCalls.TopicSettings & topicCalls.CreateTopicsOptions = {},
@@ -65,7 +70,7 @@ export class Admin implements AsyncDisposable {
     return requireValue(outcomes.get(topic));
   }
 
-  /** One result per topic, in order. */
+  /** Creates several topics. Returns one result per topic, in order. */
   async createTopics(
     topics: readonly topicCalls.NewTopic[],
     options: topicCalls.CreateTopicsOptions = {},
@@ -76,14 +81,17 @@ export class Admin implements AsyncDisposable {
     return checked.map((topic) => resultOf(topic.name, outcomes.get(topic)));
   }
 
-  /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
+  /**
+   * Deletes a topic with all its records.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ...
+   */
   async deleteTopic(name: string, options: CallOptions = {}): Promise<topicCalls.DeletedTopic> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = readCallOptions(this.#context, options, takes.callOptions);
     return requireValue((await topicCalls.deleteTopics(this.#open, [topic], given)).get(topic));
   }
 
-  /** One result per name, in order. */
+  /** Deletes several topics. Returns one result per name, in order. */
   async deleteTopics(
     names: readonly string[],
     options: CallOptions = {},
@@ -94,7 +102,7 @@ export class Admin implements AsyncDisposable {
     return topics.map((name) => resultOf(name, outcomes.get(name)));
   }
 
-  /** By name. Internal topics on request. */
+  /** Lists the topics, sorted by name. Internal topics are included on request. */
   async listTopics(
     options: CallOptions & { readonly includeInternal?: boolean | undefined } = {},
   ): Promise<readonly topicCalls.TopicListing[]> {
@@ -104,7 +112,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
+  /**
+   * Returns a topic's partitions, leaders and replicas.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ...
+   */
   async describeTopic(
     name: string,
     options: CallOptions = {},
@@ -114,7 +125,7 @@ export class Admin implements AsyncDisposable {
     return requireValue((await describeTopics(this.#open, [topic], given)).get(topic));
   }
 
-  /** One result per name, in order; without names all topics. */
+  /** Describes the named topics, or all. Returns one result per topic, in order. */
   async describeTopics(
     names?: readonly string[],
     options: CallOptions = {},
@@ -143,7 +154,10 @@ export class Admin implements AsyncDisposable {
     requireValue((await topicCalls.createPartitions(this.#open, request, given)).get(name));
   }
 
-  /** All entries, or those of `keys`. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ... */
+  /**
+   * Returns the settings of a topic, a broker or the cluster: all, or those in `keys`.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ...
+   */
   async describeConfig(
     resource: configs.ConfigResource,
     options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
@@ -154,7 +168,7 @@ export class Admin implements AsyncDisposable {
     return requireValue((await configs.describeConfigs(this.#open, request, given)).get(one));
   }
 
-  /** One result per resource, in order. */
+  /** Returns the settings of several resources, one result each, in order. */
   async describeConfigs(
     resources: readonly configs.ConfigResource[],
     options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
@@ -166,7 +180,10 @@ export class Admin implements AsyncDisposable {
     return all.map((resource) => resultOf(configs.nameOf(resource), outcomes.get(resource)));
   }
 
-  /** Changes what is named and leaves the rest. @throws MillraceError `INVALID_CONFIG`, ... */
+  /**
+   * Changes the named settings of a topic, a broker or the cluster, and keeps the others.
+   * @throws MillraceError `INVALID_CONFIG`, ...
+   */
   async alterConfig(
     resource: configs.ConfigResource,
     change: configs.ConfigChange,
@@ -181,7 +198,7 @@ export class Admin implements AsyncDisposable {
     requireValue((await configs.alterConfigs(this.#open, request, given)).get(one.resource));
   }
 
-  /** One result per resource, in order; each is changed completely or not at all. */
+  /** Changes several resources, each atomically. Returns one result per resource, in order. */
   async alterConfigs(
     changes: readonly configs.ResourceChange[],
     options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
@@ -193,7 +210,11 @@ export class Admin implements AsyncDisposable {
     return all.map(({ resource }) => resultOf(configs.nameOf(resource), outcomes.get(resource)));
   }
 
-  /** Of all partitions, or of `partitions`, in order. @throws MillraceError the first partition's error. */
+  /**
+   * Returns the earliest or latest offset, or the offset at a time, for all partitions or for
+   * `partitions`.
+   * @throws MillraceError the first partition's error.
+   */
   async listOffsets(
     topic: string,
     at: partitionOffsets.OffsetSpec,
@@ -208,7 +229,10 @@ export class Admin implements AsyncDisposable {
     return partitionOffsets.listOffsets(this.#open, request, given);
   }
 
-  /** Deletes the head of partitions, for good. @throws MillraceError `OFFSET_OUT_OF_RANGE`, ... */
+  /**
+   * Permanently deletes the records before the given offsets.
+   * @throws MillraceError `OFFSET_OUT_OF_RANGE`, ...
+   */
   async deleteRecords(
     topic: string,
     deletions: readonly partitionOffsets.RecordDeletion[],
@@ -225,7 +249,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** All consumer groups, by name. */
+  /** Lists all consumer groups, sorted by name. */
   async listGroups(options: CallOptions = {}): Promise<readonly groups.GroupListing[]> {
     return groups.listGroups(
       this.#open,
@@ -233,7 +257,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
+  /**
+   * Returns a group's state, members and assignment.
+   * @throws MillraceError `GROUP_ID_NOT_FOUND`, ...
+   */
   async describeGroup(
     groupId: string,
     options: CallOptions = {},
@@ -246,7 +273,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Forgets the group and where it is. @throws MillraceError `NON_EMPTY_GROUP` while it has members, ... */
+  /**
+   * Deletes a group and its committed offsets.
+   * @throws MillraceError `NON_EMPTY_GROUP` while it has members, ...
+   */
   async deleteGroup(groupId: string, options: CallOptions = {}): Promise<void> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     await groups.deleteGroup(
@@ -256,7 +286,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Where the group is, by topic and partition; partitions that it never read are left out. */
+  /** Returns a group's committed offsets, sorted by topic and partition. */
   async listGroupOffsets(
     groupId: string,
     options: CallOptions = {},
@@ -269,7 +299,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** How far the group is behind, in each partition that it reads or has read. @throws MillraceError `GROUP_ID_NOT_FOUND`, ... */
+  /**
+   * Returns a group's lag in each partition that it reads or has read.
+   * @throws MillraceError `GROUP_ID_NOT_FOUND`, ...
+   */
   async groupLag(
     groupId: string,
     options: progress.GroupLagOptions = {},
@@ -282,7 +315,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Old and new offsets of a move, within what is there, for `alterGroupOffsets`. Changes nothing. */
+  /**
+   * Plans an offset reset for `alterGroupOffsets`. Returns the old and new offsets, clamped to the
+   * log, and changes nothing.
+   */
   async planGroupMove(
     groupId: string,
     to: progress.GroupTarget,
@@ -299,7 +335,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** The next members of a group that has none begin at these offsets. @throws MillraceError `NON_EMPTY_GROUP`, ... */
+  /**
+   * Sets the committed offsets of a group without members.
+   * @throws MillraceError `NON_EMPTY_GROUP`, ...
+   */
   async alterGroupOffsets(
     groupId: string,
     offsets: readonly groups.GroupOffsetChange[],
@@ -316,7 +355,10 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Takes members out of the group. Those that live come back by themselves. @throws MillraceError `UNKNOWN_MEMBER_ID`, ... */
+  /**
+   * Removes members from a group. Live members rejoin.
+   * @throws MillraceError `UNKNOWN_MEMBER_ID`, ...
+   */
   async removeGroupMembers(
     groupId: string,
     members: readonly groups.GroupMemberName[],
@@ -333,14 +375,14 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** The cluster's id, its brokers, and which of them is the controller. */
+  /** Returns the cluster's id, its brokers and its controller. */
   async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
     return describeCluster(this.#open, readCallOptions(this.#context, options, takes.callOptions));
   }
 
   /**
-   * Gives all partitions of a topic this many replicas, where the cluster finds best. Resolves when they are on their way:
-   * `describeTopic` shows them under `addingReplicas`. `min.insync.replicas` follows, unless the topic has its own.
+   * Starts changing a topic's replication factor; `describeTopic` shows the progress in
+   * `addingReplicas`. `min.insync.replicas` follows, unless the topic sets its own.
    * @throws MillraceError `INVALID_REPLICATION_FACTOR` when there are fewer brokers, ...
    */
   async alterReplicationFactor(
@@ -356,7 +398,7 @@ export class Admin implements AsyncDisposable {
     await replicas.alterReplicationFactor(this.#open, request, given);
   }
 
-  /** Moves replicas to the brokers that you name. One result per partition, in order, when they are on their way. */
+  /** Starts moving replicas to the named brokers. Returns one result per partition, in order. */
   async alterPartitionReassignments(
     topic: string,
     partitions: readonly replicas.PartitionReassignment[],
@@ -371,8 +413,9 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * `"preferred"`: the first replica of each partition leads, if it is in sync. `"unclean"`: partitions without a leader get
-   * any live replica; **records that it lacks are lost**. One result per partition that needed it, or that you name.
+   * Elects leaders. `"preferred"` elects each partition's first replica, if it is in sync.
+   * `"unclean"` elects any live replica for a leaderless partition, and **loses the records that it
+   * lacks**. Returns one result per partition that needed an election or was named.
    */
   async electLeaders(
     electionType: "preferred" | "unclean",
@@ -387,8 +430,9 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Moves all replicas of a broker to others, and gives it no new ones; `isDraining: false` ends that. Returns how many
-   * partitions are on their way. @throws MillraceError `INVALID_REPLICATION_FACTOR` when the others are too few, ...
+   * Starts moving all replicas off a broker, and assigns it no new ones; `isDraining: false`
+   * cancels that. Returns the number of moving partitions.
+   * @throws MillraceError `INVALID_REPLICATION_FACTOR` when the others are too few, ...
    */
   async drainBroker(
     nodeId: number,
@@ -403,7 +447,10 @@ export class Admin implements AsyncDisposable {
     return replicas.drainBroker(this.#open, { nodeId: node, isDraining }, given);
   }
 
-  /** Forgets a broker that has stopped and has no replicas. @throws MillraceError `POLICY_VIOLATION` when it has, ... */
+  /**
+   * Removes a stopped broker that has no replicas.
+   * @throws MillraceError `POLICY_VIOLATION` when it has, ...
+   */
   async unregisterBroker(nodeId: number, options: CallOptions = {}): Promise<void> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
     await replicas.unregisterBroker(
@@ -413,12 +460,15 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Who decides the cluster's metadata. @throws MillraceError `CLOSED` */
+  /**
+   * Manages the metadata quorum.
+   * @throws MillraceError `CLOSED`
+   */
   get quorum(): Quorum {
     return new Quorum(this.#open);
   }
 
-  /** What one node says of itself: traffic now and before, and on request its clients, groups and topics. */
+  /** Returns one node's current and past traffic, and on request its clients, groups and topics. */
   async describeStats(options: NodeStatsOptions = {}): Promise<NodeStats> {
     return describeStats(
       this.#open,
@@ -426,7 +476,7 @@ export class Admin implements AsyncDisposable {
     );
   }
 
-  /** Closes the client too, if it is its own. Idempotent. */
+  /** Closes the admin client, and the cluster client if it owns one. Idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#ownsClient ? this.#context.client.close() : Promise.resolve();
     return this.#closed;

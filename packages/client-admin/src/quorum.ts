@@ -38,7 +38,7 @@ export interface ClusterUpgrade {
   readonly olderBrokers: readonly NodeId[];
 }
 
-/** The brokers that vote on the cluster's metadata, and the version of these. */
+/** Manages the metadata quorum and `metadata.version`. */
 export class Quorum {
   readonly #context: AdminContext;
 
@@ -46,7 +46,7 @@ export class Quorum {
     this.#context = context;
   }
 
-  /** Which broker decides, and how far the voters are. */
+  /** Returns the active controller and each voter's progress. */
   async describe(options: CallOptions = {}): Promise<QuorumDescription> {
     const given = readCallOptions(this.#context, options, takes.callOptions);
     return call(this.#context, given, async (attempt) => {
@@ -72,8 +72,10 @@ export class Quorum {
   }
 
   /**
-   * Makes these brokers the voters, one after the other. An odd number: an even one bears no more failures than one less.
-   * @throws MillraceError `INVALID_REQUEST`, `BROKER_ID_NOT_REGISTERED`, `UNSUPPORTED_VERSION` (call `upgrade` first)
+   * Changes the voters to these brokers, one at a time. The count must be odd, because an even
+   * count tolerates no more failures.
+   * @throws MillraceError `INVALID_REQUEST`, `BROKER_ID_NOT_REGISTERED`, `UNSUPPORTED_VERSION`
+   *   (call `upgrade` first)
    */
   async alterVoters(nodeIds: readonly NodeId[], options: CallOptions = {}): Promise<void> {
     const voters = readArgument(nodeIds, "nodeIds", takes.nodeIds);
@@ -85,8 +87,8 @@ export class Quorum {
   }
 
   /**
-   * Goes on to the newest `metadata.version` that all brokers know: what an earlier release cannot read may be written from then
-   * on. There is no way back. `validateOnly` only says what would be done.
+   * Raises `metadata.version` to the newest that all brokers support. Earlier releases then refuse
+   * the data, and the step cannot be undone. `validateOnly` makes a dry run.
    */
   async upgrade(
     options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},

@@ -55,7 +55,7 @@ const changes = objectOf<QuotaChanges>({
   max_connections: limit,
 } satisfies OptionTable<QuotaChanges>);
 
-/** Kafka's quotas. Who has used more than allowed is served more slowly, and gets no error. */
+/** Manages quotas. The broker throttles a client that exceeds one. */
 export class QuotaAdmin {
   readonly #context: () => AdminContext;
 
@@ -63,7 +63,7 @@ export class QuotaAdmin {
     this.#context = context;
   }
 
-  /** All of them. */
+  /** Lists all quotas. */
   async list(options: CallOptions = {}): Promise<readonly QuotaDescription[]> {
     const context = this.#context();
     return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
@@ -76,7 +76,7 @@ export class QuotaAdmin {
   }
 
   /**
-   * Sets limits, and removes those that are null; others stay. It counts at once, on all brokers.
+   * Sets the named quotas on all brokers, and removes those that are null.
    * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION` with too many quotas
    */
   async alter(whom: QuotaTarget, limits: QuotaChanges, options: CallOptions = {}): Promise<void> {

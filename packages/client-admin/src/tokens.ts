@@ -70,9 +70,10 @@ export class TokenAdmin {
   }
 
   /**
-   * A new token, for a web page or a program that shall not have a password.
-   * @throws MillraceError `RESOURCE_NOT_FOUND` when there is no such user, `POLICY_VIOLATION` when the
-   *   user has as many tokens as the cluster has room for (5,000 when no other user has any), ...
+   * Creates a token, for a web page or a program without a password.
+   * @throws MillraceError `RESOURCE_NOT_FOUND` when there is no such user, `POLICY_VIOLATION` when
+   *   the user has as many tokens as the cluster has room for (5,000 when no other user has any),
+   *   ...
    */
   async create(options: TokenOptions = {}): Promise<CreatedToken> {
     const context = this.#context();
@@ -97,7 +98,7 @@ export class TokenAdmin {
     return { token, tokenId, ...body };
   }
 
-  /** Those that have not ended; the newest last. */
+  /** Lists the unexpired tokens, oldest first. */
   async list(options: CallOptions = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
@@ -107,7 +108,10 @@ export class TokenAdmin {
     return body.tokens;
   }
 
-  /** Nobody logs in with it any more, and its connections are closed. @throws MillraceError `RESOURCE_NOT_FOUND` */
+  /**
+   * Revokes a token, and closes its connections.
+   * @throws MillraceError `RESOURCE_NOT_FOUND`
+   */
   async revoke(tokenId: string, options: CallOptions = {}): Promise<void> {
     const context = this.#context();
     const request = { tokenId: readArgument(tokenId, "tokenId", textOf("a token's id")) };

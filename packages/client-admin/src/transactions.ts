@@ -56,7 +56,7 @@ const transactionName = objectOf<TransactionName>({
   producerEpoch: integerFrom(0, epochMax),
 });
 
-/** Transactions that are open, and a way to end them. */
+/** Lists and aborts open transactions. */
 export class TransactionAdmin {
   readonly #context: () => AdminContext;
 
@@ -64,7 +64,7 @@ export class TransactionAdmin {
     this.#context = context;
   }
 
-  /** The oldest first; at most 1,000 of each broker. */
+  /** Lists open transactions, oldest first; at most 1,000 per broker. */
   async list(options: ListTransactionsOptions = {}): Promise<readonly TransactionListing[]> {
     const context = this.#context();
     const { client } = context;
@@ -86,8 +86,9 @@ export class TransactionAdmin {
   }
 
   /**
-   * Rolls back a transaction that is open. Its producer is told when it goes on.
-   * @throws MillraceError `INVALID_TXN_STATE` when it has ended, `INVALID_PRODUCER_ID_MAPPING` when there is none, ...
+   * Aborts an open transaction. Its producer gets an error at its next request.
+   * @throws MillraceError `INVALID_TXN_STATE` when it has ended, `INVALID_PRODUCER_ID_MAPPING` when
+   *   there is none, ...
    */
   async abort(transaction: TransactionName, options: CallOptions = {}): Promise<void> {
     // What `list` returns will do, too.

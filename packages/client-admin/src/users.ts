@@ -46,7 +46,7 @@ const newPassword: Rule<string> = (value) => {
   return value as string;
 };
 
-/** Who may log in. */
+/** Manages users and their passwords. */
 export class UserAdmin {
   readonly #context: () => AdminContext;
 
@@ -54,7 +54,7 @@ export class UserAdmin {
     this.#context = context;
   }
 
-  /** In alphabetical order. */
+  /** Lists the users, sorted by name. */
   async list(options: CallOptions = {}): Promise<readonly UserListing[]> {
     const context = this.#context();
     const given = readCallOptions(this.#context(), options, callOptions);
@@ -65,24 +65,29 @@ export class UserAdmin {
   }
 
   /**
+   * Creates a user with a password.
    * @param password at least 15 characters
-   * @throws MillraceError `DUPLICATE_RESOURCE`, `INVALID_CONFIG_VALUE` for a password that is too short, `INVALID_REQUEST` for a
-   * name that cannot be one
+   * @throws MillraceError `DUPLICATE_RESOURCE`, `INVALID_CONFIG_VALUE` for a password that is too
+   *   short, `INVALID_REQUEST` for a name that cannot be one
    */
   create(name: string, password: string, options: CallOptions = {}): Promise<void> {
     return this.#alter({ name, change: "create", password }, options);
   }
 
   /**
-   * Connections that logged in with the old one are closed.
+   * Changes a password, and closes the connections that used the old one.
    * @param password at least 15 characters
-   * @throws MillraceError `RESOURCE_NOT_FOUND`, `INVALID_CONFIG_VALUE` for a password that is too short
+   * @throws MillraceError `RESOURCE_NOT_FOUND`, `INVALID_CONFIG_VALUE` for a password that is too
+   *   short
    */
   setPassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
     return this.#alter({ name, change: "setPassword", password }, options);
   }
 
-  /** The user's connections are closed. @throws MillraceError `RESOURCE_NOT_FOUND` */
+  /**
+   * Deletes a user, and closes its connections.
+   * @throws MillraceError `RESOURCE_NOT_FOUND`
+   */
   delete(name: string, options: CallOptions = {}): Promise<void> {
     return this.#alter({ name, change: "delete" }, options);
   }

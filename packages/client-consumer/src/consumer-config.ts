@@ -41,7 +41,7 @@ export interface AssignedPartition {
   readonly topicId?: TopicId | undefined;
 }
 
-/** What to read, from where, and how much ahead. Everything but the topics or partitions has a default. */
+/** Options of a consumer. Only `topics` or `partitions` is required. */
 export interface ConsumerOptions extends GroupOptions {
   /**
    * All partitions of these topics, also those added later. Either this or `partitions`. With a `group`, one of them may be
@@ -58,40 +58,41 @@ export interface ConsumerOptions extends GroupOptions {
    */
   readonly from?: StartPosition | undefined;
   /**
-   * What happens when the position is not in the log. By default nothing that is still there is
-   * skipped: where retention has passed the position, or the topic was created again, reading goes
-   * on at the log's first record, and the event `gap` and a warning report the loss; a position
-   * behind the log's end ends the loop with `OFFSET_OUT_OF_RANGE`. In all these cases `"earliest"`
-   * goes to the log's first record, `"latest"` goes to its end, and `"fail"` ends the loop.
+   * The response to a position outside the log: continue at its first record, continue at its end,
+   * or throw. By default, a deleted position or recreated topic continues at the first record with
+   * the event `gap`, and a position beyond the end throws `OFFSET_OUT_OF_RANGE`.
    */
   readonly onOutOfRange?: "earliest" | "latest" | "fail" | undefined;
   /**
-   * `"committed"`: no record of a transaction before that is committed, and none that was rolled back. `"uncommitted"`: all
-   * records, at once. Default `"committed"`.
+   * The isolation level. `"committed"` hides open and aborted transactions; `"uncommitted"`
+   * delivers all records. Default `"committed"`.
    */
   readonly isolation?: "committed" | "uncommitted" | undefined;
-  /** A batch that cannot be read: end with `CORRUPT_RECORD`, or log it and go on behind it. Default `"fail"`. */
+  /**
+   * The response to an unreadable batch: throw `CORRUPT_RECORD`, or log and skip it. Default
+   * `"fail"`.
+   */
   readonly onCorrupt?: "fail" | "skip" | undefined;
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
-  /** How long the broker may hold a fetch for want of records. Default 500. */
+  /** Time that the broker may hold a fetch while it waits for records. Default 500. */
   readonly maxWaitMs?: number | undefined;
-  /** The broker answers a fetch as soon as it has this many bytes. Default 1. */
+  /** The broker responds to a fetch once it has this many bytes. Default 1. */
   readonly minBytes?: number | undefined;
-  /** Bytes of one answer. Default 8 MiB. */
+  /** Maximum bytes of a fetch response. Default 8 MiB. */
   readonly maxBytes?: number | undefined;
   /**
-   * Bytes of one partition in one answer; a larger batch still comes whole. Default: 1 MiB; while answers come full and
-   * quickly, up to 2 MiB, shared by the partitions of a leader when there are several.
+   * Maximum bytes per partition in a fetch response; a larger batch still arrives whole. Default: 1
+   * MiB, and up to 2 MiB per leader while responses are full and fast.
    */
   readonly maxPartitionBytes?: number | undefined;
-  /** Bytes fetched ahead of the user, all partitions together. Default 16 MiB. */
+  /** Maximum prefetched bytes of all partitions. Default 16 MiB. */
   readonly maxPrefetchBytes?: number | undefined;
   /** A compressed batch that grows beyond this is refused as corrupt. Default 64 MiB. */
   readonly maxDecompressedBytes?: number | undefined;
   /** How often to look for new partitions, and for topics that are gone. Default 30,000. */
   readonly metadataRefreshMs?: number | undefined;
-  /** For each request, in addition to `maxWaitMs`. Default 30,000. */
+  /** Timeout of each request, in addition to `maxWaitMs`. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
   readonly retryBackoffMs?: number | undefined;

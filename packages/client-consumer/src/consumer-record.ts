@@ -21,7 +21,7 @@ type RecordPlace = Pick<
   "offset" | "timestamp" | "bytes" | "keyStart" | "keyLength" | "valueStart" | "valueLength" | "end"
 >;
 
-/** One record, where it is, and what it carries. Key and value are views of the answer they came in. */
+/** A consumed record. Its key and value are views into the fetch response. */
 export class ConsumerRecord {
   readonly topic: string;
   readonly partition: number;
@@ -49,17 +49,17 @@ export class ConsumerRecord {
     this.#end = at.end;
   }
 
-  /** A view: it keeps the whole answer it came in alive. `copy()` what is kept for long. */
+  /** The key, as a view that keeps the whole response in memory. `copy()` records that you keep. */
   get key(): Uint8Array | null {
     return fieldOf(this.#bytes, this.#keyStart, this.#keyLength);
   }
 
-  /** A view, like `key`. null: a tombstone. */
+  /** The value, as a view like `key`; null for a tombstone. */
   get value(): Uint8Array | null {
     return fieldOf(this.#bytes, this.#valueStart, this.#valueLength);
   }
 
-  /** Parsed at each access. */
+  /** The headers, parsed at each access. */
   get headers(): readonly RecordHeader[] {
     const start = this.#valueStart + Math.max(0, this.#valueLength);
     const { offset } = this;
@@ -105,7 +105,7 @@ export class ConsumerRecord {
     return key === null ? null : decoder.decode(key);
   }
 
-  /** What `console.log` and `JSON.stringify` show: key and value as text. */
+  /** Returns the record with key and value as text, for `console.log` and `JSON.stringify`. */
   toJSON(): object {
     const { topic, partition, offset, timestamp } = this;
     const headers = this.headers.map(({ key, value }) => ({
@@ -128,7 +128,7 @@ export class ConsumerRecord {
     return this.toJSON();
   }
 
-  /** The same record with bytes of its own. */
+  /** Returns the record with its own copy of the bytes. */
   copy(): ConsumerRecord {
     const { offset, timestamp } = this;
     const from = this.#keyStart;

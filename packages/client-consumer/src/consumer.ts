@@ -41,9 +41,9 @@ import { settled } from "./reading/run-end.js";
 import type { RunOptions, TransactionalRunOptions } from "./reading/run-options.js";
 
 /**
- * Reads partitions from a chosen start. Iterate it for records, or `batches()` for bulk work; one loop at a time. Records are
- * fetched ahead while a loop runs, within `maxPrefetchBytes`. Lost connections and moved leaders are dealt with inside, without
- * end; only an error with `fatal: true` ends a loop. After `break` a new loop goes on behind the last record handed out.
+ * Reads records as an async iterable, one loop at a time. The consumer prefetches while a loop
+ * runs, and handles lost connections and leader changes. Only an error with `fatal: true` ends a
+ * loop. After `break`, a new loop continues after the last delivered record.
  */
 export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
   readonly #client: ClusterPort;
@@ -118,24 +118,25 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return this.records();
   }
 
-  /** Record by record. */
+  /** Iterates over single records. */
   records(options: IterationOptions = {}): AsyncIterableIterator<ConsumerRecord> {
     return new RecordIteration(this.#delivery, options);
   }
 
-  /** Batch by batch, as producers made them: cheaper for many records. */
+  /** Iterates over the batches as producers wrote them, which is cheaper for many records. */
   batches(options: IterationOptions = {}): AsyncIterableIterator<ConsumerBatch> {
     return new BatchIteration(this.#delivery, options);
   }
 
   /**
-   * Calls `handler` for each record, `concurrency` of them at a time, in order per partition or per key. `processedPosition`
-   * never passes a record whose handler has not returned. Reads ahead no further than a bounded number of records and bytes.
-   *
-   * Ends with the first error of a handler, once the other running ones are done; the next loop or run begins at the processed position,
-   * so records that were done out of turn come again. A group's member gives its partitions to others when none begins within 5 seconds.
-   * Resolves when `options.signal` aborts, or at `close()`, which waits for running handlers (so a handler must not await it).
-   * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way, what ends a loop
+   * Calls `handler` for each record, up to `concurrency` at a time, in order per partition or key.
+   * The promise resolves when `options.signal` aborts or the consumer closes. `close()` waits for
+   * running handlers, so a handler must not await it. A final failure without `deadLetter` rejects
+   * the promise once the other handlers finish. The next run starts at the processed position, so
+   * records that finished out of order repeat. A group member releases its partitions if no run
+   * starts within 5 seconds.
+   * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way,
+   *   what ends a loop
    */
   run(handler: TransactionHandler, options: TransactionalRunOptions): Promise<void>;
   run(handler: RecordHandler, options?: RunOptions): Promise<void>;
@@ -173,37 +174,47 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return this.#readiness.wait();
   }
 
-  /** The partitions being read; complete once `ready()`. */
+  /** Returns the assigned partitions. The list is complete once `ready()` has resolved. */
   partitions(): TopicPartition[] {
     return [...this.#subscription.states()].map(({ topic, partition }) => ({ topic, partition }));
   }
 
-  /** The next record to be handed out; undefined while the start is not known, or another member has the partition. */
+  /**
+   * Returns the offset of the next record to deliver; undefined while the start is unknown or
+   * another member owns the partition.
+   */
   position(topic: string, partition: number): Offset | undefined {
     const state = this.#stateIfHeld({ topic, partition });
     return state?.isStarted ? state.position : undefined;
   }
 
-  /** What comes next after the last record processed; undefined while the start is not known, or another member has the partition. */
+  /**
+   * Returns the offset after the last processed record; undefined while the start is unknown or
+   * another member owns the partition.
+   */
   processedPosition(topic: string, partition: number): Offset | undefined {
     const state = this.#stateIfHeld({ topic, partition });
     return state?.isStarted ? state.processedPosition : undefined;
   }
 
-  /** The next record to be handed out, for all partitions whose start is known. */
+  /** Returns the offset of the next record to deliver, for each partition whose start is known. */
   positions(): Required<PartitionOffset>[] {
     return this.#offsets(({ position }) => position);
   }
 
-  /** Where to begin again without losing or repeating anything: keep these, and pass them as `partitions`, or each to `seek`. */
+  /**
+   * Returns the positions at which to resume without loss or repetition. Pass them as `partitions`,
+   * or each to `seek`.
+   */
   processedPositions(): Required<PartitionOffset>[] {
     return this.#offsets(({ processedPosition }) => processedPosition);
   }
 
   /**
-   * Goes elsewhere in a partition. What was fetched for the old position is dropped; the record at hand counts as
-   * neither processed nor not.
-   * @throws MillraceError `INVALID_ARGUMENT` for a partition that is not read, `INVALID_CONFIG_VALUE`
+   * Moves the position in a partition, and drops its prefetched records. The current record does
+   * not affect the new position.
+   * @throws MillraceError `INVALID_ARGUMENT` for a partition that is not read,
+   *   `INVALID_CONFIG_VALUE`
    */
   seek(topic: string, partition: number, to: Offset | StartPosition): void {
     const start = startPosition(typeof to === "number" ? { offset: to } : to, "to");
@@ -215,9 +226,9 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Hands out nothing more of these partitions until `resume`; what was fetched is kept. Without an
-   * argument it pauses the consumer, including partitions that it gets later. In a group, a named
-   * partition stays paused when it leaves and comes back.
+   * Pauses these partitions until `resume`, and keeps their prefetched records. Without an argument
+   * it pauses all partitions, including those assigned later. In a group, a pause outlasts
+   * rebalances.
    * @throws MillraceError `INVALID_ARGUMENT` for a partition that the consumer never reads
    */
   pause(partitions?: readonly TopicPartition[]): void {
@@ -225,13 +236,16 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     this.#run?.run.wake();
   }
 
-  /** Undoes `pause`; without an argument every pause. @throws MillraceError as `pause` */
+  /**
+   * Resumes these partitions, or all without an argument.
+   * @throws MillraceError as `pause`
+   */
   resume(partitions?: readonly TopicPartition[]): void {
     this.#setPaused(false, partitions);
     this.#wakeAll();
   }
 
-  /** The paused ones among `partitions()`. */
+  /** Returns the paused partitions. */
   paused(): TopicPartition[] {
     return [...this.#subscription.states()]
       .filter((state) => state.isPausedByUser)
@@ -239,9 +253,9 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Stores how far the group has come: up to the last processed record of each partition, or to these positions. Resolves when the
-   * broker has them. Call it in a loop when you are done with the record at hand: it counts as processed from then on. It is done in
-   * the background anyway, unless `autoCommit` is false.
+   * Commits the processed offsets, or these positions, and resolves when the broker has stored
+   * them. In a loop, the current record counts as processed from this call on. The consumer also
+   * commits in the background, unless `autoCommit` is false.
    * @throws MillraceError `INVALID_ARGUMENT` without a group, or for a partition that is not read;
    *   `FENCED_MEMBER_EPOCH` when another member has a partition by now; what the last attempt threw
    */
@@ -250,7 +264,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Asks the leaders where the partitions end: behind the last record that consumers can see.
+   * Returns each partition's end offset: the offset after the last readable record.
    * @throws MillraceError what the request throws
    */
   async endOffsets(): Promise<Required<PartitionOffset>[]> {
@@ -264,7 +278,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     }
   }
 
-  /** How far behind each partition's end the consumer is. @throws MillraceError as `endOffsets` */
+  /**
+   * Returns the lag of each partition.
+   * @throws MillraceError as `endOffsets`
+   */
   async lag(): Promise<PartitionLag[]> {
     const ends = await this.endOffsets();
     return ends.flatMap((end) => {
@@ -275,8 +292,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Whether the consumer gets what it is to read. Each partition is being fetched, or paused or stalled for a stated reason:
-   * `consumer.health().stalledMs > 30_000` is worth an alarm, and so is a `busyMs` that no handler needs. Sends no request.
+   * Reports whether each partition is fetching, paused or stalled, and why. The call sends no
+   * request. Alert on `stalledMs > 30_000`, and on a `busyMs` that no handler needs.
    */
   health(): ConsumerHealth {
     const own = this.#subscription.health((state) => ({
@@ -287,7 +304,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return summarize(partitions.map((each) => ({ ...each, ...this.#readiness.end })));
   }
 
-  /** Calls `listener` at each event: `gap`, `failed`, `stalled` or `recovered`. Returns the function that stops that. */
+  /** Subscribes to `gap`, `failed`, `stalled` or `recovered`. Returns the unsubscribe function. */
   on<Name extends keyof ConsumerEvents>(
     name: Name,
     listener: (event: ConsumerEvents[Name]) => void,
@@ -295,7 +312,10 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return this.#events.add(name, listener);
   }
 
-  /** Ends loops and fetching. Waits for handlers of `run` for at most `timeoutMs` (default: without end). Idempotent. */
+  /**
+   * Ends loops and fetching. Waits for running handlers, up to `timeoutMs` (default: no limit).
+   * Idempotent.
+   */
   close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     this.#closing ??= this.#close(options.timeoutMs);
     return this.#closing;

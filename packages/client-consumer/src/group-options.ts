@@ -24,13 +24,14 @@ export interface GroupOptions {
    */
   readonly group?: string | undefined;
   /**
-   * A name of this member that outlives restarts (Kafka's `group.instance.id`). Its partitions wait for it during the
-   * session timeout. No two members may have the same.
+   * A unique id for static membership (Kafka's `group.instance.id`). The member keeps its
+   * partitions across a restart within the session timeout.
    */
   readonly instanceId?: string | undefined;
   /**
-   * How partitions are shared out. `"uniform"`: evenly, with as few moves as possible. `"range"`: equal numbers of several
-   * topics go to one member. `"roundrobin"`: one after the other. Default: what most members say, else `"uniform"`.
+   * The assignment strategy. `"uniform"` balances with few moves, `"range"` co-locates equal
+   * partition numbers of several topics, and `"roundrobin"` takes turns. Default: the choice of
+   * most members, or else `"uniform"`.
    */
   readonly assignor?: "uniform" | "sticky" | "range" | "roundrobin" | undefined;
   /**
@@ -50,11 +51,15 @@ export interface GroupOptions {
   readonly autoCommit?: boolean | undefined;
   /** How often to commit in the background, in milliseconds, if there is news. Default 1,000. */
   readonly commitIntervalMs?: number | undefined;
-  /** These partitions are read from now on. `seek()` may change where. */
+  /** Called with newly assigned partitions. The listener may `seek()`. */
   readonly onAssigned?: AssignmentListener | undefined;
-  /** These partitions go to another member when the listener is done, also at `close()`. It may still `commit()`. */
+  /**
+   * Called before partitions move to another member, and at `close()`. The listener may `commit()`.
+   */
   readonly onRevoked?: AssignmentListener | undefined;
-  /** Another member may have these partitions already. Nothing can be committed for them any more. */
+  /**
+   * Called with partitions that another member may already own. Their offsets cannot be committed.
+   */
   readonly onLost?: AssignmentListener | undefined;
 }
 

@@ -24,18 +24,18 @@ export type Auth = Credentials | TokenAuth;
 export interface ClusterClientOptions {
   readonly runtime: ClientRuntime;
   /**
-   * Addresses of one or more brokers of the cluster: `ws://host:port`, `wss://host`, or plain `host:port`;
-   * a list, or one text with commas. The others are found through whichever answers first.
+   * Addresses of one or more brokers: `ws://host:port`, `wss://host` or `host:port`, as a list or a
+   * comma-separated string. The client discovers the other brokers.
    */
   readonly bootstrap: string | readonly string[];
   /** A name for the broker's log, at most 249 characters. */
   readonly clientId?: string | undefined;
   /**
-   * Who logs in, where the broker asks for that: a user with its password, or a token. Only the token of an identity provider is
-   * sent, and only where nobody can read it on the way. Default: nobody.
+   * Credentials: a user name and password, or a token. Only an identity provider's token is
+   * transmitted, and only over TLS or loopback. Default: none.
    */
   readonly auth?: Auth | undefined;
-  /** For dialing and `hello` together. Default 10 s. */
+  /** Timeout for connecting, including the handshake. Default 10 s. */
   readonly connectTimeoutMs?: number | undefined;
   /** Default of each request's `timeoutMs`. Default 30 s. */
   readonly requestTimeoutMs?: number | undefined;

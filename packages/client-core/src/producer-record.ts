@@ -3,8 +3,8 @@
 import type { TimestampMs } from "@millrace/protocol";
 
 /**
- * A record to send. Strings travel as UTF-8. Do not change bytes before `send` is done: a record that waits for room is
- * copied when it gets into its batch.
+ * A record to send. Strings are encoded as UTF-8. Do not change bytes until `send` has settled,
+ * because they are copied only when the record enters a batch.
  */
 export interface ProducerRecord {
   readonly topic: string;

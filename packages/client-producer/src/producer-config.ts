@@ -22,38 +22,43 @@ import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";
 import type { PartitionerOption } from "./intake/partitioner.js";
 
-/** All of it has defaults that lose, repeat and reorder nothing. */
+/** Options of a producer. The defaults never lose, duplicate or reorder a record. */
 export interface ProducerOptions {
   /**
-   * How long a batch may wait for more records, in milliseconds, while another request is on its way to the same
-   * broker. With nothing on its way a record leaves at once, whatever this says. Default 5.
+   * Time in milliseconds that a batch waits for more records while another request to the same
+   * broker is in flight. Without such a request a record leaves immediately. Default 5.
    */
   readonly lingerMs?: number | undefined;
   /** A batch of this size, in bytes before compression, leaves without lingering. Default 65,536. */
   readonly batchBytes?: number | undefined;
   /** Bytes of batches in one request (a single larger batch still goes). Default 1 MiB. */
   readonly maxRequestBytes?: number | undefined;
-  /** Bytes of records held for all partitions; beyond it `send` waits. Default 32 MiB. */
+  /** Size of the buffer for all partitions; `send` waits while it is full. Default 32 MiB. */
   readonly bufferBytes?: number | undefined;
   /**
-   * How long a record waits for the topic's metadata and for room in the buffer, together; never longer than
-   * `deliveryTimeoutMs`. Default 60,000.
+   * Time limit for waiting for metadata and buffer space, capped by `deliveryTimeoutMs`. Default
+   * 60,000.
    */
   readonly maxBlockMs?: number | undefined;
   /**
-   * `"all"`: durable on every in-sync replica. `1`: durable on the leader. `0`: handed to the connection, nothing
-   * promised. Default `"all"`.
+   * The acknowledgement to wait for. `"all"`: durable on every in-sync replica. `1`: durable on the
+   * leader. `0`: none. Default `"all"`.
    */
   readonly acks?: "all" | 0 | 1 | undefined;
   /**
-   * The broker recognises retries, so that nothing is stored twice, and up to `maxInFlight` batches of a partition
-   * can be on their way in order. Needs `acks: "all"`. Without it one batch of a partition is out at a time.
-   * Default: true with `acks: "all"`, else false.
+   * Lets the broker deduplicate retries, and keeps the order with up to `maxInFlight` batches in
+   * flight. It needs `acks: "all"`, and is the default there. Otherwise one batch per partition is
+   * in flight.
    */
   readonly idempotent?: boolean | undefined;
-  /** Default `"none"`. What the platform can do is in `runtime.compute.codecs`. */
+  /**
+   * The compression codec. `runtime.compute.codecs` lists those of the platform. Default `"none"`.
+   */
   readonly compression?: CompressionCodec | undefined;
-  /** How hard gzip (1 to 9) or zstd (1 to 22) tries; a browser's gzip ignores it. Default: the codec's own. */
+  /**
+   * Compression level of gzip (1 to 9) or zstd (1 to 22). Browsers ignore it. Default: the codec's
+   * own.
+   */
   readonly compressionLevel?: number | undefined;
   /**
    * Compresses a record that its topic would refuse as too large, with the strongest codecs of the
@@ -61,20 +66,20 @@ export interface ProducerOptions {
    * dead letters. Default false.
    */
   readonly compressToFit?: boolean | undefined;
-  /** Where records without a `partition` go. Default `"sticky"`. */
+  /** Selects the partition of a record without `partition`. Default `"sticky"`. */
   readonly partitioner?: PartitionerOption | undefined;
   /**
-   * From `send` until the record is acknowledged or given up, whatever it waits for. In a list each record's time begins
-   * with its turn. Default 120,000.
+   * Time limit from `send` to the acknowledgement, including all waits and retries. In a list, each
+   * record's time starts with its turn. Default 120,000.
    */
   readonly deliveryTimeoutMs?: number | undefined;
-  /** One attempt. Default 30,000, or what `deliveryTimeoutMs` leaves if that is less. */
+  /** Timeout of one attempt, capped by the rest of `deliveryTimeoutMs`. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
   readonly retryBackoffMs?: number | undefined;
   /** Largest delay between attempts. Default 1,000. */
   readonly retryBackoffMaxMs?: number | undefined;
-  /** Requests to one broker, and batches of one partition, on their way at once; 1 to 5. Default 5. */
+  /** Maximum requests in flight per broker, and batches per partition; 1 to 5. Default 5. */
   readonly maxInFlight?: number | undefined;
 }
 

@@ -59,8 +59,8 @@ export interface CloseOptions {
 const KEPT_BUFFERS_SHARE = 0.25;
 
 /**
- * Sends records. Records of one partition keep the order of the `send` calls, whatever has to be retried; with
- * the defaults each is stored exactly once. Any number of calls may be on their way at once.
+ * Sends records. A partition stores them in the order of the `send` calls, and by default exactly
+ * once, regardless of retries. Calls may be concurrent.
  */
 export class Producer implements AsyncDisposable {
   readonly #client: ClusterPort;
@@ -126,8 +126,8 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends many records with one promise: cheaper than as many calls. Resolves when all are acknowledged; rejects,
-   * once all are decided, if any failed (`details.failed`, `details.acknowledged`).
+   * Sends a list of records, which is cheaper than separate calls. If any record fails, the promise
+   * rejects after all have settled, with `details.failed` and `details.acknowledged`.
    */
   send(records: readonly ProducerRecord[], options?: SendOptions): Promise<SentRecords>;
   /**
@@ -150,7 +150,9 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  /** Sends what is buffered without lingering; resolves once all records of earlier `send` calls are decided. */
+  /**
+   * Sends buffered records immediately, and resolves when all earlier `send` calls have settled.
+   */
   async flush(): Promise<void> {
     this.#flushes++;
     try {
@@ -173,7 +175,7 @@ export class Producer implements AsyncDisposable {
     }
   }
 
-  /** What this producer did so far, and what it holds at the moment. */
+  /** Returns the producer's counters and gauges. */
   metrics(): ProducerMetrics {
     return this.#metrics.read({
       bufferUsedBytes: this.#space.usedBytes,
@@ -184,14 +186,14 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Whether records get through, and if not, why: `producer.health().stalledMs > 30_000` is worth an alarm. Asks nobody,
-   * so it can be called at any time.
+   * Reports whether records get through, and the cause if not. The call sends no request. Alert on
+   * `stalledMs > 30_000`.
    */
   health(): ProducerHealth {
     return this.#sender.health(this.#intake.awaitedTopics);
   }
 
-  /** Refuses new records, flushes, and lets go of the client if it is the producer's own. Twice is fine. */
+  /** Refuses new records, flushes, and closes the client if the producer owns it. Idempotent. */
   async close(options: CloseOptions = {}): Promise<void> {
     const { timeoutMs } = readOptions(options, closeOptions, {}, this.#warn);
     this.#closing ??= this.#close(timeoutMs);

@@ -5,7 +5,7 @@ import { millrace } from "./millrace.js";
 it("doctor warns of a frozen broker, and finds that clients can work with the others", async () => {
   await using cluster = await createTestCluster();
   const admin = (cluster.brokers[1] as TestBroker).client().admin();
-  await cluster.brokers[0]?.freeze();
+  cluster.brokers[0]?.freeze();
   const stateOfFirst = async () => (await admin.describeCluster()).brokers[0]?.state;
   await expect.poll(stateOfFirst, { timeout: 30_000 }).toBe("fenced");
   const { code, stdout } = await millrace(["doctor", "--json", "-b", cluster.urls.join(",")]);
@@ -13,5 +13,5 @@ it("doctor warns of a frozen broker, and finds that clients can work with the ot
     expect.objectContaining({ step: "advertised", verdict: "warning" }),
   );
   expect(code).toBe(0);
-  await cluster.heal();
+  cluster.heal();
 });

@@ -18,21 +18,25 @@ export const metricsCatalogue = {
   ),
   millrace_connections: gauge("Open connections of clients."),
   millrace_connections_opened_total: counter("Connections that were accepted."),
-  millrace_connections_refused_total: counter("Connections that were refused or cut, by reason."),
+  millrace_connections_refused_total: counter(
+    "Connections that were refused or closed, by reason.",
+  ),
   millrace_failed_logins_total: counter("Logins with a wrong password or token."),
   millrace_throttled_seconds_total: counter(
     "How long requests of a user or client id waited for its quota.",
   ),
-  millrace_requests_total: counter("Answered requests."),
+  millrace_requests_total: counter("Completed requests."),
   millrace_request_errors_total: counter("Requests, or partitions of them, that were refused."),
   millrace_request_duration_seconds: histogram(
-    "From a request's arrival to its answer; a fetch without its wait for data.",
+    "Time from a request to its response, without a fetch's wait for data.",
   ),
   millrace_received_bytes_total: counter("Bytes of requests."),
-  millrace_sent_bytes_total: counter("Bytes of answers."),
-  millrace_request_queue_bytes: gauge("Unanswered requests; queued.max.request.bytes bounds them."),
+  millrace_sent_bytes_total: counter("Bytes of responses."),
+  millrace_request_queue_bytes: gauge(
+    "Bytes of requests in flight; queued.max.request.bytes bounds them.",
+  ),
   millrace_response_queue_bytes: gauge(
-    "Answers that clients have not taken; queued.max.response.bytes bounds them.",
+    "Bytes of responses that clients have not read; queued.max.response.bytes bounds them.",
   ),
   millrace_topic_appended_records_total: counter("Records that producers appended here."),
   millrace_topic_appended_bytes_total: counter("Bytes that producers appended here, as stored."),
@@ -46,10 +50,10 @@ export const metricsCatalogue = {
   millrace_partition_start_offset: gauge("First offset; only with ?detail=partitions."),
   millrace_partition_end_offset: gauge("Next offset; only with ?detail=partitions."),
   millrace_partition_flushed_offset: gauge(
-    "Everything below is fsynced; only with ?detail=partitions.",
+    "Offset below which all records are flushed; only with ?detail=partitions.",
   ),
   millrace_partition_high_watermark: gauge(
-    "Consumers read everything below; only with ?detail=partitions.",
+    "Offset below which consumers can read; only with ?detail=partitions.",
   ),
   millrace_under_replicated_partitions: gauge(
     "Partitions led here with fewer in-sync replicas than replicas.",
@@ -68,25 +72,21 @@ export const metricsCatalogue = {
     "How far a follower is behind this node, in the partition where it is furthest behind.",
   ),
   millrace_controller_silent: gauge(
-    "1 while this node has heard no controller for broker.session.timeout.ms.",
+    "1 while this node has had no contact with a controller for broker.session.timeout.ms.",
   ),
-  millrace_fenced_brokers: gauge("Brokers that the controller does not hear of."),
-  millrace_raft_is_leader: gauge("1 on the node that decides the cluster's metadata."),
-  millrace_raft_term: gauge("Grows with each election of the node that decides."),
+  millrace_fenced_brokers: gauge("Brokers that are fenced for missing heartbeats."),
+  millrace_raft_is_leader: gauge("1 on the active controller."),
+  millrace_raft_term: gauge("Raft term; grows with each controller election."),
   millrace_raft_voters: gauge("Nodes that vote on the cluster's metadata."),
-  millrace_raft_commit_offset: gauge("How far this node has stored the committed metadata."),
+  millrace_raft_commit_offset: gauge("Committed metadata offset on this node."),
   millrace_raft_voter_lag_records: gauge(
-    "How far the slowest voter is behind; 0 on nodes that do not decide.",
+    "Lag of the slowest voter; 0 except on the active controller.",
   ),
   millrace_groups: gauge("Consumer groups coordinated here, by state."),
   millrace_group_members: gauge("Members of a consumer group."),
-  millrace_group_rebalances_total: counter(
-    "Changes of a group's members and of who has which partition.",
-  ),
+  millrace_group_rebalances_total: counter("Changes of a group's members or assignment."),
   millrace_group_lag_records: gauge("Records that a group has not processed yet."),
-  millrace_group_lag_seconds: gauge(
-    "How long ago the oldest record was written that a group has not processed yet.",
-  ),
+  millrace_group_lag_seconds: gauge("Age of the oldest record that a group has not processed."),
   millrace_commit_duration_seconds: histogram(
     "Write and sync of a log's batches: in its own file, or in the commit journal.",
   ),
@@ -99,12 +99,12 @@ export const metricsCatalogue = {
     "Bytes of records read for fetches: from memory or from disk.",
   ),
   millrace_scrub_verified_bytes_total: counter("Bytes of sealed segments that were verified."),
-  millrace_scrub_damages_total: counter("Damages that the verification found."),
+  millrace_scrub_damages_total: counter("Corruptions that the verification found."),
   millrace_cleaner_removed_bytes_total: counter("Bytes that compaction removed."),
   millrace_cleaner_last_pass_timestamp_seconds: gauge(
     "When the log cleaner last ended a pass; 0: not yet.",
   ),
-  millrace_event_loop_stalls_total: counter("Times that nothing was answered for half a second."),
+  millrace_event_loop_stalls_total: counter("Event loop stalls of half a second or more."),
   millrace_event_loop_utilization_ratio: gauge(
     "Share of the last second in which the loop worked.",
   ),
@@ -112,7 +112,7 @@ export const metricsCatalogue = {
   process_resident_memory_bytes: gauge("Memory of the process."),
   process_open_fds: gauge("Open files and sockets of the process; -1: not known."),
   process_start_time_seconds: gauge("When the process started."),
-  nodejs_eventloop_lag_p99_seconds: gauge("How late the event loop ran in the last second."),
+  nodejs_eventloop_lag_p99_seconds: gauge("p99 of the event loop's delay in the last second."),
   nodejs_heap_size_used_bytes: gauge("Used heap of V8."),
   nodejs_gc_duration_seconds: histogram("Pauses of the garbage collector."),
 } as const satisfies Record<string, MetricMeaning>;

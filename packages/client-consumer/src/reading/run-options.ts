@@ -16,19 +16,22 @@ import {
 import type { AbortSignalLike } from "@millrace/runtime";
 import { signalOption } from "./delivery.js";
 
-/** When a record is tried again after its handler failed. Only records that keep their order with it wait. */
+/** The retry policy of `run`. Only records that are ordered after a failing record wait for it. */
 export interface RetryOptions {
-  /** How often a record is tried in all, in this process and others. At least 1. */
+  /** Total attempts for a record, across processes. At least 1. */
   readonly attempts: number;
   /** Time before the second attempt, in milliseconds; it doubles with each further one. Default 1,000. */
   readonly backoffMs?: number | undefined;
   /** The longest time between two attempts, in milliseconds. Stay far below the topic's retention. Default 60,000. */
   readonly backoffMaxMs?: number | undefined;
-  /** Says of what the handler threw whether another attempt may help. Default: it may, unless the record cannot be read. */
+  /**
+   * Decides whether an error is worth another attempt. Default: all errors, except for a record
+   * that cannot be decoded.
+   */
   readonly isRetriable?: ((error: unknown) => boolean) | undefined;
 }
 
-/** How many handlers run side by side, what keeps its order, and what becomes of records whose handler fails. */
+/** Options of `run`: concurrency, ordering and failure handling. */
 export interface RunOptions {
   /** Handlers running at a time; 1 to 1,000. Default 1. */
   readonly concurrency?: number | undefined;
@@ -38,9 +41,9 @@ export interface RunOptions {
    */
   readonly orderBy?: "key" | "partition" | undefined;
   /**
-   * Default: a record is tried once. With it, or with `deadLetter`, a record that ends its process is given up, too. So after two processes
-   * in a row have died, what the second may have been working on runs first, one record at a time: about `concurrency` records, and ten
-   * more of each partition. When there are 40 that take 300 ms each, the others wait for 12 seconds.
+   * The retry policy. Default: one attempt. With `retry` or `deadLetter`, a record that keeps
+   * crashing the process also fails: after two crashes in a row, the next process first runs the
+   * suspects one at a time.
    */
   readonly retry?: RetryOptions | undefined;
   /**
@@ -49,13 +52,13 @@ export interface RunOptions {
    */
   readonly deadLetter?: string | undefined;
   /**
-   * How long a handler may take, in milliseconds. Then its `signal` aborts, and the attempt has failed. A handler that ignores the
-   * signal may still be at work when the record is tried again. Default: as long as it likes.
+   * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts and the
+   * attempt fails. A handler that ignores the signal may overlap with the retry. Default: none.
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * What handlers send (`tx.send`) is committed together with the positions of their records, within some 10 ms: each record has
-   * its results once, whatever dies in between. For members of a group. Default false.
+   * Commits the handlers' output (`tx.send`) atomically with their records' offsets, so that each
+   * record has its output exactly once. It needs a group. Default false.
    */
   readonly transactional?: boolean | undefined;
   /** Ends the run: no handler starts any more, and `run` resolves when the running ones are done. */

@@ -19,23 +19,26 @@ import { HeldRecords } from "./held-records.js";
 import { nothingCommitted, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
 
-/** What a transaction's callback gets. */
+/** The argument of a transaction's callback. */
 export interface Transaction {
   /**
-   * Adds a record, which is sent when the callback has returned; the end of the transaction answers for it.
-   * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or the callback has returned; `BUFFER_FULL` beyond 16 MiB
+   * Adds a record. The client sends it after the callback returns, and the transaction's promise
+   * reports any failure.
+   * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or the callback has
+   *   returned; `BUFFER_FULL` beyond 16 MiB
    */
   send(record: ProducerRecord): void;
 }
 
-/** For `transaction()`. Times are in milliseconds. */
+/** Options of `transaction()`. Times are in milliseconds. */
 export interface TransactionOptions {
   /**
-   * From the first record stored to the commit; then the brokers roll back. Default 10,000. While no broker answers, the client goes on
-   * for as long as `send` does: for two minutes, or one where it does not know the topic yet.
+   * Time limit from the first stored record to the commit, after which the broker aborts the
+   * transaction. Default 10,000. While no broker responds, the client retries as long as `send`
+   * does.
    */
   readonly timeoutMs?: number | undefined;
-  /** Ends the wait, and rolls back, as long as the commit is not asked for. */
+  /** Aborts the transaction, unless its commit has been requested. */
   readonly signal?: AbortSignalLike | undefined;
 }
 
