@@ -49,8 +49,11 @@ class ConsumerProcess {
     });
   }
 
-  /** Waits for these values, and then expects that each came once and nothing else came. */
-  async expect(values: readonly string[]): Promise<void> {
+  /**
+   * Waits for these values, and then expects that each came once and nothing else came. A value in
+   * `mayRepeat` may have come twice.
+   */
+  async expect(values: readonly string[], mayRepeat: readonly string[]): Promise<void> {
     await until(`the client has ${values.length} records`, () => {
       if (this.#child.exitCode !== null) {
         throw new Error("the consumer ended");
@@ -58,9 +61,12 @@ class ConsumerProcess {
       return values.every((value) => this.values.includes(value));
     });
     await sleep(SETTLE_MS);
-    const extra = this.values.filter(
-      (value, index) => !values.includes(value) || this.values.indexOf(value) < index,
-    );
+    const extra = [...this.values];
+    for (const value of [...values, ...mayRepeat]) {
+      if (extra.includes(value)) {
+        extra.splice(extra.indexOf(value), 1);
+      }
+    }
     if (extra.length > 0) {
       throw new Error(`the client got repeated or aborted records: ${extra.slice(0, 5).join(" ")}`);
     }
@@ -142,8 +148,11 @@ export async function runTrial(client: Client): Promise<void> {
         await broker.stop();
         broker = await startServer({ ...options, port: broker.port });
       }
-      expected.push(...(await transact(writer, client, round)));
-      await consumer.expect(expected);
+      const added = await transact(writer, client, round);
+      expected.push(...added);
+      // A client can fetch a record before it notices that the restart broke its group's connection.
+      // Its commit then fails, and it reads that record again after it has rejoined.
+      await consumer.expect(expected, round === 2 ? added : []);
       await until("the group has committed every record", () => hasCommittedAll(sdk));
     }
     checkStoredCodecs(dataDirectory, codecs);
