@@ -189,6 +189,7 @@ export class ReplicaSession implements FollowerSession {
     }
     const { fetchOffset: offset, flushedOffset } = wanted;
     if (leader.fetched(this, { offset, flushedOffset })) {
+      leader.followerStarts.report(this.nodeId, wanted.logStartOffset);
       this.#changed(key);
     } else {
       this.#forget(key);

@@ -2,6 +2,7 @@
 
 import { errorCode, type RequestOf, type ResponseOf, type WireErrorName } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import type { Partition } from "../partitions/partition.js";
 import { wireErrorOf } from "../wire-error.js";
 import { within } from "../within.js";
 import type { Handler } from "./handler.js";
@@ -12,6 +13,8 @@ type Deleted = ResponseOf<"deleteRecords">["partitions"][number];
 
 /** `beforeOffset` of a request that means the high watermark. */
 const HIGH_WATERMARK = -1;
+/** Brokers that know this `metadata.version` tell their leader when they have deleted records. */
+const REPORTS_START_VERSION = 4;
 
 export const deleteRecords: Handler<"deleteRecords"> = async (broker, request) => {
   refuseRepeats(request.partitions);
@@ -27,15 +30,13 @@ async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number)
     return refuse(wanted, lookup.error, null);
   }
   const { partition } = lookup;
-  const { highWatermark, logStartOffset } = partition;
+  const { highWatermark } = partition;
   const offset = wanted.beforeOffset === HIGH_WATERMARK ? highWatermark : wanted.beforeOffset;
   if (offset < 0 || offset > highWatermark) {
     return refuse(wanted, "OFFSET_OUT_OF_RANGE", `the high watermark is ${highWatermark}`);
   }
   try {
-    if (offset > logStartOffset) {
-      await within(broker.runtime.clock, timeoutMs, partition.log.deleteRecordsBefore(offset));
-    }
+    await within(broker.runtime.clock, timeoutMs, trim(broker, partition, offset));
   } catch (error) {
     const { error: name, message } = wireErrorOf(error);
     return refuse(wanted, name, message);
@@ -47,6 +48,21 @@ async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number)
     lowWatermark: partition.logStartOffset,
     errorMessage: null,
   };
+}
+
+/** Resolves when the leader and its in-sync followers have no records before the offset. */
+async function trim(
+  { controller }: BrokerServices,
+  partition: Partition,
+  offset: number,
+): Promise<void> {
+  const { leader, log } = partition;
+  if (offset > log.logStartOffset) {
+    await log.deleteRecordsBefore(offset);
+  }
+  const reports = (nodeId: number): boolean =>
+    (controller.image.brokers.get(nodeId)?.maxMetadataVersion ?? 0) >= REPORTS_START_VERSION;
+  await leader?.followerStarts.reached({ offset, reports });
 }
 
 function refuse(wanted: Wanted, error: WireErrorName, errorMessage: string | null): Deleted {

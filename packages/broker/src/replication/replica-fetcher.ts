@@ -80,13 +80,19 @@ export class ReplicaFetcher {
 
   add(follower: ReplicaFollower): void {
     const key = keyOf(follower.log);
-    const { flushedOffset } = follower.log;
+    const { flushedOffset, logStartOffset } = follower.log;
+    let reportedStart = logStartOffset;
     let reportedOffset = flushedOffset;
     const unsubscribe = follower.log.subscribe(() => {
       if (follower.log.flushedOffset !== reportedOffset) {
         reportedOffset = follower.log.flushedOffset;
         follower.remember();
         this.#report(follower);
+      }
+      // The leader learns the log start from a fetch, and a deletion of records waits for it.
+      if (follower.log.logStartOffset !== reportedStart) {
+        reportedStart = follower.log.logStartOffset;
+        this.#ask(follower);
       }
       if (follower.fellBack()) {
         this.#afterwards(follower, { refusal: "fetched records could not be written to the disk" });

@@ -3,6 +3,7 @@
 
 import { type LeaderEpoch, MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import { type EpochEnd, type FlushWaiter, FlushWaiters, type Log } from "@millrace/storage";
+import { FollowerStarts } from "./follower-starts.js";
 import { divergence, type FollowerEnd } from "./follower-step.js";
 import {
   type FollowerSession,
@@ -26,6 +27,9 @@ export interface ReplicaLeaderOptions {
 
 export class ReplicaLeader {
   readonly log: Log;
+  readonly followerStarts = new FollowerStarts(() =>
+    this.#partition.isr.filter((nodeId) => nodeId !== this.nodeId),
+  );
   readonly #options: ReplicaLeaderOptions;
   readonly #leadership: Leadership;
   /** What they wait for is flushed here, and not yet everywhere. */
@@ -118,6 +122,7 @@ export class ReplicaLeader {
       this.#leadership.update(partition);
       this.#leadership.configure(minInsyncReplicas);
     });
+    this.followerStarts.review();
     this.#considerIsr();
   }
 
@@ -182,6 +187,7 @@ export class ReplicaLeader {
     this.#isOver = true;
     this.#unsubscribe();
     this.#waiters.refuseFrom(0, notLeader());
+    this.followerStarts.end(notLeader());
     this.#tellFollowers();
     this.#followers.clear();
   }

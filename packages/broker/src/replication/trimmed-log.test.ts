@@ -47,6 +47,54 @@ describe("new replicas of a trimmed partition", () => {
   );
 });
 
+describe("a deletion of records", () => {
+  async function replicated(cluster: SimulatedCluster) {
+    const topicId = await createTrimmed(cluster, 1);
+    await addReplicas(cluster);
+    await cluster.simulation.sleep(2000);
+    const leaderId = partitionOf(cluster)?.leader ?? 0;
+    const client = await cluster.client(leaderId);
+    const trim = async (beforeOffset: number) => {
+      const partitions = [{ topicId, partition: 0, beforeOffset }];
+      const { body } = await client.request("deleteRecords", { partitions, timeoutMs: 20_000 });
+      return body.partitions[0];
+    };
+    return { leaderId, trim };
+  }
+  const startsOf = (cluster: SimulatedCluster) =>
+    Array.from(cluster.nodes.values(), ({ logs }) => logs.getLog("t", 0)?.logStartOffset);
+
+  it("is acknowledged when every in-sync replica has made it, also if repeated", () =>
+    SimulatedCluster.run(async (cluster) => {
+      const { trim } = await replicated(cluster);
+      for (const [beforeOffset, start] of [
+        [3, 3],
+        [2, 3],
+        [10, 10],
+      ] as const) {
+        expect(await trim(beforeOffset)).toMatchObject({ errorCode: 0, lowWatermark: start });
+        expect(startsOf(cluster)).toEqual([start, start, start]);
+      }
+    }));
+
+  it("does not wait for records that a follower has removed by itself", () =>
+    SimulatedCluster.run(async (cluster) => {
+      const { trim } = await replicated(cluster);
+      for (const { logs } of cluster.nodes.values()) {
+        await logs.getLog("t", 0)?.deleteRecordsBefore(7);
+      }
+      expect(await trim(5)).toMatchObject({ errorCode: 0, lowWatermark: 7 });
+    }));
+
+  it("waits for a dead follower only until it is out of sync", () =>
+    SimulatedCluster.run(async (cluster) => {
+      const { leaderId, trim } = await replicated(cluster);
+      await cluster.kill(leaderId === 2 ? 1 : 2);
+      expect(await trim(3)).toMatchObject({ errorCode: 0, lowWatermark: 3 });
+      expect(partitionOf(cluster)?.isr).toHaveLength(2);
+    }));
+});
+
 describe("a replica that cannot be filled", () => {
   it("shows with its cause in the health of its broker, and of the cluster on every broker", () =>
     SimulatedCluster.run(async (cluster) => {
