@@ -1,7 +1,13 @@
 // The `millrace` command inside the test's process, which is much cheaper than starting one.
 
 import { PassThrough, Readable } from "node:stream";
-import { createProgram, describeError, type ErrorDescription, Terminal } from "@millrace/cli";
+import {
+  type CommandContext,
+  createProgram,
+  describeError,
+  type ErrorDescription,
+  Terminal,
+} from "@millrace/cli";
 
 export interface InProcessResult {
   readonly stdout: string;
@@ -13,6 +19,7 @@ export interface InProcessResult {
 export async function runInProcess(
   argv: readonly string[],
   chunks: readonly (string | Uint8Array)[] = [],
+  defaults: CommandContext["defaults"] = {},
 ): Promise<InProcessResult> {
   const written = { stdout: "", stderr: "" };
   const output = (name: keyof typeof written): PassThrough =>
@@ -22,7 +29,7 @@ export async function runInProcess(
   const stdin = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
   const terminal = new Terminal({ stdin, stdout: output("stdout"), stderr: output("stderr") }, {});
   const { signal } = new AbortController();
-  const context = { terminal, env: {}, defaults: {}, signal, exitCode: 0 };
+  const context = { terminal, env: {}, defaults, signal, exitCode: 0 };
   const program = await createProgram(context, { argv });
   const error = await program
     .parseAsync(argv, { from: "user" })

@@ -110,6 +110,7 @@ describe("CSV", () => {
   it.each([
     ['"Smith, Ann",paid\r\n', "1", ["Smith, Ann", "paid"]],
     ["42;12,50\r\n43;7\r\n", "1", ["42", "12,50"]],
+    ['ID, Name\n7, "Smith, Ann"\n', "id", ["7", '{"ID":"7","Name":"Smith, Ann"}']],
     ["sep=;\n42;12,50\n", "1", ["42", "12,50"]],
     ['a,"say ""hi""\nagain",007\n', "1", ["a", '["say \\"hi\\"\\nagain","007"]']],
     ["name, id,\r,,\rAnn,007,\r", "id", ["007", '{"name":"Ann","id":"007"}']],

@@ -40,6 +40,12 @@ function namesIn({ fields, line }: Row): string[] {
   return names;
 }
 
+/** Finds the exact name, else the only one that differs in letter case. Returns -1 for none. */
+function indexOfName(names: readonly string[], wanted: string): number {
+  const [alike, other] = names.filter((name) => name.toLowerCase() === wanted.toLowerCase());
+  return names.indexOf(other === undefined ? (alike ?? wanted) : wanted);
+}
+
 function layoutOf(first: Row, { headerRow, keyColumn, valueColumn }: CsvOptions): Layout {
   const hasHeader = headerRow === true || isName(keyColumn) || isName(valueColumn);
   const names = hasHeader ? namesIn(first) : undefined;
@@ -47,7 +53,7 @@ function layoutOf(first: Row, { headerRow, keyColumn, valueColumn }: CsvOptions)
     if (column === undefined) {
       return undefined;
     }
-    const index = isName(column) ? (names?.indexOf(column) ?? -1) : Number(column) - 1;
+    const index = isName(column) ? indexOfName(names ?? [], column) : Number(column) - 1;
     if (index < 0 || index >= first.fields.length) {
       const found = names?.map(quoteInput).join(", ") ?? `1 to ${first.fields.length}`;
       const problem = `There is no column ${quoteInput(column)}. The columns are ${found}.`;
@@ -95,9 +101,9 @@ function checkWidth({ fields, line }: Row, { first }: Layout): void {
   }
 }
 
-/** A header row has no digits, whereas the row below it has a number or a date. */
+/** A header row has only names, whereas the row below it has a number or a date. */
 const looksLikeHeader = (first: Row, second: Row): boolean =>
-  first.fields.every((field) => !/^\d/.test(field)) &&
+  first.fields.every((field) => /^[\p{L}_][\p{L}\d_ .()-]*$/u.test(field)) &&
   second.fields.some((field) => /^-?\d/.test(field));
 
 export async function* readCsv(

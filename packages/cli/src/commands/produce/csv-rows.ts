@@ -22,8 +22,16 @@ const SAMPLE_BYTES = 64 * 1024;
 const SEPARATOR_LINE = /^"?sep=(.)"?(?:[\r\n]|$)/i;
 const LINE_BREAK = /\r\n|\r|\n/g;
 
-const dialect = (delimiter: string): Options => ({
+/** Whether the first row has a space after every separator, as in `id, name, city`. */
+function isSpaced(sample: string, separator: string): boolean {
+  const [first = ""] = sample.trimStart().split(LINE_BREAK, 1);
+  const [, ...others] = first.replace(/"[^"]*"/g, "").split(separator);
+  return separator !== "\t" && others.length > 0 && others.every((field) => field.startsWith(" "));
+}
+
+const dialectOf = (sample: string, delimiter: string): Options => ({
   delimiter,
+  ltrim: isSpaced(sample, delimiter),
   record_delimiter: ["\r\n", "\n", "\r"],
   relax_column_count: true,
   // Most programs that write TSV do not quote a field that has quotes inside.
@@ -43,7 +51,7 @@ function rowWidths(sample: string, separator: string): number[] {
     }
   };
   try {
-    parseSync(sample, { ...dialect(separator), relax_quotes: false, on_record: count });
+    parseSync(sample, { ...dialectOf(sample, separator), relax_quotes: false, on_record: count });
   } catch {
     // The sample may end inside a quoted field, or the separator is another.
   }
@@ -73,12 +81,12 @@ const isSampleWhole = (head: Buffer): boolean =>
 /** Yields the fields of each row, including the rows before a malformed one. @throws CsvError */
 async function* parseRows(
   chunks: AsyncIterable<Buffer>,
-  separator: string,
+  dialect: Options,
 ): AsyncGenerator<readonly Buffer[]> {
   // A stream that fails drops the rows in its buffer, so the rows are collected beside it.
   const rows: Buffer[][] = [];
   const collect = (fields: unknown): undefined => void rows.push(fields as Buffer[]);
-  const parser = parse({ ...dialect(separator), encoding: null, on_record: collect });
+  const parser = parse({ ...dialect, encoding: null, on_record: collect });
   // The callbacks of `write` and `end` get the same error.
   parser.on("error", () => {});
   async function* feed(chunk?: Buffer): AsyncGenerator<readonly Buffer[]> {
@@ -119,15 +127,16 @@ export async function* readRows(
 ): AsyncGenerator<Row> {
   const { head, all } = await peek(
     chunks,
-    given === undefined ? isSampleWhole : (start) => start.length >= "sep=,\n".length,
+    given === undefined ? isSampleWhole : (start) => start.includes("\n") || isSampleWhole(start),
   );
   const start = head.subarray(0, SAMPLE_BYTES).toString();
   // The last line of a long sample may be cut.
   const sample = isSampleWhole(head) ? start.slice(0, start.lastIndexOf("\n") + 1) || start : start;
   const declared = SEPARATOR_LINE.exec(sample)?.[1];
+  const dialect = dialectOf(sample, given ?? declared ?? detectSeparator(sample));
   let line = 1;
   try {
-    for await (const bytes of parseRows(all, given ?? declared ?? detectSeparator(sample))) {
+    for await (const bytes of parseRows(all, dialect)) {
       if (!bytes.every((field) => isUtf8(field))) {
         throw encodingError(line);
       }

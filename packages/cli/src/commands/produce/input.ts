@@ -3,7 +3,7 @@
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
 import { parseSeparator } from "../../parse.js";
-import type { CsvOptions } from "./csv-input.js";
+import { type CsvOptions, readCsv } from "./csv-input.js";
 import { decodeInput, parseEncoding } from "./input-encoding.js";
 import type { InputRecord, Note } from "./input-line.js";
 import { type LinesOptions, readLines } from "./lines-input.js";
@@ -45,7 +45,7 @@ export function checkInputOptions(options: InputOptions): void {
 }
 
 /** @throws CliError that names the first line that cannot be read */
-export async function* readInput(
+export function readInput(
   bytes: AsyncIterable<Buffer>,
   options: InputOptions,
   note: Note,
@@ -53,14 +53,13 @@ export async function* readInput(
   const { encoding, inputFormat = "lines" } = options;
   const chunks = decodeInput(bytes, { encoding, isText: inputFormat !== "lines", note });
   if (inputFormat === "lines") {
-    yield* readLines(chunks, options, note);
-  } else if (inputFormat === "records") {
-    yield* readRecordLines(chunks, options);
-  } else {
-    const { readCsv } = await import("./csv-input.js");
-    const separator = inputFormat === "tsv" ? "\t" : options.separator;
-    yield* readCsv(chunks, { ...options, separator }, note);
+    return readLines(chunks, options, note);
   }
+  if (inputFormat === "records") {
+    return readRecordLines(chunks, options);
+  }
+  const separator = inputFormat === "tsv" ? "\t" : options.separator;
+  return readCsv(chunks, { ...options, separator }, note);
 }
 
 export function addFormatOptions(command: Command): Command {

@@ -25,34 +25,6 @@ const RECORD_LINE = /^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp"
 export const isBlank = (line: Buffer): boolean =>
   line.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
 
-/** Numbers the lines, and drops the blank ones at the end unless `keepsBlank`. */
-async function* numberedLines(
-  lines: AsyncIterable<Buffer>,
-  keepsBlank: boolean,
-  note: Note,
-): AsyncGenerator<readonly [number, Buffer]> {
-  let number = 0;
-  let held: Buffer[] = [];
-  for await (const line of lines) {
-    if (!keepsBlank && isBlank(line)) {
-      held.push(line);
-      continue;
-    }
-    for (const blank of held) {
-      yield [++number, blank];
-    }
-    held = [];
-    yield [++number, line];
-  }
-  const [only] = held;
-  if (only !== undefined && number === 0 && held.length === 1) {
-    // `echo | millrace produce` asks for one empty record.
-    yield [1, only];
-  } else if (only !== undefined) {
-    note(`skipped ${counted(held.length, "blank line")} at the end; --delimiter '\\n' keeps them.`);
-  }
-}
-
 /** Whether a line is text with the line ends of classic Mac OS, which Excel can still write. */
 const hasOnlyCarriageReturns = (text: string): boolean =>
   text.trim().includes("\r") && !/\p{Cc}/u.test(text.replace(/[\t\r]/g, ""));
@@ -83,7 +55,7 @@ function checkFirstLine(line: Buffer, options: LinesOptions, note: Note): void {
 
 /** Whether the record has CSV's quotes. JSON has quotes too, as in `"id",{...}` or `id,"text"`. */
 function hasCsvQuotes({ key, value }: InputRecord["record"], options: LinesOptions): boolean {
-  if (/\.[ct]sv$/i.test(options.file ?? "") && value?.[0] === QUOTE) {
+  if (value?.[0] === QUOTE && /\.[ct]sv$/i.test(options.file ?? "")) {
     return true;
   }
   if (key?.[0] !== QUOTE) {
@@ -128,6 +100,15 @@ class Oddities {
   }
 }
 
+/** Adds the line's number to an error of `read`. */
+function onLine<Value>(line: number, read: () => Value): Value {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof CliError ? lineError(line, error.message, error.hint) : error;
+  }
+}
+
 export async function* readLines(
   chunks: AsyncIterable<Buffer>,
   options: LinesOptions,
@@ -139,25 +120,39 @@ export async function* readLines(
   const mayBeCsv = isGuessed && CSV_SEPARATORS.includes(keySeparator);
   const keepsBlank = delimiter !== undefined || encoding === "binary" || nullValue === "";
   const oddities = new Oddities();
-  const inputOf = (line: number, bytes: Buffer): InputRecord => {
-    try {
-      return { line, record: toRecord(bytes) };
-    } catch (error) {
-      throw error instanceof CliError ? lineError(line, error.message, error.hint) : error;
+  let line = 0;
+  const nextInput = (bytes: Buffer): InputRecord => {
+    line += 1;
+    if (line === 1 && isGuessed) {
+      checkFirstLine(bytes, options, note);
     }
+    const input = { line, record: onLine(line, () => toRecord(bytes)) };
+    if (mayBeCsv && hasCsvQuotes(input.record, options)) {
+      throw lineError(line, "The line has a quoted field, as in CSV.", CSV_HINT);
+    }
+    oddities.count(input, bytes, options);
+    return input;
   };
+  // Blank lines are held back until another line follows them.
+  const held: Buffer[] = [];
   try {
-    const lines = numberedLines(splitLines(chunks, { delimiter }), keepsBlank, note);
-    for await (const [line, bytes] of lines) {
-      if (line === 1 && isGuessed) {
-        checkFirstLine(bytes, options, note);
+    for await (const bytes of splitLines(chunks, { delimiter })) {
+      if (!keepsBlank && isBlank(bytes)) {
+        held.push(bytes);
+        continue;
       }
-      const input = inputOf(line, bytes);
-      if (mayBeCsv && hasCsvQuotes(input.record, options)) {
-        throw lineError(line, "The line has a quoted field, as in CSV.", CSV_HINT);
+      if (held.length > 0) {
+        yield* held.splice(0).map(nextInput);
       }
-      oddities.count(input, bytes, options);
-      yield input;
+      yield nextInput(bytes);
+    }
+    if (line === 0 && held.length === 1) {
+      // `echo | millrace produce` asks for one empty record.
+      yield* held.map(nextInput);
+    } else if (held.length > 0) {
+      note(
+        `skipped ${counted(held.length, "blank line")} at the end; --delimiter '\\n' keeps them.`,
+      );
     }
   } finally {
     oddities.report(note);
