@@ -318,8 +318,8 @@ export abstract class Client implements AsyncDisposable {
 }
 
 /**
- * What has to be closed with the client, as long as anybody holds it. A producer that nobody holds has nothing
- * left to send: records on their way hold it.
+ * What has to be closed with the client, as long as anybody holds it. An unreferenced producer has
+ * nothing left to send, because records in flight reference it.
  */
 class Children {
   readonly #references = new Set<WeakRef<Child>>();

@@ -1,6 +1,6 @@
-// A broker: registers with the controller, hosts its partitions, and serves the connections of its listener
-// until it is stopped or its storage fails. Owns neither the controller nor the data directory: whoever
-// opened them closes them, after the broker has stopped.
+// A broker: registers with the controller, hosts its partitions, and serves the connections of its
+// listener until it is stopped or its storage fails. The broker owns neither the controller nor the
+// data directory: the caller closes them after the broker has stopped.
 
 import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
 import { FRAME_OVERHEAD_BYTES } from "@millrace/protocol";

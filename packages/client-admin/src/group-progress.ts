@@ -14,7 +14,7 @@ export interface GroupLag {
   readonly endOffset: Offset;
   /** Records between the two that are still there. */
   readonly lag: number;
-  /** Who reads it; null: nobody. */
+  /** The member that owns the partition; null if none does. */
   readonly memberId: string | null;
   /** What the consumer stored beside the offset; null: nothing. */
   readonly metadata: string | null;

@@ -36,7 +36,7 @@ export interface Attempt {
   readonly isRepeated: boolean;
 }
 
-/** Calls `operation` until it succeeds or fails for good. */
+/** Calls `operation` until it succeeds or fails permanently. */
 export function call<T>(
   context: AdminContext,
   options: CallOptions,

@@ -63,7 +63,7 @@ export function electLeaders(
   });
 }
 
-/** Resolves when the replicas are on their way. @throws MillraceError the topic's error */
+/** Resolves when the reassignment has started. @throws MillraceError the topic's error */
 export function alterReplicationFactor(
   context: AdminContext,
   request: { readonly topic: string; readonly replicationFactor: number },
@@ -79,7 +79,7 @@ export function alterReplicationFactor(
   );
 }
 
-/** One result per partition, in order, when the replicas are on their way. */
+/** Returns one result per partition, in order, once the reassignment has started. */
 export function alterPartitionReassignments(
   context: AdminContext,
   request: { readonly topic: string; readonly partitions: readonly PartitionReassignment[] },

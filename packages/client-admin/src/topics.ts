@@ -112,9 +112,12 @@ export interface PartitionDescription {
   readonly segmentCount: number;
   /** "online", or why not: "quarantined", "offline", "unreachable" (its leader does not answer). */
   readonly state: string;
-  /** Out of sync, and yet with everything that was committed: one of them leads when nobody in sync can. */
+  /**
+   * Out-of-sync replicas that have every committed record. One of them leads when no in-sync
+   * replica can.
+   */
   readonly eligibleLeaderReplicas: readonly NodeId[];
-  /** Replicas that are on their way. */
+  /** Replicas that a reassignment is adding. */
   readonly addingReplicas: readonly NodeId[];
   /** Replicas that go when those are in sync. */
   readonly removingReplicas: readonly NodeId[];
@@ -303,7 +306,7 @@ async function refreshMetadata(
   try {
     await metadata.refresh(names, { signal });
   } catch {
-    // The change itself is done; whoever needs the topics next asks again.
+    // The change itself is done; the next caller that needs the topics requests them again.
   }
 }
 

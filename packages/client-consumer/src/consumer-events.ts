@@ -84,7 +84,7 @@ export class EventListeners {
     this.#timer?.cancel();
   }
 
-  /** Only while somebody may hear of it. */
+  /** Schedules the next check, but only while there are listeners. */
   #lookLater(): void {
     const isHeard = [this.#listeners.get("stalled"), this.#listeners.get("recovered")].some(
       (listeners) => (listeners?.size ?? 0) > 0,

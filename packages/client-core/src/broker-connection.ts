@@ -1,5 +1,5 @@
-// One WebSocket to one node, from dialing over `hello` to its close. It matches answers to requests and
-// trusts the peer with nothing: what does not parse, or answers a question nobody asked, ends the connection.
+// One WebSocket to one node, from dialing over `hello` to its close. It matches responses to
+// requests and does not trust the peer: a malformed or unsolicited response closes the connection.
 // It neither queues, nor counts credits, nor reconnects: that is `NodeChannel`'s.
 
 import {

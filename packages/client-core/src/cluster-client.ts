@@ -280,7 +280,7 @@ export class ClusterClient {
       try {
         urls.add(parseBrokerUrl(url));
       } catch {
-        // An address that cannot be used; whoever is sent to that very node hears of it.
+        // The address is unusable; a request for that node gets the error.
       }
     }
     return [...urls];
@@ -297,7 +297,7 @@ export class ClusterClient {
     try {
       await this.metadata.refresh();
     } catch {
-      // Nobody else can be asked. The requests have their timeouts.
+      // No other node can be asked. The requests have their timeouts.
       return;
     }
     const { brokers } = this.metadata;

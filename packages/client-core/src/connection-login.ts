@@ -1,4 +1,5 @@
-// Logs a connection in, and anew before that login ends: then the connection stays.
+// Authenticates a connection, and again before its session expires, so that the connection stays
+// open.
 
 import { type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Timer } from "@millrace/runtime";

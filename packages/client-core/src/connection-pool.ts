@@ -29,7 +29,7 @@ export interface ConnectionPoolOptions {
   onSilent(nodeId: NodeId): void;
 }
 
-/** Channels kept for nodes that nobody talks to; above it unused ones are forgotten. */
+/** The maximum number of idle channels; further ones are dropped. */
 const UNUSED_CHANNELS_MAX = 64;
 
 export class ConnectionPool {

@@ -12,7 +12,7 @@ export interface ConnectionSettings {
   readonly connectTimeoutMs: number;
   readonly maxFrameBytes: number;
   readonly connectionMaxIdleMs: number;
-  /** Every connection from its dial to its close; whoever closes the client waits for them. */
+  /** All connections from their dial to their close. Closing the client waits for them. */
   readonly live: Set<BrokerConnection>;
   /**
    * Runs after `hello`, before the first request; what it throws ends the connection. Resolves with the time in ms after
@@ -36,6 +36,6 @@ export interface UnknownPeer {
   /** Those that it offers. */
   readonly mechanisms: readonly string[];
   readonly security: ConnectionSecurity | undefined;
-  /** Nobody on the way reads what is sent: it is encrypted, or stays on this machine. */
+  /** True when the connection is encrypted or stays on this machine. */
   readonly isPrivate: boolean;
 }

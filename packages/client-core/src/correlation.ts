@@ -34,7 +34,7 @@ export class InFlightTable<Entry> {
     return true;
   }
 
-  /** Takes the entry that an answer belongs to; `undefined` when nobody asked. */
+  /** Removes and returns the entry of a response; `undefined` for an unsolicited one. */
   take(correlationId: number): Entry | undefined {
     const entry = this.#entries.get(correlationId);
     this.#entries.delete(correlationId);

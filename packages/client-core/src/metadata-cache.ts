@@ -1,7 +1,7 @@
-// What the client knows of the cluster's topics, and how it finds out. At most one request for metadata is
-// under way; whoever asks meanwhile shares the next one. News is fetched when somebody asks for what is old, in
-// doubt or unknown, and once per maximum age for topics in use, so that partitions added elsewhere are seen.
-// That a topic does not exist is never remembered.
+// What the client knows of the cluster's topics, and how it finds out. At most one metadata request
+// is in flight; callers that arrive meanwhile share the next one. Metadata is fetched when a caller
+// needs a stale, doubtful or unknown topic. Topics in use are also refreshed once per maximum age,
+// so that added partitions are seen. That a topic does not exist is never remembered.
 
 import {
   MillraceError,
@@ -92,7 +92,7 @@ export class MetadataCache {
     return topic;
   }
 
-  /** What is known at the moment, however old; asks nobody. */
+  /** Returns the cached metadata, however old, without a request. */
   cachedTopic(name: string): TopicMetadata | undefined {
     return this.#directory.topic(name);
   }
@@ -172,7 +172,7 @@ export class MetadataCache {
       this.#next = undefined;
       return this.#start(names).errors;
     });
-    // Everyone who waits handles the failure; if all of them gave up, nobody is left to.
+    // Each waiter handles the failure, but all of them may have given up.
     errors.catch(ignoreOutcome);
     return { names, errors };
   }

@@ -154,7 +154,7 @@ function noNodeError(failures: readonly MillraceError[], hasFoundOne: boolean): 
   );
 }
 
-/** Nobody is there, so that other brokers may be. */
+/** Returns whether the address did not respond, so that other brokers are worth a try. */
 const isSilent = ({ cause }: MillraceError): boolean =>
   cause instanceof DialError && ["REFUSED", "TIMEOUT", "UNREACHABLE"].includes(cause.code);
 

@@ -1,4 +1,4 @@
-// One request as a promise: made, sent on its way, and settled by whoever holds it.
+// One request as a promise, which the queue or connection that holds it settles.
 
 import type { ApiName, RequestOf } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
@@ -13,7 +13,7 @@ export interface RequestContext {
   /** Aborts when the client closes. */
   readonly closing: AbortSignalLike;
   readonly timeoutMs: number;
-  /** Puts it on its way. */
+  /** Sends the request. */
   send(request: PendingRequest): void;
   /** It got its answer, or `error`. */
   readonly onSettled?: ((request: PendingRequest, error: unknown) => void) | undefined;

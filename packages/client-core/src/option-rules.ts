@@ -15,7 +15,7 @@ export type Rule<in out T, out Missing = never> = (
   warn?: (message: string) => void,
 ) => T | Missing;
 
-/** Of what a user passed. Nothing has begun, so that whoever asks whether something was sent gets a clear no. */
+/** Of what a user passed. The error is definite, because nothing has been sent. */
 export function refusal(message: string, cause?: unknown): MillraceError {
   return new MillraceError("INVALID_CONFIG_VALUE", message, { cause, details: { definite: true } });
 }

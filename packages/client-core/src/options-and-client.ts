@@ -46,7 +46,7 @@ export function readOptionsAndClient<Client extends object, Table extends AnyTab
 
 const sharedClient = objectWith<ClusterClient>("a ClusterClient", "metadata", "request");
 
-/** Options that somebody gives to a producer, say, although its client has them. */
+/** Hints for client options that are mistakenly passed to a producer, consumer or admin. */
 const habitsBesideClient: Habits = Object.fromEntries(
   Object.keys({ ...clusterClientOptions, ...clusterClientHabits }).map((name) => [
     name,

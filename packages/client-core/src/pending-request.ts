@@ -1,6 +1,6 @@
-// One request from the call to its end. It settles exactly once, by an answer, an error, its timeout or the
-// caller's signal, and then leaves no timer and no listener behind. Whoever holds it at the moment (a queue, a
-// connection) is told when it ends early.
+// One request from the call to its end. It settles exactly once, by an answer, an error, its
+// timeout or the caller's signal, and then leaves no timer and no listener behind. Its current
+// holder, a queue or a connection, is notified when it ends early.
 
 import {
   type ApiName,

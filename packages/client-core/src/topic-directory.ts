@@ -102,7 +102,7 @@ export class TopicDirectory {
     this.#version++;
   }
 
-  /** The topics somebody asked for within the maximum age; the others are forgotten. */
+  /** Returns the topics that were used within the maximum age, and forgets the others. */
   namesInUse(nowMs: number): readonly string[] {
     for (const [name, entry] of this.#byName) {
       if (entry.isUsed) {

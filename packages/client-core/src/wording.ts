@@ -5,7 +5,10 @@ import { printable } from "@millrace/runtime";
 
 const NAME_LENGTH_MAX = 60;
 
-/** "name: expected this, got that". Shows short values; what may be somebody's data goes through `kindOf` instead. */
+/**
+ * "name: expected this, got that". The message shows short values. Anything that may be user data
+ * goes through `kindOf` instead.
+ */
 export function mismatch(name: string, expected: string, value: unknown): string {
   return `${name}: expected ${expected}, got ${shown(value)}`;
 }

@@ -51,7 +51,7 @@ export interface SendOptions {
 
 /** For `close`. */
 export interface CloseOptions {
-  /** How long records on their way may take; then they fail with `CLOSED`. Default 30,000. */
+  /** The time that unsent records may take; then they fail with `CLOSED`. Default 30,000. */
   readonly timeoutMs?: number | undefined;
 }
 

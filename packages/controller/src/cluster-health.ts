@@ -26,7 +26,7 @@ interface Found {
   readonly partition: PartitionImage;
 }
 
-/** The image stands still then: it may say that the controller runs and is in sync. */
+/** The image is frozen then, and may still show the controller as running and in sync. */
 export interface ControllerOutage {
   /** The last one; -1: not known. */
   readonly controllerId: NodeId;

@@ -24,7 +24,10 @@ export interface ClusterMetadata {
   readonly changes: Readonly<PartitionChanges>;
   /** Returns the function that unsubscribes. */
   subscribe(listener: MetadataListener): () => void;
-  /** Hears when another node begins to decide, this one included, and when none does. Returns the way out. */
+  /**
+   * Hears when another node begins to decide, this one included, and when none does. Returns the
+   * unsubscribe function.
+   */
   onController(listener: (controllerId: NodeId) => void): () => void;
   /** The controller does not answer this node: another one may have taken over. */
   doubtController(): void;
@@ -57,7 +60,7 @@ export interface QuorumStatus {
   readonly ownLogEnd: LogEnd;
 }
 
-/** A message of the consensus, on its way from one node to another. */
+/** A Raft message from one node to another. */
 export interface QuorumMessage {
   readonly from: Voter;
   readonly to: Voter;
@@ -107,7 +110,7 @@ export interface OtherNodes {
   findNewestLog(urls?: readonly string[]): Promise<NewestLog>;
   /** It may get lost, and nothing is said of that. */
   send(message: QuorumMessage): void;
-  /** Hears of each node whose process is gone. Returns the way out. */
+  /** Hears of each node whose process is gone. Returns the unsubscribe function. */
   onLost(listener: (nodeId: NodeId) => void): () => void;
 }
 

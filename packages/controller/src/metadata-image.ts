@@ -54,8 +54,9 @@ export interface PartitionImage {
   readonly leaderEpoch: LeaderEpoch;
   readonly partitionEpoch: number;
   /**
-   * KIP-966: not in the ISR, and yet with everything that was committed, because the ISR fell below
-   * `min.insync.replicas` and the high watermark stands still since. One of them leads when the ISR is gone.
+   * Replicas outside the ISR that have every committed record, because the high watermark has not
+   * moved since the ISR fell below `min.insync.replicas` (KIP-966). One of them leads when the ISR
+   * is gone.
    */
   readonly eligibleLeaderReplicas: readonly NodeId[];
   /** Of a reassignment under way: they are in `replicas`, and were not before. */

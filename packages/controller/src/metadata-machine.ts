@@ -128,8 +128,9 @@ export function metadataMachine({
 }
 
 /**
- * Every broker has a full session: while nobody led, nobody counted heartbeats. The former controller has what its silence left
- * of one, and at most a half: if it works, it gives a sign of life as soon as it hears of this node.
+ * Every broker gets a full session, because heartbeats were not counted without a leader. The
+ * former controller has what its silence left of one, and at most a half: if it works, it gives a
+ * sign of life as soon as it hears of this node.
  */
 function leadingTimers(
   image: MetadataImage,

@@ -146,7 +146,7 @@ export const recordKinds = {
     17,
     map({ nodeId: int32, brokerEpoch: integer(), ...brokerState }),
   ),
-  /** The block that ends before `nextProducerId` belongs to the broker, for good. */
+  /** The block that ends before `nextProducerId` belongs to the broker permanently. */
   producerIds: kind(
     15,
     map({

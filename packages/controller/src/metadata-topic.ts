@@ -1,4 +1,5 @@
-// The topic whose only partition is the metadata log. It is not in the metadata: nobody creates, deletes or lists it.
+// The topic whose only partition is the metadata log. It is not in the metadata, so it cannot be
+// created, deleted or listed.
 
 export const METADATA_TOPIC = "__cluster_metadata";
 /** What consumer groups are and where they stand. The brokers make it when the first group appears. */

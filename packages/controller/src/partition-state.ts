@@ -24,9 +24,12 @@ export interface PartitionWish {
   readonly leader?: NodeId;
   /** The leader gets a new epoch even if it stays: it is a new incarnation. */
   readonly isNewLeadership?: boolean;
-  /** The partition epoch grows in any case: an older proposal that is still on its way must not be taken any more. */
+  /** The partition epoch grows in any case, so that an older proposal in flight is refused. */
   readonly isNewEpoch?: boolean;
-  /** If nobody else can, a live replica leads that may lack committed records: those are lost. */
+  /**
+   * If no other replica can lead, a live one that may lack committed records does, and those
+   * records are lost.
+   */
   readonly isUnclean?: boolean;
 }
 
@@ -197,8 +200,8 @@ function finishReassignment(rules: ReplicationRules, next: Draft): boolean {
 }
 
 /**
- * Replicas that left the ISR stay eligible while it is below `min.insync.replicas`: the high watermark stands still then,
- * so they miss nothing that was committed.
+ * Replicas that left the ISR stay eligible while it is below `min.insync.replicas`: the high
+ * watermark does not move then, so they miss no committed record.
  * @param members were in sync or eligible before
  */
 function eligibleReplicas(

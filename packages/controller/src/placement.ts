@@ -102,7 +102,7 @@ export class Placement {
     return this.chosenPartition([leader, ...followers].map(({ nodeId }) => nodeId));
   }
 
-  /** A new partition whose replicas somebody else chose. */
+  /** Registers a new partition whose replicas the caller chose. */
   chosenPartition(replicas: readonly NodeId[]): readonly NodeId[] {
     this.#countTopic(replicas);
     this.#countAll(replicas);

@@ -13,7 +13,7 @@ export const EACH = "*";
 
 /** Whom a quota is for. */
 export interface QuotaEntity {
-  /** null: whoever it is. */
+  /** null matches any user. */
   readonly user: string | null;
   /** null: whatever the client calls itself. */
   readonly clientId: string | null;

@@ -1,5 +1,6 @@
-// Life after a majority of the voters is lost for good: one survivor becomes the only voter. Works on a data directory whose
-// broker is stopped. What it decides cannot be checked: only an operator knows that the others will not come back.
+// Recovery after a majority of the voters is permanently lost: one survivor becomes the only voter.
+// Works on a data directory whose broker is stopped. What it decides cannot be checked: only an
+// operator knows that the others will not come back.
 
 import { MillraceError, type NodeId, type Offset, RecordBatchBuilder } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";

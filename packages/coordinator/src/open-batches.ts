@@ -1,5 +1,6 @@
-// The records of one turn of the event loop, on their way to the log. They make one batch, unless it would be too large,
-// or only some of them may use the log's reserve. The records of one command are never parted.
+// The records of one turn of the event loop, before they are appended to the log. They make one
+// batch, unless it would be too large, or only some of them may use the log's reserve. The records
+// of one command are never parted.
 
 import { RecordBatchBuilder, type TimestampMs } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";

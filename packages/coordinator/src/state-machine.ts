@@ -113,9 +113,10 @@ export interface Effects<Rec, Command> {
 }
 
 /**
- * Sets the timer of this name, in place of the one that may be there, or stops it. When its time has come, its command
- * is decided like any other; the answer goes nowhere. Commands that arrived before are decided first, even after the
- * process stood still. When the log takes the timer's records back, the command is decided again half a second later.
+ * Sets the timer of this name, in place of the one that may be there, or stops it. When its time
+ * has come, its command is decided like any other; the answer goes nowhere. Commands that arrived
+ * earlier are decided first, even after the process stalled. When the log takes the timer's records
+ * back, the command is decided again half a second later.
  */
 export type TimerChange<Command> =
   | { readonly timer: string; readonly atMs: number; readonly command: Command }

@@ -1,4 +1,4 @@
-// One command on its way to its answer: submitted by a caller, by a timer, or by the shard itself.
+// One pending command, submitted by a caller, a timer, or the shard itself.
 
 import type { MillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";

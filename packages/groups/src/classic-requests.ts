@@ -17,7 +17,10 @@ export interface ClassicJoin {
   readonly protocolType: string;
   /** The best first. */
   readonly protocols: readonly ClassicProtocol[];
-  /** A new member is told its id first, and joins with it: otherwise a lost answer would leave a member behind that nobody is. */
+  /**
+   * A new member gets its id first and joins with it. Otherwise a lost response would leave an
+   * orphaned member.
+   */
   readonly requiresKnownMember: boolean;
   /** The client understands `skipsAssignment` (KIP-814). Default false. */
   readonly canSkipAssignment?: boolean;

@@ -100,7 +100,7 @@ interface Exchanges {
     { readonly topics: readonly { readonly name: string; readonly isInternal: boolean }[] },
     undefined,
   ];
-  /** These topics are gone for good. False: it takes further steps; ask again. */
+  /** These topics were deleted. False: it takes further steps; ask again. */
   readonly topicsRemoved: [{ readonly topicIds: readonly TopicId[] }, boolean];
 
   /** Waits for groups whose partitions have to be assigned. None: ask again. */

@@ -251,7 +251,7 @@ export class GroupCoordinator {
     await this.#submit({ kind: "topicsChanged", topics });
   }
 
-  /** Deletes what was committed for topics that are gone for good. */
+  /** Deletes the committed offsets of deleted topics. */
   async topicsRemoved(topicIds: readonly TopicId[]): Promise<void> {
     while (!(await this.#submit({ kind: "topicsRemoved", topicIds }))) {
       // Many offsets take several steps.

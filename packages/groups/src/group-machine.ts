@@ -83,7 +83,7 @@ const deciders: Deciders = {
   expireOffsets: (state, _, at) => expireOffsets(state, at),
 };
 
-/** How long members may take to find a coordinator again that was started anew. Clients try about once a second. */
+/** The time that members have to find a restarted coordinator. Clients try about once a second. */
 const RETURN_MS = 5_000;
 
 export interface GroupMachineOptions {

@@ -9,7 +9,7 @@ export function mismatch(path: string, expected: string): ProtocolError {
   });
 }
 
-/** Paths are put together only when something fails: each level adds its own part on the way out. */
+/** Paths are built only on failure: each level adds its part as the error propagates. */
 export function below(error: unknown, path: string): unknown {
   if (!(error instanceof MillraceError)) {
     return error;

@@ -22,7 +22,7 @@ export class Progress {
   #isProbing = true;
   /** It has just said where else to look. */
   #isProbeDue = true;
-  /** Since when entries are on their way. */
+  /** The time since which entries have been in flight. */
   #pushedAtMs: number | undefined;
   #toldCommitted: Offset = 0;
 

@@ -1,21 +1,27 @@
-// The consensus core of one node: inputs in, effects out, nothing waits. After "In Search of an Understandable Consensus
-// Algorithm" (Ongaro, Ousterhout 2014) and Ongaro's thesis, with pre-vote, check-quorum and leadership transfer.
+// The consensus core of one node: inputs in, effects out, nothing waits. After "In Search of an
+// Understandable Consensus Algorithm" (Ongaro, Ousterhout 2014) and Ongaro's thesis, with pre-vote,
+// check-quorum and leadership transfer.
 //
 // The caller owes:
 //
 // 1. One step at a time, with a clock that never goes back. The first input is `{ time: true }`.
-// 2. What an output wants of the log happens before the next step, and that step is `{ log }`. The core never guesses what
-//    the disk did. Every other change of the log, and every move of its marks, is followed by `{ log }`, too.
-// 3. `store` is written in the order of the outputs, beside everything else. What depends on it is sent by later outputs.
-// 4. Batches of an `append` are read first. Then the message leaves only if this node still leads in its term.
-// 5. When `wakeAtMs` has come, messages that have arrived already are steps before `{ time }`: a node that stood still must
-//    not take its own sleep for the silence of its leader. A `{ time }` that comes too early does no harm.
-// 6. A leader begins its term with a batch of its own. Nothing is committed before that is. While it is resigning it appends nothing
-//    more: its successor must have everything.
-// 7. A node whose term or vote is damaged or gone starts with another directory id. One whose log is damaged may begin with an
-//    empty one, if the disk first has a term above all that it knew, with `hasLostLog`.
-// 8. While `leaderId` is -1, and on nodes that are no voters, no leader sends entries: the caller fetches committed ones, and
-//    cuts what conflicts with them.
+// 2. What an output wants of the log happens before the next step, and that step is `{ log }`. The
+// core never guesses what the disk did. Every other change of the log, and every move of its marks,
+// is followed by `{ log }`, too.
+// 3. `store` is written in the order of the outputs, beside everything else. What depends on it is
+// sent by later outputs.
+// 4. Batches of an `append` are read first. Then the message leaves only if this node still leads
+// in its term.
+// 5. At `wakeAtMs`, messages that have already arrived are stepped before `{ time }`: a stalled
+// node must not mistake its own pause for its leader's silence. A `{ time }` that comes too early
+// does no harm.
+// 6. A leader begins its term with a batch of its own. Nothing is committed before that is. While
+// it is resigning it appends nothing more: its successor must have everything.
+// 7. A node whose term or vote is damaged or gone starts with another directory id. One whose log
+// is damaged may begin with an empty one, if the disk first has a term above all that it knew, with
+// `hasLostLog`.
+// 8. While `leaderId` is -1, and on nodes that are no voters, no leader sends entries: the caller
+// fetches committed ones, and cuts what conflicts with them.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import { answerVote, askAround, count, hasStored, stand } from "./elections.js";

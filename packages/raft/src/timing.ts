@@ -1,4 +1,5 @@
-// How long to wait: for a leader, and for an election. Drawn anew each time, so that not all nodes wait equally long.
+// How long to wait: for a leader, and for an election. The timeout is drawn again each time, so
+// that nodes wait for different times.
 
 import type { Random } from "@millrace/runtime";
 

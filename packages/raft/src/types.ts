@@ -54,8 +54,8 @@ export interface TermAndVote {
   /** null: none yet in this term. */
   readonly votedFor: Voter | null;
   /**
-   * The log was damaged and begun anew. Until it has again whatever this node may have confirmed, the node has no say in
-   * elections. Default false.
+   * The log was corrupt and has been restarted. Until it has again whatever this node may have
+   * confirmed, the node has no say in elections. Default false.
    */
   readonly hasLostLog?: boolean;
 }

@@ -1,5 +1,5 @@
-// A process that stood still finds its timers late, before it has read what came in meanwhile. A timer that decides
-// whether others are alive must read first.
+// A process that stalled finds its timers late before it has read the input that arrived meanwhile.
+// A timer that decides whether others are alive must read first.
 
 import type { Clock } from "./clock.js";
 

@@ -1,6 +1,7 @@
-// Memory that is used again: a fresh megabyte for every read or message costs page faults and the collector's attention.
-// Whoever takes a buffer may give it back when nobody looks at it any more; one that is never given back is
-// collected like any other. Keeps what was given back, within a bound; how much is out is the takers' concern.
+// Memory that is used again: a fresh megabyte for every read or message costs page faults and the
+// collector's attention. A caller may release a buffer once it is no longer read. A buffer that is
+// never released is garbage-collected. Keeps what was given back, within a bound; how much is out
+// is the takers' concern.
 
 /** Buffers are whole multiples of this, so that requests of about the same size share them. */
 const GRAIN_BYTES = 8 * 1024;
@@ -14,7 +15,10 @@ const SPOILED = 0xdb;
 export interface PooledBuffer {
   /** As long as asked for; holds whatever was put into it last. */
   readonly bytes: Uint8Array;
-  /** The memory may be used again: nobody may look at `bytes` any more. A second call does nothing. */
+  /**
+   * Returns the memory to the pool. `bytes` must not be read afterwards. A second call does
+   * nothing.
+   */
   readonly release: () => void;
 }
 
@@ -22,8 +26,8 @@ export interface BufferPoolOptions {
   /** Of what was given back. 0: nothing is used again. */
   readonly maxFreeBytes: number;
   /**
-   * For tests: a buffer of any size is overwritten when it is given back, and not used again. Whoever still looks at it finds
-   * that out. Default false.
+   * For tests: a buffer of any size is overwritten when it is given back, and not used again. This
+   * exposes a use after release. Default false.
    */
   readonly spoils?: boolean | undefined;
 }

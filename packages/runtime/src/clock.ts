@@ -10,8 +10,8 @@ export interface Timer {
 
 export interface TimerOptions {
   /**
-   * Somebody waits for what the timer will do: the process lives at least until then. Default false: listeners
-   * and connections keep a process alive, timers do not.
+   * True when a caller waits for the timer, which then keeps the process alive. Default false:
+   * listeners and connections keep a process alive, timers do not.
    */
   readonly keepsAlive?: boolean;
 }
@@ -27,8 +27,8 @@ export interface Clock {
    */
   setTimer(delayMs: number, callback: () => void, options?: TimerOptions): Timer;
   /**
-   * Resolves after `delayMs`; rejects with the signal's reason as soon as `signal` aborts. Keeps the process
-   * alive: whoever sleeps has something left to do.
+   * Resolves after `delayMs`; rejects with the signal's reason as soon as `signal` aborts. The
+   * sleep keeps the process alive.
    */
   sleep(delayMs: number, signal?: AbortSignalLike): Promise<void>;
   /** Runs `callback` after the I/O that is ready now has been handled (`setImmediate` in Node). */

@@ -1,7 +1,7 @@
 // Named channels that tools may subscribe to (`node:diagnostics_channel` in Node, nothing in a browser).
 
 export interface DiagnosticsChannel {
-  /** Ask first: with nobody listening, building a message is wasted work. */
+  /** Check this first: without subscribers, building a message is wasted work. */
   readonly hasSubscribers: boolean;
   publish(message: Readonly<Record<string, unknown>>): void;
 }

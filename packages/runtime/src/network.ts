@@ -16,9 +16,9 @@ export interface CloseReason {
 
 export interface ConnectionEvents {
   /**
-   * One whole binary message. The bytes belong to the receiver, who may keep views of them. With `release` they are lent:
-   * to be called once nobody looks at them any more, their memory is used for other messages then. Whoever never calls it
-   * may keep them.
+   * One whole binary message. The bytes belong to the receiver, who may keep views of them. With
+   * `release` the bytes are lent: call it once they are no longer read, and their memory is reused.
+   * A listener that never calls it may keep them.
    */
   onMessage(message: Uint8Array, release?: () => void): void;
   /** Exactly once, last of all. */
@@ -38,8 +38,8 @@ export interface ClientCertificate {
 /** What TLS says of a connection. */
 export interface ConnectionSecurity {
   /**
-   * 32 bytes that both ends of this connection know, and no other connection has (RFC 9266): what proves them proves that
-   * nobody stands between. Undefined below TLS 1.3.
+   * The TLS channel binding (RFC 9266): 32 bytes that only the two ends of this connection know. A
+   * proof over them rules out a man in the middle. Undefined below TLS 1.3.
    */
   readonly channelBinding: Uint8Array | undefined;
   /** The other side's certificate is valid for the name that was dialed. Always false at the accepting end. */
@@ -60,10 +60,10 @@ export interface Connection {
   /** Bytes accepted by `send` that have not left this process. */
   readonly bufferedBytes: number;
   /**
-   * Sends the chunks as ONE binary message, without joining them where the platform allows it. The chunks
-   * must not change until `bufferedBytes` shows that they left, or `onLeft` says so: it is called once, as soon as
-   * nobody here will look at them again, whether they were sent, the connection closed, or it was closed
-   * already (then before `send` returns). It must not throw.
+   * Sends the chunks as ONE binary message, without joining them where the platform allows it. The
+   * chunks must not change until `bufferedBytes` or `onLeft` shows that they left. `onLeft` is
+   * called once, when the chunks were sent or the connection closed; on a closed connection that is
+   * before `send` returns. It must not throw.
    */
   send(chunks: readonly Uint8Array[], onLeft?: () => void): void;
   /** Stops reading from the peer (real backpressure: the socket's window closes). Browsers cannot: no effect. */

@@ -76,7 +76,7 @@ export interface LogSlice {
   /** Where the next read goes on; the requested offset when nothing was read. */
   readonly nextOffset: number;
   /**
-   * Gives the memory of the chunks to the next read: to be called when nobody will look at them any more. Who does
+   * Returns the memory of the chunks to the pool. Call it when they are no longer read. Who does
    * not call it leaves them to the garbage collector. Undefined when they are the log's own.
    */
   readonly release?: (() => void) | undefined;

@@ -70,8 +70,8 @@ export interface StorageConfig {
    */
   readonly scrubBytesPerSecond: number;
   /**
-   * For tests: memory that would be used again is overwritten instead as soon as it is given back, so that whoever still
-   * looks at it finds that out. Default false.
+   * For tests: pooled memory is overwritten on release, which exposes a use after release. Default
+   * false.
    */
   readonly spoilsFreeMemory: boolean;
   /** How many logs are recovered at once. Default 4. */

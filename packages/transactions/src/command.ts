@@ -44,7 +44,7 @@ interface Owned {
 }
 
 interface Exchanges {
-  /** `producerId`: one that nobody had before. The answer is the name of its first transaction. */
+  /** `producerId` is an unused id. The answer is the name of its first transaction. */
   readonly register: [
     {
       readonly producerId: ProducerId;
@@ -55,15 +55,17 @@ interface Exchanges {
     TransactionName,
   ];
   /**
-   * For a client of Kafka that starts: whoever had its transactional id before is out, and what that one has open is rolled
-   * back. The answer is the name of its first transaction.
+   * For a starting Kafka client: fences the previous owner of its transactional id, and aborts that
+   * owner's open transaction. The answer is the name of its first transaction.
    */
   readonly takeOver: [
     {
       readonly transactionalId: string;
-      /** One that nobody had before, in case that it is needed. */
+      /** An unused id, in case one is needed. */
       readonly newId: ProducerId;
-      /** The client did not start anew, but needs another epoch. null: it did. */
+      /**
+       * The client's current id and epoch when it only needs a new epoch; null when it restarted.
+       */
       readonly former: TransactionName | null;
       /** null: as before. */
       readonly timeoutMs: number | null;
@@ -94,7 +96,7 @@ interface Exchanges {
       },
     { readonly nextEpoch: ProducerEpoch | null },
   ];
-  /** As an operator asks for it: rolls back a transaction that is open, whoever it belongs to. */
+  /** For operators: aborts an open transaction of any producer. */
   readonly abort: [TransactionName, undefined];
   /**
    * The oldest first. `transactionalId`: that of one client, also when none of its transactions is open. `producers`: only theirs, each by

@@ -62,7 +62,10 @@ export function register(
   return created(state, { producerId, owner, clientId, timeoutMs }, at);
 }
 
-/** A transactional id that has not been used yet: it makes room, so that nobody keeps others out by inventing some. */
+/**
+ * Returns a transactional id that was never used. It can be evicted, so that invented ids cannot
+ * block other clients.
+ */
 const firstUnused = ({ config, transactions }: TransactionState): ProducerId | undefined => {
   for (const [producerId, { epoch, state, transactionalId }] of transactions) {
     if (transactionalId !== null && state === "idle" && epoch === config.firstEpoch) {
@@ -72,7 +75,7 @@ const firstUnused = ({ config, transactions }: TransactionState): ProducerId | u
   return undefined;
 };
 
-/** A producer that nobody had before. */
+/** Creates a new producer. */
 export function created(
   state: TransactionState,
   {
@@ -120,7 +123,10 @@ export const idleMsOf = (
   { transactionalId }: Pick<Transaction, "transactionalId">,
 ): number => (transactionalId === null ? idleMs : transactionalIdMs);
 
-/** Undefined: there is none, or it is somebody else's. An id that is used up has no transactional id any more. */
+/**
+ * The result is undefined when there is none, or another principal owns it. An id that is used up
+ * has no transactional id any more.
+ */
 function ownTransaction(
   { transactions }: TransactionState,
   { owner, producerId, transactionalId }: CommandOf<"join"> | CommandOf<"end">,
@@ -222,8 +228,8 @@ function endAgain(
 }
 
 /**
- * Also when nothing was written: what is still on its way must not open the transaction again. Whose transaction is rolled back
- * without being asked gets another epoch in any case.
+ * This applies even if nothing was written: a request in flight must not reopen the transaction.
+ * Whose transaction is rolled back without being asked gets another epoch in any case.
  */
 export function ended(
   { config, transactions }: TransactionState,

@@ -4,7 +4,7 @@ import { LISTED_TRANSACTIONS_MAX } from "@millrace/protocol";
 import type { CommandOf, ListedTransaction, TransactionDecision } from "./command.js";
 import { isEnding, type TransactionState } from "./state.js";
 
-/** They come first because somebody looks for them. */
+/** They come first because operators look for them. */
 export const oldest = (listed: readonly ListedTransaction[]): readonly ListedTransaction[] =>
   listed
     .toSorted((one, other) => one.openedAtMs - other.openedAtMs)

@@ -13,8 +13,9 @@ const RETRY_MAX_MS = 2_000;
 export type Marker = Omit<Ending, "partitions">;
 
 /**
- * Writes the marker to the partition, durably. May be called again with the same marker, also long after: the partition leaves
- * out what it has. Resolves, too, when the partition is gone for good; any rejection means: try again.
+ * Writes the marker to the partition, durably. May be called again with the same marker, also long
+ * after: the partition leaves out what it has. It also resolves when the partition was deleted; any
+ * rejection means that the caller must retry.
  */
 export type WriteMarker = (
   partition: { readonly topicId: TopicId; readonly partition: number },

@@ -50,14 +50,18 @@ export class TransactionCoordinator {
     this.#markers.stop();
   }
 
-  /** Resolves when the command is decided for good. @throws MillraceError as the command's decision says, and as `Shard` does */
+  /**
+   * Resolves when the command's decision is committed. @throws MillraceError as the command's
+   * decision says, and as `Shard` does
+   */
   submit<K extends CommandKind>(command: CommandOf<K>): Promise<AnswerOf<K>> {
     return this.#transactions.submit(command as TransactionCommand) as Promise<AnswerOf<K>>;
   }
 
   /**
    * Commits the transaction and the positions of a group, or neither.
-   * @throws MillraceError as `submit`. When the group refuses for good, the transaction is rolled back.
+   * @throws MillraceError as `submit`. When the group refuses permanently, the transaction is
+   *   aborted.
    */
   async commitWith(
     command: CommandOf<"end">,

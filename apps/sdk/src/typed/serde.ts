@@ -103,7 +103,8 @@ export function toSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {
 function checkedJson<In, Out>(schema: StandardSchema<In, Out>): Serde<In, Out> {
   return {
     serialize(data) {
-      // Checked, but sent as it was given: whoever reads it applies the schema's transformations.
+      // The value is validated but sent unchanged: the consumer applies the schema's
+      // transformations.
       validate(schema, data);
       const content = writeJson(data);
       validateAsRead(schema, JSON.parse(content), JSON_ADVICE);

@@ -106,5 +106,5 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   }
 }
 
-/** Keys nobody described: bytes, or none. `Client.topic` fixes the types to these. */
+/** The default key type: bytes, or null. `Client.topic` fixes the types to these. */
 const anyKey = <In, Out>(): Serde<In, Out> => nullable(bytes()) as unknown as Serde<In, Out>;

@@ -68,7 +68,7 @@ export class GroupAges {
       release?.();
       return { offset, writtenAtMs: first?.header.baseTimestamp };
     } catch {
-      // Damaged, or deleted meanwhile: whoever reads records is told.
+      // The record is corrupt or was deleted meanwhile; consumers get that error.
       return { offset, writtenAtMs: undefined };
     }
   }

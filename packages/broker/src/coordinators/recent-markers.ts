@@ -13,7 +13,7 @@ export interface Place {
 /** `coordinatorEpoch`: the leader epoch under which the coordinator sends it. */
 export type CoordinatorMarker = Marker & { readonly coordinatorEpoch: number };
 
-/** Only markers that are still on their way matter. */
+/** Only markers that are still in flight matter. */
 const REMEMBERED_MAX = 10_000;
 
 export class RecentMarkers {

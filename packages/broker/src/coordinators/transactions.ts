@@ -100,7 +100,10 @@ export class Transactions {
     return answer as AnswerOf<K>;
   }
 
-  /** Resolves when the partition has the marker, or is gone for good. @throws MillraceError why not; try again */
+  /**
+   * Resolves when the partition has the marker, or has been deleted. @throws MillraceError why not;
+   * try again
+   */
   async mark(place: Place, marker: CoordinatorMarker): Promise<void> {
     const { controller, runtime } = this.#options;
     const topic = controller.image.topicsById.get(place.topicId)?.name ?? place.topicId;

@@ -8,9 +8,12 @@ export type FetchRequest = RequestOf<"fetch">;
 export type FetchPartition = FetchRequest["partitions"][number];
 export type FetchedPartition = ResponseOf<"fetch">["partitions"][number];
 
-/** A session holds at most so many partitions. */
+/** The maximum number of partitions in one session. */
 export const SESSION_PARTITIONS_MAX = 100_000;
-/** And all of them together so many: what they take in memory must not depend on how many clients there are. */
+/**
+ * The maximum number of partitions in all sessions, so that their memory does not depend on the
+ * number of clients.
+ */
 export const ALL_SESSIONS_PARTITIONS_MAX = 500_000;
 const SESSION_EPOCH_MAX = 0x7fffffff;
 
@@ -32,7 +35,10 @@ export class FetchSession {
   lastUsedMs: number;
   /** Ends the wait of the fetch that is parked in this session; a newer one supersedes it. */
   supersede: (() => void) | undefined;
-  /** In reading order: whoever got records goes to the end, so that none starves. */
+  /**
+   * The partitions in reading order: one that returned records moves to the end, so that none
+   * starves.
+   */
   readonly #partitions = new Map<string, SessionPartition>();
 
   constructor(options: { id: number; owner: object; nowMs: number }) {

@@ -228,7 +228,10 @@ export class ReplicaSession implements FollowerSession {
     }
   }
 
-  /** An answer that is no news from a log that goes on ends what is known of the partition: the follower asks anew. */
+  /**
+   * A response other than progress of a continuing log drops the partition's state, and the
+   * follower requests it again.
+   */
   async #one(
     followed: Followed,
     bytesLeft: number,

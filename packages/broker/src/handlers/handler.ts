@@ -75,7 +75,7 @@ export interface CallConnection {
   steps(): Steps;
   /** Ends of its long polls. They are called when it closes, or when the client sends more than may wait behind them. */
   readonly waits: Set<() => void>;
-  /** Calls back when it closes. Returns the way out. */
+  /** Calls back when it closes. Returns the unsubscribe function. */
   whenClosed(callback: () => void): () => void;
 }
 
@@ -83,17 +83,21 @@ export interface Call {
   readonly connection: CallConnection;
   /** What the caller may do with what this request names. */
   readonly access: Access;
-  /** When the request came, by the monotonic clock. Who waits for something that is no work of the broker sets it anew. */
+  /**
+   * When the request came, by the monotonic clock. A handler resets it after a wait that is not the
+   * broker's work.
+   */
   startedAtMs: number;
   /** False: a fetch gets no records, since its client has read more than its quota allows. */
   mayRead?: boolean;
   /** The frame's byte string of record batches. */
   readonly records: Uint8Array;
   /**
-   * Present when `records` lie in memory that is used again: when the request has been served, or from this call on, when
-   * nobody looks at them any more. What shall stay is copied before.
+   * The function is present when `records` lie in pooled memory. That memory is reused once the
+   * request is served, or after this call, once no reference is left. What shall stay is copied
+   * before.
    */
-  readonly letGoOfRecords: (() => void) | undefined;
+  readonly releaseRecords: (() => void) | undefined;
   /**
    * The request is about to wait for long, and its message is not needed any more. From now on the request counts only what it
    * still holds, so that requests that wait keep no others out.
@@ -109,7 +113,7 @@ export interface Answer<N extends ApiName> {
   readonly items?: readonly Uint8Array[];
   /** Sent as they are, without copying. */
   readonly records?: readonly Uint8Array[];
-  /** To be called once, when nobody looks at `records` any more: they were sent, or never will be. */
+  /** Releases `records`. Call it once, when they were sent or never will be. */
   readonly release?: (() => void) | undefined;
 }
 

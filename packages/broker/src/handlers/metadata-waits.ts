@@ -6,7 +6,7 @@ import { within } from "../within.js";
 
 type Services = Pick<BrokerServices, "config" | "controller" | "runtime">;
 
-/** Whoever is late is not waited for any longer: clients are told, or try again. */
+/** The wait ends after this time even if a broker is late: clients get an error, or retry. */
 const WAIT_MS_MAX = 5_000;
 
 /** Resolves when the metadata say so; after some seconds also without. */
@@ -60,7 +60,10 @@ function leadersReady(services: Services, topicId: string): Promise<void> {
   );
 }
 
-/** Right after a cluster's first start its other brokers are on their way. Waits until there are enough for the default replicas. */
+/**
+ * Right after a cluster's first start, its other brokers are still joining. Waits until there are
+ * enough for the default replicas.
+ */
 export function brokersJoined(services: Services): Promise<void> {
   const { config, controller } = services;
   return until(

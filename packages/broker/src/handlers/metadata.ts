@@ -54,7 +54,10 @@ export const metadata: Handler<"metadata"> = (broker, request, call) => {
     : withUnknown(broker, request, call);
 };
 
-/** Strangers to this node may be new. Else each is told so, which takes time if there are thousands. */
+/**
+ * Topics that this node does not know may have just been created. Else each is told so, which takes
+ * time if there are thousands.
+ */
 async function withUnknown(
   broker: BrokerServices,
   request: RequestOf<"metadata">,

@@ -90,7 +90,7 @@ export function produce(
   const started = appendAll(broker, request, call);
   const answer = (appended: readonly (Pending | Produced)[]): MaybeAnswer => {
     // The logs have their copies.
-    call.letGoOfRecords?.();
+    call.releaseRecords?.();
     return answerFor(broker, appended, { request, call });
   };
   return areAppended(started)
@@ -130,7 +130,7 @@ function answerFor(
 const outcomeOf = (entry: Pending | Produced): Produced | undefined =>
   entry instanceof Pending ? entry.outcome : entry;
 
-/** Calls back once, when the last of them has its outcome; nobody else waits for the same ones. */
+/** Calls back once, when the last of them has its outcome; each has only this waiter. */
 function whenDecided(started: readonly (Pending | Produced)[], callback: () => void): void {
   let left = 0;
   const onOutcome = (): void => {
@@ -168,9 +168,9 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
 function appendAll(
   broker: BrokerServices,
   request: RequestOf<"produce">,
-  { access, connection, letGoOfRecords, logReady, records }: ProduceCall,
+  { access, connection, releaseRecords, logReady, records }: ProduceCall,
 ): Started[] {
-  const isBorrowed = letGoOfRecords !== undefined;
+  const isBorrowed = releaseRecords !== undefined;
   const acks = request.acks as Acks;
   const { sender } = connection;
   const nowMs = broker.runtime.clock.nowMs();

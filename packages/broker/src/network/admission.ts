@@ -13,7 +13,7 @@ import { wireErrorOf } from "../wire-error.js";
 
 export interface Caller {
   readonly hasSaidHello: boolean;
-  /** A stranger has not yet proved who it is, though it must. */
+  /** The standing "stranger" means that the connection must still authenticate. */
   readonly standing: "stranger" | "client" | "node";
   /** Why nothing at all is served on this connection. */
   readonly refusal?: MillraceError | undefined;

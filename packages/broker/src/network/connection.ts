@@ -35,7 +35,7 @@ import { OutputGate } from "./output-gate.js";
 import { Outstanding } from "./outstanding.js";
 import type { Peer } from "./peer.js";
 import type { Received } from "./received.js";
-import type { Turns, Worker } from "./turns.js";
+import type { FairScheduler, Worker } from "./turns.js";
 
 /** Requests up to this size are served even when the broker's budget is exceeded: they free more than they hold. */
 const SMALL_REQUEST_BYTES = 16 * 1024;
@@ -51,7 +51,7 @@ export interface ClientConnectionOptions {
   readonly budgets: ConnectionBudgets;
   /** Of nodes of the cluster: however much clients send or leave unread, it keeps none of them waiting. */
   readonly nodeBudgets: ConnectionBudgets;
-  readonly turns: Turns;
+  readonly turns: FairScheduler;
   readonly logger: Logger;
   readonly credentials: Peer;
   /** While true requests are answered with BROKER_NOT_AVAILABLE. */
@@ -321,7 +321,7 @@ export class ClientConnection implements ConnectionEvents, CallConnection, Worke
       connection: this,
       startedAtMs: received.atMs,
       records,
-      letGoOfRecords: received.letGo,
+      releaseRecords: received.letGo,
       letGo: (stillHeldBytes) => this.#letGo(received, stillHeldBytes),
       holdUntil: (work) => {
         held = work;

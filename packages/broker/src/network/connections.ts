@@ -1,6 +1,8 @@
-// All connections of a broker: clients, and nodes of the cluster, which have seats and budgets of their own. Strangers have not
-// yet proved who they are, though they must: all where clients log in, else those beyond `connections.max`, who may only be
-// nodes. They take no seat of a client, and while many try, the one that has taken longest gives up its own.
+// All connections of a broker: clients, and nodes of the cluster, which have seats and budgets of
+// their own. Unauthenticated connections are counted separately. These are all new connections
+// where logins are required, and otherwise those beyond `connections.max`, which may only be nodes.
+// They take no seat of a client, and while many try, the one that has taken longest gives up its
+// own.
 
 import { changesUser, endsToken } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
@@ -12,10 +14,10 @@ import { ClientConnection } from "./connection.js";
 import type { KafkaConnection } from "./kafka/connection.js";
 import { Peer } from "./peer.js";
 import { RepeatedWarnings, StrangerLogger } from "./repeated-warnings.js";
-import { Turns } from "./turns.js";
+import { FairScheduler } from "./turns.js";
 
-/** Seats of strangers where clients log in, and where only nodes may come. */
-export const STRANGERS_MAX = 1_000;
+/** The number of slots for unauthenticated connections. */
+export const UNAUTHENTICATED_MAX = 1_000;
 const UNPROVEN_NODES_MAX = 64;
 
 /** Who changes the own password gets the answer first. */
@@ -30,7 +32,7 @@ export interface ConnectionsOptions {
 
 export class Connections {
   readonly #options: ConnectionsOptions;
-  readonly #turns: Turns;
+  readonly #turns: FairScheduler;
   readonly #budgets: ConnectionBudgets;
   readonly #nodeBudgets: ConnectionBudgets;
   /** In the order in which they came. */
@@ -43,7 +45,7 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     const { config, responses, runtime } = options.broker;
     this.#options = options;
-    this.#turns = new Turns(runtime.clock);
+    this.#turns = new FairScheduler(runtime.clock);
     this.#warnings = new RepeatedWarnings(runtime.clock);
     this.#budgets = { requests: new ByteBudget(config["queued.max.request.bytes"]), responses };
     this.#nodeBudgets = {
@@ -61,7 +63,7 @@ export class Connections {
     });
   }
 
-  /** Clients; neither nodes nor strangers. */
+  /** Iterates over the clients, without nodes and unauthenticated connections. */
   *[Symbol.iterator](): Generator<ClientConnection | KafkaConnection, void, undefined> {
     for (const connection of this.#connections) {
       if (!connection.isNode && !this.#strangers.has(connection)) {
@@ -220,7 +222,7 @@ export class Connections {
   #addStranger(client: ClientConnection | KafkaConnection): void {
     const [oldest] = this.#strangers;
     const { isRequired } = this.#options.broker.logins;
-    if (this.#strangers.size >= (isRequired ? STRANGERS_MAX : UNPROVEN_NODES_MAX)) {
+    if (this.#strangers.size >= (isRequired ? UNAUTHENTICATED_MAX : UNPROVEN_NODES_MAX)) {
       oldest?.cut("it did not prove in time who it is");
     }
     this.#strangers.add(client);

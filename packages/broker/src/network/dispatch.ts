@@ -131,7 +131,7 @@ export interface Dispatched {
 /** A frame to send. */
 export interface Reply {
   readonly chunks: readonly Uint8Array[];
-  /** To be called once, when nobody looks at the chunks any more. */
+  /** Releases the chunks. Call it once, when they are no longer read. */
   readonly release: (() => void) | undefined;
   /** Its records were read with an eye on the room for answers: it is sent in any case. */
   readonly isBounded: boolean;

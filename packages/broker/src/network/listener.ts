@@ -27,7 +27,7 @@ import {
 } from "../operations/http-login.js";
 import { hostProblem } from "../security/host.js";
 import { originProblem } from "../security/origin.js";
-import { STRANGERS_MAX } from "./connections.js";
+import { UNAUTHENTICATED_MAX } from "./connections.js";
 import type { Lobby } from "./lobby.js";
 import { RepeatedWarnings } from "./repeated-warnings.js";
 
@@ -68,7 +68,7 @@ export interface BrokerListenerOptions {
 }
 
 /** What the listener is for, once the broker is ready. */
-export interface BrokerDoor {
+export interface ConnectionAcceptor {
   onConnection(connection: AcceptedConnection, listenerName?: string): ConnectionEvents;
   /** A client that speaks Kafka's protocol. */
   onKafkaConnection(connection: AcceptedConnection, listenerName?: string): ConnectionEvents;
@@ -104,7 +104,7 @@ export class BrokerListener {
   readonly #warnings: RepeatedWarnings;
   /** The main port first. */
   readonly #ports: Listener[] = [];
-  #door: BrokerDoor | undefined;
+  #door: ConnectionAcceptor | undefined;
   #lobby: Lobby | undefined;
   /** Why the request that is refused right now is; undefined: for the runtime's own reasons. */
   #refusal: RefusalCause | undefined;
@@ -195,7 +195,7 @@ export class BrokerListener {
   }
 
   /** From now on connections are let in. */
-  serve(door: BrokerDoor): void {
+  serve(door: ConnectionAcceptor): void {
     this.#door = door;
     this.#lobby?.close();
     this.#lobby = undefined;
@@ -222,7 +222,7 @@ export class BrokerListener {
         maxConnections:
           config["connections.max"] +
           (hasNodes === true ? NODE_SEATS : 0) +
-          (requiresLogin === true ? STRANGERS_MAX : 0),
+          (requiresLogin === true ? UNAUTHENTICATED_MAX : 0),
         handshakeTimeoutMs: config["connection.hello.timeout.ms"],
       },
       allowUpgrade: (request) => this.#upgradeProblem(request, named) ?? true,

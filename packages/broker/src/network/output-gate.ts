@@ -44,7 +44,7 @@ export class OutputGate {
   readonly #waiting: (() => void)[] = [];
   /** Works that wait for their turn. */
   #lineLength = 0;
-  /** The end of the last turn; undefined when nobody has one or waits for one. */
+  /** The end of the last turn; undefined when no turn is running or waiting. */
   #turn: Promise<unknown> | undefined;
 
   constructor(options: OutputGateOptions) {
@@ -147,7 +147,7 @@ export class OutputGate {
     }
   }
 
-  /** The connection is gone: nobody waits any more. */
+  /** Ends all waits, because the connection is gone. */
   close(): void {
     this.#isClosed = true;
     this.check();

@@ -10,7 +10,7 @@ export interface PeerOptions {
   readonly origin: string | undefined;
   readonly listenerName?: string | undefined;
   readonly mustAuthenticate: boolean;
-  /** Whom its certificate stands for, unless it logs in as somebody else. */
+  /** The user that the client certificate names, unless the client logs in as another. */
   readonly certified?: User | undefined;
   /** Why its certificate keeps it out: the answer to whatever it asks. */
   readonly refusal?: MillraceError | undefined;

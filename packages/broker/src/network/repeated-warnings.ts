@@ -1,10 +1,10 @@
-// Warnings that strangers can cause as often as they like: the first with a reason is written at once, and then one line a minute says
-// how many more there were.
+// Rate-limits warnings that unauthenticated clients can cause: the first of each reason is written
+// immediately, and then one line a minute counts the rest.
 
 import type { Clock, LogFields, Logger } from "@millrace/runtime";
 
 const INTERVAL_MS = 60_000;
-/** Reasons may have the stranger's own words in them; beyond this many at a time, all others count as one. */
+/** A reason may contain text from the client, so reasons beyond this number count as one. */
 const REASONS_MAX = 20;
 
 interface Warning {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Turns, type Worker } from "./turns.js";
+import { FairScheduler, type Worker } from "./turns.js";
 
 /** An event loop by hand: time passes by work alone, and `round` runs what was deferred. */
 class Loop {
@@ -7,7 +7,7 @@ class Loop {
   rounds = 0;
   readonly served: string[] = [];
   #deferred: (() => void)[] = [];
-  readonly turns = new Turns({
+  readonly turns = new FairScheduler({
     monotonicMs: () => this.nowMs,
     defer: (callback) => void this.#deferred.push(callback),
   });
@@ -53,7 +53,7 @@ class Loop {
   }
 }
 
-describe("Turns", () => {
+describe("FairScheduler", () => {
   it("serve at once what little work comes, without waiting for another round", () => {
     const loop = new Loop();
     const client = loop.client("a", 0.05);

@@ -43,7 +43,7 @@ class Step implements Worker {
   }
 }
 
-export class Turns {
+export class FairScheduler {
   readonly #clock: Pick<Clock, "monotonicMs" | "defer">;
   readonly #waiting = new Set<Worker>();
   /** What was done in this round of the event loop. */

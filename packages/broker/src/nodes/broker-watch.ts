@@ -117,7 +117,7 @@ export class BrokerWatch {
     }
   }
 
-  /** Why nobody answers there; undefined: somebody does. */
+  /** Returns why the address does not respond; undefined if it does. */
   async #dial(url: string): Promise<DialError | undefined> {
     const { network } = this.#options.runtime;
     const options = {

@@ -12,7 +12,7 @@ export class FreshMetadata {
   readonly #clock: Clock;
   readonly #controller: ClusterMetadata;
   #running: Promise<void> | undefined;
-  /** Of those that came when the running question was on its way already. */
+  /** The request for callers that arrived while the current one was in flight. */
   #next: Promise<void> | undefined;
 
   constructor(clock: Clock, controller: ClusterMetadata) {

@@ -31,7 +31,10 @@ export interface NodeRequests {
     body: RequestOf<Name>,
     options: NodeRequestOptions,
   ): Promise<Answer<Name>>;
-  /** Hears of each node whose process is gone, or starts anew: it refuses connections. Returns the way out. */
+  /**
+   * Subscribes to nodes that refuse connections, because their process has ended or is restarting.
+   * Returns the unsubscribe function.
+   */
   onLost(listener: (nodeId: NodeId) => void): () => void;
 }
 

@@ -46,7 +46,7 @@ const TEXTS_PER_EVENT_MAX = 20;
 const TEXT_LENGTH_MAX = 300;
 /** Refused requests of all users in a minute: more would push out what was really changed. */
 const REFUSALS_MAX = 100;
-/** Refused logins, which cost a stranger nothing. */
+/** The limit for refused logins, which cost an unauthenticated client nothing. */
 const REFUSED_LOGINS_MAX = 10;
 const ANONYMOUS = { name: "ANONYMOUS", loginName: "ANONYMOUS" };
 const RETRY_MS = 2_000;
@@ -72,7 +72,7 @@ export interface AuditOptions {
 
 const encoder = createTextEncoder();
 const pieces = new RegExp(`.{1,${TEXT_LENGTH_MAX}}`, "gsu");
-/** All of it: what is left out here would be where somebody hides a change. */
+/** The whole text is kept, because an omission could hide a change. */
 const inPieces = (text: string): readonly string[] =>
   (text.match(pieces) ?? []).map((piece, index) => (index === 0 ? piece : `...${piece}`));
 
@@ -154,7 +154,7 @@ export class Audit implements LoginWatch {
     this.#note({ name: "authenticate", asking, limit: this.#refusedLogins, ...outcome });
   }
 
-  /** Where nobody logs in there is nobody to name. */
+  /** Without logins there is no user to record. */
   get #isOn(): boolean {
     const { controller, requiresLogin } = this.#options;
     return requiresLogin === true || areAclsEnforced(controller.image);

@@ -1,4 +1,5 @@
-// Which logins the audit has: programs log in all the time, and strangers try. Pure.
+// Selects the logins that the audit log records, because programs log in constantly and
+// unauthenticated clients keep trying. Pure.
 
 import type { User } from "../security/login.js";
 import { setNewest } from "../set-newest.js";

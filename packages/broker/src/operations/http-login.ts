@@ -65,7 +65,7 @@ function plainMessage(given: string): Uint8Array {
   return Uint8Array.of(0, ...bytes.subarray(0, colon), 0, ...bytes.subarray(colon + 1));
 }
 
-/** For strangers. */
+/** Returns the health without names, for unauthenticated clients. */
 export const withoutNames = (health: Health): Health => ({
   ...health,
   quarantined: health.quarantined.map(() => "a partition"),

@@ -36,7 +36,7 @@ export class MetricsText {
     this.addSummary(name, { count: histogram.count, seconds: histogram.sumMs / 1000 }, labels);
   }
 
-  /** The end of a histogram; alone, one whose buckets nobody counted. */
+  /** Adds the sum and count of a histogram; used alone, it adds one without buckets. */
   addSummary(
     name: MetricName,
     { count, seconds }: { readonly count: number; readonly seconds: number },

@@ -9,7 +9,7 @@ import { type Merge, StatsHistory } from "./stats-history.js";
 export interface NodeStatsOptions {
   readonly figures: BrokerFigures;
   readonly traffic: Traffic;
-  /** Reads the platform's figures; what they measure since the reading before is measured anew. */
+  /** Reads the process's metrics, and resets those that measure since the previous reading. */
   readonly readProcess: () => ProcessFigures;
   readonly levels: () => {
     readonly connections: number;

@@ -17,7 +17,7 @@ const ELECTION_MS = 2_000;
 const HEARTBEATS_PER_SESSION = 5;
 /** In which nodes that are busy with the last change of the metadata come back for the next one. */
 const NEWS_PAUSE_MS = 200;
-/** Without an answer; a controller that stands still is not asked more often. */
+/** The maximum number of unanswered heartbeats, so that a stalled controller is not flooded. */
 const UNANSWERED_MAX = 3;
 const SESSION = { operation: "the session with the controller" };
 
@@ -37,7 +37,7 @@ export class Registration {
   #incarnation: { readonly nodeId: NodeId; readonly brokerEpoch: number } | undefined;
   #toldReason = "";
   #timer: Timer | undefined;
-  /** Signs of life on their way to the controller. */
+  /** The heartbeats in flight to the controller. */
   #unanswered = new Set<Promise<void>>();
   /** Monotonic: when the controller last answered. */
   #answeredMs: number;
@@ -92,7 +92,10 @@ export class Registration {
     }
   }
 
-  /** Does nothing when it is done. A full disk is borne, unless this node never was registered: nobody would find it. */
+  /**
+   * Does nothing when it is done. A full disk is tolerated, unless this node was never registered:
+   * clients could not find it.
+   */
   async attempt(): Promise<void> {
     const { controller, createRequest } = this.#options;
     if (this.#incarnation !== undefined) {
@@ -218,7 +221,7 @@ export class Registration {
     this.#options.stalls.resolved(SESSION);
   }
 
-  /** Each reason once. Nobody has to hear a broker that has stopped. */
+  /** Each reason once. A broker that has stopped logs nothing. */
   #tell(error: unknown, message: string): void {
     const reason = reasonOf(error);
     this.#options.stalls.retrying(SESSION, error);

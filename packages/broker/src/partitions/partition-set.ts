@@ -62,7 +62,10 @@ interface HostedTopic {
   problem: LogProblem | undefined;
 }
 
-/** A topic that takes more gets no larger batches: whoever may set that key must not decide about other clients' memory. */
+/**
+ * A topic with a higher limit gets no larger batches: a user who may set that key must not control
+ * other clients' memory.
+ */
 const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 
 export class PartitionSet {
@@ -114,7 +117,7 @@ export class PartitionSet {
     }
   }
 
-  /** The partition, if this node has a replica of it, whoever leads it. */
+  /** Returns the partition if this node has a replica of it, as leader or follower. */
   hosted(topicId: string, partition: number): Partition | undefined {
     return this.#topics.get(topicId)?.partitions[partition];
   }
@@ -140,7 +143,10 @@ export class PartitionSet {
     return missing(topic?.problem?.error ?? "LEADER_NOT_AVAILABLE");
   }
 
-  /** Who leads the partition as far as this node knows; null: nobody, or there is no such partition. */
+  /**
+   * Returns the partition's leader as far as this node knows; null without a leader or without such
+   * a partition.
+   */
   currentLeader(topicId: string, partition: number): CurrentLeader | null {
     const image = this.#options.controller.image.topicsById.get(topicId)?.partitions[partition];
     return image === undefined || image.leader < 0

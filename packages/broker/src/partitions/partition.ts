@@ -55,7 +55,7 @@ export interface AppendRequest {
   readonly acks: Acks;
   readonly nowMs: number;
   readonly sender: Sender;
-  /** Who writes, as `Access` names it: nobody else may use its producer ids. */
+  /** The writing principal, as `Access` names it. No other principal may use its producer ids. */
   readonly writer: string;
   /** As in `RecordLimits`. */
   readonly keyPrefixes?: readonly Uint8Array[] | undefined;
@@ -68,7 +68,7 @@ export interface PartitionOptions {
   /** Absent on a node that is alone. */
   readonly replication?: Replication | undefined;
   readonly traffic?: Traffic;
-  /** Hears of each change of the role and the marks, if somebody listens. */
+  /** The diagnostics channel for changes of the role and the offsets. */
   readonly changes?: DiagnosticsChannel | undefined;
 }
 
@@ -183,7 +183,7 @@ export class Partition {
     this.#role.update(this.#image);
   }
 
-  /** The topic was deleted, or the replica goes to another node: whoever waits here looks again. */
+  /** Wakes all waiters, because the topic was deleted or the replica moves to another node. */
   remove(): void {
     this.#wasRemoved = true;
     this.#role.end();
@@ -192,7 +192,10 @@ export class Partition {
     this.#watchers.clear();
   }
 
-  /** Calls back whenever something to read may have come, or the partition changed. Returns the way out. */
+  /**
+   * Calls back whenever something to read may have come, or the partition changed. Returns the
+   * unsubscribe function.
+   */
   watch(callback: () => void): () => void {
     this.#watchers.add(callback);
     return () => this.#watchers.delete(callback);

@@ -15,7 +15,10 @@ export class ProducerIds {
     this.#controller = controller;
   }
 
-  /** An id nobody had before, and that `fits`. @throws MillraceError when the controller cannot give a block. */
+  /**
+   * Allocates an unused id that `fits`. @throws MillraceError when the controller cannot give a
+   * block.
+   */
   async allocate(fits: (id: ProducerId) => boolean = () => true): Promise<ProducerId> {
     for (;;) {
       while (this.#next === this.#end) {

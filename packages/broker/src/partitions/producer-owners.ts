@@ -23,7 +23,7 @@ export class ProducerOwners {
     this.#controller = controller;
   }
 
-  /** Why nobody, or not this writer, may use the id; undefined: it may, or there is none (-1). */
+  /** Returns why this writer may not use the id; undefined if it may, or if there is no id (-1). */
   problem(id: ProducerId, writer: string): string | undefined {
     if (id < 0) {
       return undefined;

@@ -19,7 +19,7 @@ export class Sender {
     this.#connection = connection;
   }
 
-  /** Nobody hears any more what becomes of its appends. */
+  /** True when the outcome of its appends can no longer be delivered. */
   get isGone(): boolean {
     return this.#connection?.isOpen === false;
   }

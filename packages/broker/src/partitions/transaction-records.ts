@@ -31,7 +31,7 @@ export async function writeMarker(
   const { log, leaderEpoch } = partition;
   const { epoch: producerEpoch, keepsEpoch, producerId, ...rest } = marker;
   const knownEpoch = log.producers.get(producerId)?.producerEpoch ?? -1;
-  // Else this marker came before, and may still be on its way to the disk.
+  // Otherwise this marker arrived before, and may not be on disk yet.
   if (
     keepsEpoch ? hasJoined(partition, { producerId, producerEpoch }) : producerEpoch > knownEpoch
   ) {

@@ -40,7 +40,7 @@ export interface IsrProposal {
   /** Of the metadata that it was decided by. */
   readonly partitionEpoch: number;
   readonly isr: readonly IsrMember[];
-  /** Their logs are damaged and will be made anew: they may not lead, whatever else they are. */
+  /** Replicas whose logs are corrupt and will be rebuilt. They may not lead. */
   readonly damaged: readonly NodeId[];
 }
 
@@ -275,7 +275,8 @@ export class Leadership {
 
   #advance(): void {
     const { isr, replicas } = this.#partition;
-    // With fewer the records are not safe, whatever the producers asked for: nobody is shown them (KIP-966).
+    // With fewer in-sync replicas the records are not safe, whatever `acks` was, so consumers do
+    // not see them (KIP-966).
     if (isr.length < Math.min(this.#minInsyncReplicas, replicas.length)) {
       return;
     }

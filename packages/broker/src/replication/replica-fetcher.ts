@@ -122,7 +122,7 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Tells the leader about damaged logs, until it lets them be made anew. */
+  /** Reports corrupt logs to the leader, until it allows them to be rebuilt. */
   reportDamage(): void {
     for (const { follower } of this.#followed.values()) {
       if (follower.log.damage !== undefined) {

@@ -126,7 +126,9 @@ export class ReplicaLeader {
     this.#considerIsr();
   }
 
-  /** Calls back when there may be something new for a follower. Returns the way out. */
+  /**
+   * Calls back when there may be something new for a follower. Returns the unsubscribe function.
+   */
   watch(callback: () => void): () => void {
     this.#followers.add(callback);
     return () => this.#followers.delete(callback);
@@ -182,7 +184,7 @@ export class ReplicaLeader {
     return this.#isOver ? undefined : this.#leadership.propose(isLive);
   }
 
-  /** Another node leads, or this one under a new epoch: whoever waits has to ask there. */
+  /** Ends all waits, because another node leads, or this one under a new epoch. */
   end(): void {
     this.#isOver = true;
     this.#unsubscribe();

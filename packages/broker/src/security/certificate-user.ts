@@ -1,5 +1,6 @@
-// Whom a client's certificate stands for: a text with the certificate's names in braces, `{cn}` unless the operator says another.
-// Kafka has rules with regular expressions for it, where a missing anchor lets strangers in. Pure.
+// Whom a client's certificate stands for: a text with the certificate's names in braces, `{cn}`
+// unless the operator says another. Kafka uses regular expressions for this, where a missing anchor
+// admits unintended users. Pure.
 
 import { MillraceError } from "@millrace/protocol";
 import { type ClientCertificate, printable } from "@millrace/runtime";
@@ -17,7 +18,7 @@ export const CERTIFICATE_USER_DEFAULT = "{cn}";
 
 const FIELD = /\{([^{}]*)\}/g;
 
-/** Why this names nobody; undefined: it does. */
+/** Returns why the template is invalid; undefined if it is valid. */
 export function certificateUserProblem(template: string): string | undefined {
   const names = [...template.matchAll(FIELD)].map(([, name]) => name);
   const isKnown = names.every((name) => fields.some((field) => field === name));

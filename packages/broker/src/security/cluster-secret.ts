@@ -17,7 +17,7 @@ import type { ConnectionSecurity, Random, ServerCompute } from "@millrace/runtim
 export const CLUSTER_SECRET_MECHANISM = "cluster-secret";
 export const BOUND_SECRET_MECHANISM = "cluster-secret-tls";
 const NONCE_BYTES = 32;
-/** A secret can be guessed by whoever a node dials by mistake: short ones are found. */
+/** A short secret could be brute-forced by a host that a node dials by mistake. */
 const SECRET_LENGTH_MIN = 16;
 
 type Side = "dialing" | "accepting";
@@ -29,8 +29,9 @@ export const mechanismFor = ({ security }: Secured): string =>
   security?.channelBinding === undefined ? CLUSTER_SECRET_MECHANISM : BOUND_SECRET_MECHANISM;
 
 /**
- * What a node answers with on a connection that it dialed. A proxy may end TLS before the other node, which then cannot know
- * this connection's binding; only a certificate that is trusted shows that it is no stranger.
+ * What a node answers with on a connection that it dialed. A proxy may terminate TLS in front of
+ * the other node, which then cannot know this connection's channel binding; only a trusted
+ * certificate identifies that peer.
  * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when it may be one
  */
 export function mechanismAmong(offered: readonly string[], { security }: Secured): string {
@@ -83,8 +84,8 @@ export class ClusterSecret {
 
   /**
    * For a connection that this node accepted, whose other side sent `nonce`.
-   * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when it is no nonce, or this node's own: then it has dialed itself,
-   *   or somebody sends back what this node sends
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when the nonce is malformed or this node's
+   *   own: the node has dialed itself, or the peer reflects its messages
    */
   accept(nonce: Uint8Array, { security }: Secured = {}): AcceptingProof {
     if (nonce.length !== NONCE_BYTES) {

@@ -1,6 +1,6 @@
-// How often a password may be guessed. Counts failures by the address they came from, and by address and user; never by the
-// user alone, or a stranger could lock people out. Many may share an address, and one of them may guess: who has logged in from there
-// before is not blocked for it. Pure.
+// How often a password may be guessed. Counts failures by address, and by address and user. It
+// never counts by user alone, or any client could lock a user out. Many may share an address, and
+// one of them may guess: who has logged in from there before is not blocked for it. Pure.
 
 import { setNewest } from "../set-newest.js";
 

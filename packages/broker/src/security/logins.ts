@@ -1,6 +1,7 @@
-// How users prove who they are, in both protocols: SCRAM-SHA-256, and inside TLS also by the password itself (PLAIN, RFC 4616),
-// which some of Kafka's clients know alone. Unknown users cost as much time as known ones, and get the same answers. A token is a
-// name and a password, too, and whoever has it logs in as the user that it acts for.
+// How users prove who they are, in both protocols: SCRAM-SHA-256, and inside TLS also by the
+// password itself (PLAIN, RFC 4616), which some of Kafka's clients know alone. Unknown users cost
+// as much time as known ones, and get the same answers. A token is also a name and a password, and
+// its holder logs in as the token's owner.
 
 import {
   BEARER_MECHANISM,
@@ -257,7 +258,7 @@ export class Logins {
     }
   }
 
-  /** Who vouches for somebody else must not become a user of the cluster by the name alone. */
+  /** An external identity must not become a user of the cluster by having the same name. */
   #assertNoAccount(name: string, by: string): void {
     if (this.#storedOf(name) !== "") {
       throw failed(`${name} is a user with a password here, whom no ${by} stands for`);

@@ -35,18 +35,18 @@ const OTHERS = "";
 type Rate = "producer_byte_rate" | "consumer_byte_rate" | "request_percentage";
 
 /** Who shares a limit: empty texts stand for any. */
-interface Sharers {
+interface QuotaClient {
   readonly user: string;
   readonly clientId: string;
 }
 
 /** One limit of a user or client. The more it uses at once, the further in the future is the time that it has paid for. */
 class Meter {
-  readonly sharers: Sharers;
+  readonly sharers: QuotaClient;
   readonly perSecond: number;
   #paidUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(sharers: Sharers, perSecond: number) {
+  constructor(sharers: QuotaClient, perSecond: number) {
     this.sharers = sharers;
     this.perSecond = perSecond;
   }
@@ -69,19 +69,19 @@ class Meter {
   }
 }
 
-/** How long somebody waits at most. */
-export interface Patience {
+/** The time limit of a throttled wait. */
+export interface WaitLimit {
   readonly maxMs?: number;
   /** So much may be left to pay. */
   readonly mayOweMs?: number;
-  /** Is given what ends the wait; returns the way out. */
+  /** Registers a callback that cancels the wait. Returns the unsubscribe function. */
   readonly onCancel?: (end: () => void) => () => void;
 }
 
 /** What limits one client; undefined: nothing. */
 export type Allowance = { readonly [R in Rate]: Meter | undefined } & {
   /** What each of its connections may write and read in a second. */
-  readonly each: (Sharers & { readonly limit: number }) | undefined;
+  readonly each: (QuotaClient & { readonly limit: number }) | undefined;
 };
 
 const unlimited: Allowance = {
@@ -124,7 +124,11 @@ class QuotaTable {
   }
 
   /** As Kafka chooses it: the user's quota goes before the client id's, and one of its own before one for each. */
-  find(key: QuotaKey, user: string, clientId: string): (Sharers & { limit: number }) | undefined {
+  find(
+    key: QuotaKey,
+    user: string,
+    clientId: string,
+  ): (QuotaClient & { limit: number }) | undefined {
     for (const ofUser of [user, EACH, null]) {
       for (const ofClient of [clientId, EACH, null]) {
         const limit = this.#limits.get(textOf(ofUser, ofClient))?.[key];
@@ -195,7 +199,7 @@ export class Quotas {
   #table: QuotaTable | undefined;
   #isClosed = false;
   /** How long clients had to wait, by who shares the limit. */
-  readonly waits = new Map<string, Sharers & { ms: number }>([
+  readonly waits = new Map<string, QuotaClient & { ms: number }>([
     [OTHERS, { user: "", clientId: "", ms: 0 }],
   ]);
 
@@ -248,7 +252,7 @@ export class Quotas {
   /** Undefined: it need not wait. Resolves early, with false, after `maxMs` or when `onCancel`'s callback is called. */
   wait(
     meters: readonly (Meter | undefined)[],
-    { maxMs = WAIT_MAX_MS, mayOweMs = 0, onCancel }: Patience = {},
+    { maxMs = WAIT_MAX_MS, mayOweMs = 0, onCancel }: WaitLimit = {},
   ): Promise<boolean> | undefined {
     const nowMs = this.#clock.monotonicMs();
     let longest: Meter | undefined;
@@ -325,7 +329,7 @@ export class Quotas {
     return turn;
   }
 
-  /** The broker is about to stop: nobody waits any more. */
+  /** Ends all waits, because the broker is stopping. */
   close(): void {
     this.#isClosed = true;
     for (const end of [...this.#waiting.keys()]) {
@@ -341,7 +345,7 @@ export class Quotas {
     return this.#table;
   }
 
-  #note(sharers: Sharers, ms: number): void {
+  #note(sharers: QuotaClient, ms: number): void {
     const name = textOf(sharers.user, sharers.clientId);
     const isFull = this.waits.size > LABELS_MAX && !this.waits.has(name);
     const key = isFull ? OTHERS : name;

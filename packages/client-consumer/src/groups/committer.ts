@@ -65,7 +65,7 @@ export class Committer {
   readonly #options: CommitterOptions;
   /** Stores results with positions; undefined: there are none. */
   results: ResultsOutlet | undefined;
-  /** Why nobody can say how far the group is. */
+  /** The error that leaves the group's committed offsets unknown. */
   #doubt: MillraceError | undefined;
   /** By partition and the epoch of its assignment. */
   readonly #committed = new Map<string, Commit>();

@@ -13,7 +13,6 @@ import { Contact } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { FoundProgress } from "../reading/run-progress.js";
-import { AssignmentNews } from "./assignment-news.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { FirstStart } from "./first-start.js";
 import { GroupTopics } from "./group-topics.js";
@@ -21,6 +20,7 @@ import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
 import { persist } from "./persist.js";
 import { Positions, type PositionsOptions } from "./positions.js";
+import { RebalanceNotifier } from "./rebalance-notifier.js";
 import { TakenPartitions } from "./taken-partitions.js";
 
 /** A heartbeat waits this long for news, so that a quiet group costs next to nothing. */
@@ -59,7 +59,7 @@ export class Group implements PartitionSource {
   #hasAssignment = false;
   /** Assignments whose committed offsets are being looked up. */
   #takingCount = 0;
-  readonly #news: AssignmentNews;
+  readonly #news: RebalanceNotifier;
   #isAdmitting = false;
   /** Between `onDoubt` and `onTrusted`. */
   #isInDoubt = false;
@@ -74,7 +74,7 @@ export class Group implements PartitionSource {
       random: client.runtime.random,
     });
     this.#topics = new GroupTopics(client);
-    this.#news = new AssignmentNews(group, client.runtime.logger);
+    this.#news = new RebalanceNotifier(group, client.runtime.logger);
     this.#link = new CoordinatorLink(client, group.id);
     this.#firstStart = new FirstStart({ client, config, link: this.#link });
     this.#member = new Member({

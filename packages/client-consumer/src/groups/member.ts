@@ -128,7 +128,10 @@ export class Member {
     return this.#releasing.delete(key) || wasOwned;
   }
 
-  /** The coordinator does not know the member any more. It joins anew; returns what it has lost. */
+  /**
+   * The coordinator does not know the member any more. Resets the member so that it rejoins.
+   * Returns the partitions that it has lost.
+   */
   removed(): readonly OwnedPartition[] {
     const lost = this.partitions;
     this.#owned.clear();

@@ -21,7 +21,10 @@ const NOBODY_READS =
 /** For a word that is only needed if the coordinator is there. */
 const SHORT_WAIT_MS = 1_000;
 
-/** One moment on both clocks: while a machine sleeps the monotonic one may stand still, and the other one may be set. */
+/**
+ * One moment on both clocks: the monotonic clock may stop while a machine sleeps, and the wall
+ * clock may be set.
+ */
 interface Times {
   readonly monotonicMs: number;
   readonly wallMs: number;
@@ -94,8 +97,8 @@ export class Membership {
   }
 
   /**
-   * Call it before a record is begun. A process that stood still may wake up anywhere, with records at hand and before it has read a
-   * word of the coordinator's. Only the clock tells it then.
+   * Call it before a record is begun. A suspended process may resume anywhere, with records at hand
+   * and before it has read the coordinator's responses. Only the clock tells it then.
    */
   checkSession(): void {
     if (!this.#isInDoubt && this.#stoodStill()) {
@@ -280,8 +283,9 @@ export class Membership {
   }
 
   /**
-   * Whether others may have the partitions by now, because this process stood still: for longer than its session, or long enough
-   * to miss that the coordinator was started anew, which then waits for a short while only.
+   * Returns whether other members may own the partitions by now. That is so when this process was
+   * suspended for longer than its session, or long enough to miss a restart of the coordinator,
+   * which waits only briefly.
    */
   #stoodStill(): boolean {
     const { client, member } = this.#options;

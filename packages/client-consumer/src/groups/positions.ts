@@ -30,7 +30,7 @@ import type { TakenPartitions } from "./taken-partitions.js";
 const RESULTS_MS = 10;
 /** The same, after a commit that failed. */
 const RESULTS_AGAIN_MS = 100;
-/** How long commits are tried that somebody waits for. */
+/** The time limit for retrying a commit that a caller awaits. */
 const COMMIT_MS = 10_000;
 /** The last ones of a consumer that closes. Containers are killed 10 seconds after they were told to stop. */
 const LAST_COMMIT_MS = 5_000;
@@ -144,9 +144,10 @@ export class Positions implements GroupJournal {
   }
 
   /**
-   * The group had this when it gave the partition to this member. Returns where to go on: further on, when this member lost the
-   * partition before it could commit, and nobody has committed since. Otherwise a record that holds up its process for longer than a
-   * session would come again for ever.
+   * The group had this when it gave the partition to this member. Returns the position to continue
+   * at. It is ahead of the commit when this member lost the partition before it could commit, and
+   * no other member has committed since. Otherwise a record that holds up its process for longer
+   * than a session would come again for ever.
    */
   has(commit: Commit & Pick<Unsaved, "leaderEpoch">): Pick<Unsaved, "leaderEpoch" | "offset"> {
     this.#committer.found(commit);
@@ -161,7 +162,7 @@ export class Positions implements GroupJournal {
       const owned = this.#options.taken.of(state)?.owned;
       const committed = owned && this.#committer.offsetOf(owned);
       const offset = state.processedPosition;
-      // Without its results, which nobody commits any more, a record comes again.
+      // A record whose results can no longer be committed is delivered again.
       const isWhole = state.results.bytes === 0;
       if (committed !== undefined && state.isStarted && offset > committed && isWhole) {
         const leaderEpoch = state.epochs.before(offset);
@@ -298,7 +299,7 @@ export class Positions implements GroupJournal {
     if (this.#committer.results === undefined) {
       return done;
     }
-    // A transaction goes on until its fate is known. Nobody waits that long.
+    // A transaction goes on until its fate is known. No caller waits that long.
     return new Promise((resolve, reject) => {
       const timer = clock.setTimer(withinMs, () => reject(new MillraceError("REQUEST_TIMED_OUT")));
       done.then(resolve, reject).finally(() => timer.cancel());

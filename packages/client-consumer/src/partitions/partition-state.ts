@@ -44,7 +44,7 @@ export class PartitionState {
   logStartOffset = -1;
   /** `pause()` was called. */
   isPausedByUser = false;
-  /** A run has so many open records of it that no more are handed out, until some are done. */
+  /** True while a run has too many of its records open. No more are delivered until some finish. */
   isCrowded = false;
   /** undefined: nothing is held back. */
   heldBy: HoldReason | undefined;
@@ -102,7 +102,10 @@ export class PartitionState {
     return this.lookup === undefined;
   }
 
-  /** Somebody said who leads. Returns whether that is news: others may know less than we do already. */
+  /**
+   * Adopts the leader that a response named. Returns whether that is news: others may know less
+   * than we do already.
+   */
   follow({ leaderId, leaderEpoch }: CurrentLeader): boolean {
     const isKnown = leaderEpoch === this.leaderEpoch && leaderId === this.leaderId;
     if (isKnown || leaderEpoch < this.leaderEpoch) {

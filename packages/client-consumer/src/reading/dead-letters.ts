@@ -35,7 +35,7 @@ const cannotWrite = (): Promise<never> =>
     ),
   );
 
-/** For a consumer that nobody gave one. */
+/** The dead-letter producer of a consumer that was given none. */
 export const noOutlet = { prepare: cannotWrite, send: cannotWrite, results: cannotWrite };
 
 /** Headers of a dead letter. All values are text. */

@@ -47,7 +47,7 @@ export interface DeliveryOptions {
   readonly warn?: ((message: string) => void) | undefined;
   /** An iteration begins: records are wanted. */
   onDemand(): void;
-  /** Pauses the partitions when others may have them, because this process stood still. */
+  /** Pauses the partitions when other members may own them, because this process was suspended. */
   checkSession(): void;
   /** A batch was taken: there is room in the buffer. */
   onTaken(): void;

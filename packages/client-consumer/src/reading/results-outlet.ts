@@ -16,6 +16,9 @@ export interface TransactionalReader {
 export interface ResultsOutlet {
   /** What `work` sent, if it returned. @throws what `work` throws; MillraceError why that can never be stored */
   collect(work: (send: Send) => unknown): Promise<Result>;
-  /** Stores all of it with the offsets, or nothing. @throws MillraceError; its detail `definite` is false when nobody can say which */
+  /**
+   * Stores all of it with the offsets, or nothing. @throws MillraceError; its detail `definite` is
+   * false when the outcome is unknown
+   */
   commit(results: readonly Result[], offsets: RequestOf<"offsetCommit">): Promise<void>;
 }

@@ -9,7 +9,7 @@
 import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
-import { RunRoom, type RunRoomOptions } from "./run-room.js";
+import { RunCapacity, type RunRoomOptions } from "./run-capacity.js";
 import {
   type Lane,
   newLane,
@@ -26,7 +26,7 @@ export interface RunScheduleOptions extends RunRoomOptions {
 
 export class RunSchedule {
   readonly #options: RunScheduleOptions;
-  readonly #room: RunRoom;
+  readonly #room: RunCapacity;
   readonly #progress = new Map<PartitionState, PartitionProgress>();
   /** Those that are not empty; the first record of a lane that is neither ready nor resting is running. */
   readonly #lanes = new Map<unknown, Lane>();
@@ -41,7 +41,7 @@ export class RunSchedule {
 
   constructor(options: RunScheduleOptions) {
     this.#options = options;
-    this.#room = new RunRoom(options, this.#progress);
+    this.#room = new RunCapacity(options, this.#progress);
   }
 
   /** Whether another record may be taken in. */
@@ -171,8 +171,8 @@ export class RunSchedule {
   }
 
   /**
-   * The handler of what `next` gave is free, though something is still done about the record: its dead letter is on its way. Only
-   * its lane waits. `finish` or `fail` ends that.
+   * Frees the task's handler while the record's dead letter is still in flight. Only its lane
+   * waits. `finish` or `fail` ends that.
    */
   setAside(task: RunTask): void {
     this.#free(task);

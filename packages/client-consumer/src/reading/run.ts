@@ -11,7 +11,7 @@ import { type StalledPartition, stalled, type Work } from "../partitions/consume
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
-import { DeadLetterOffice } from "./dead-letter-office.js";
+import { DeadLetterWriter } from "./dead-letter-writer.js";
 import { deadLetterHeaders, isHopeless, noOutlet, stackOf } from "./dead-letters.js";
 import type { Delivery, LoopOwner } from "./delivery.js";
 import type { GroupJournal } from "./group-journal.js";
@@ -62,7 +62,7 @@ export class Run implements LoopOwner {
   /** Ends the wait for records. */
   readonly #stop = new AbortSource();
   readonly #watch: RunWatch;
-  readonly #deadLetters: DeadLetterOffice;
+  readonly #deadLetters: DeadLetterWriter;
   /** Of a transactional run. */
   readonly #results: RunResults | undefined;
   #failure: { readonly error: unknown } | undefined;
@@ -99,7 +99,7 @@ export class Run implements LoopOwner {
       maxMs: Math.max(retry.backoffMs, retry.backoffMaxMs),
       random: context.runtime.random,
     });
-    this.#deadLetters = new DeadLetterOffice({
+    this.#deadLetters = new DeadLetterWriter({
       runtime: context.runtime,
       delivery: context.delivery,
       outlet: this.#results ?? context.config.outlet ?? noOutlet,
@@ -182,7 +182,7 @@ export class Run implements LoopOwner {
     return busyMs === undefined ? {} : { busyMs: Math.round(busyMs) };
   }
 
-  /** Nobody waits for the running handlers any more, and the run ends without them. */
+  /** Ends the run without waiting for the running handlers. */
   abandon(): void {
     this.#isAbandoned = true;
     this.#changed();
@@ -302,7 +302,10 @@ export class Run implements LoopOwner {
     }
   }
 
-  /** In one step with the position: whoever commits that finds the result. */
+  /**
+   * The result is stored in one step with the position, so that a commit of the position includes
+   * it.
+   */
   #finish(task: RunTask, result: unknown): void {
     this.#results?.hold(task, result as Result);
     if (this.#schedule.finish(task)) {

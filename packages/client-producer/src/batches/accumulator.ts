@@ -22,7 +22,10 @@ export interface AccumulatorOptions {
   takeBuffer(minBytes: number): Uint8Array;
   /** The first record is in it. */
   onOpened(batch: ProducerBatch): void;
-  /** The batch takes no more records: full, or on its way (a full one is told of twice). */
+  /**
+   * Called when the batch takes no more records, because it is full or in flight. A full batch is
+   * reported twice.
+   */
   onClosed(batch: ProducerBatch): void;
   /** The batch has left the accumulator: its memory is free. */
   onDone(batch: ProducerBatch): void;
@@ -64,7 +67,7 @@ const nothing: ReadonlyMap<number, NodeRequest> = new Map();
 export class Accumulator {
   /** Given to partitions that have none (or have used theirs up). */
   identity: ProducerIdentity | undefined;
-  /** No lingering: somebody flushes, or the buffer is full. */
+  /** True while batches must not linger: a flush is waiting, or the buffer is full. */
   isUrgent = false;
   readonly #options: AccumulatorOptions;
   readonly #queues = new Map<string, (PartitionQueue | undefined)[]>();

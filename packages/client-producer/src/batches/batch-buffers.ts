@@ -5,11 +5,15 @@
 
 /** Smaller buffers are of no batch: its header alone takes 61 bytes. */
 const WORTH_KEEPING_BYTES = 96;
-/** Sizes are rounded up, so that batches of about one size fit into each other's buffers: so many sizes per doubling. */
+/**
+ * The number of buffer sizes per doubling. Sizes are rounded up, so that similar batches can reuse
+ * each other's buffers.
+ */
 const STEPS = 4;
 /**
- * A buffer may be so many sizes larger than asked for, which is less than twice as large: a batch that fills less than
- * half of its buffer is copied out of it, and a small batch would hold the memory of a large one.
+ * A buffer may be this many sizes larger than requested, which is less than double. A batch that
+ * fills less than half of its buffer is copied out, or a small batch would hold the memory of a
+ * large one.
  */
 const STEPS_LARGER_MAX = 2;
 const KEPT_COUNT_MAX = 4_096;
@@ -45,7 +49,7 @@ export class BatchBuffers {
     return new Uint8Array(minBytes < WORTH_KEEPING_BYTES ? minBytes : bytesOf(size));
   }
 
-  /** Nobody uses `buffer` any more. The oldest ones make room for it. */
+  /** Returns an unused buffer to the pool. The oldest ones make room for it. */
   give(buffer: Uint8Array): void {
     if (buffer.length < WORTH_KEEPING_BYTES || buffer.length > this.#maxBytes) {
       return;
@@ -86,7 +90,7 @@ function sizeOf({ length }: Uint8Array): number {
   return doublings * STEPS + (length >>> doublings) - STEPS;
 }
 
-/** The smallest size that has room for so many bytes. */
+/** Returns the smallest buffer size that holds `bytes`. */
 function sizeFor(bytes: number): number {
   const doublings = Math.max(0, 31 - Math.clz32(bytes) - Math.log2(STEPS));
   const size = doublings * STEPS + (bytes >>> doublings) - STEPS;

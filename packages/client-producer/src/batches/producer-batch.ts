@@ -1,5 +1,5 @@
-// One batch on its way: the records encoded so far, who waits for them, and the state of its delivery. Pure:
-// callers tell it what happened.
+// One batch of the producer: its encoded records, their waiters, and the state of its delivery.
+// Pure: callers tell it what happened.
 
 import {
   decodeRecords,
@@ -30,7 +30,7 @@ export interface RecordRun {
   readonly indexes: readonly number[] | undefined;
 }
 
-/** Somebody who sent many records and waits for all of them at once. */
+/** The waiter for a list of records that were sent with one call. */
 export interface BulkReceiver {
   settle(records: RecordRun, batch: ProducerBatch): void;
   /** `count` records have failed, whatever becomes of their batch. */
@@ -125,8 +125,8 @@ export class ProducerBatch {
   }
 
   /**
-   * The memory of the batch, for another one: of a batch that is acknowledged, so that nobody asks for its bytes any
-   * more. undefined when some other attempt's bytes may still lie in a socket, or when no answer told that they left.
+   * Returns the buffer of an acknowledged batch for reuse. The result is undefined when another
+   * attempt's bytes may still be in a socket, or when no response confirmed that they left.
    */
   takeBuffer(): Uint8Array | undefined {
     const hasLeft = (this.acknowledgement?.replicas ?? 0) > 0 && this.attempts === 1;

@@ -24,7 +24,7 @@ export function advanceSequence(sequence: number, count: number): number {
 
 export class SequenceCounter {
   #identity: ProducerIdentity | undefined;
-  /** Used up, or taken over by somebody: never to be used here again. */
+  /** An id that is exhausted or was taken over, and must not be used again. */
   #retiredId: ProducerId | undefined;
   #next = 0;
 

@@ -243,7 +243,7 @@ export class RecordIntake {
         if (waiter.nextBytes === undefined) {
           this.#left(call);
         } else {
-          // Time begins anew with each record of a list, and the order of `#waiting` with it.
+          // The timeout restarts with each record of a list, and so does its place in `#waiting`.
           this.#waiting.delete(call);
           this.#wait(call, waiting);
         }

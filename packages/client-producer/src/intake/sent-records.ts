@@ -1,5 +1,5 @@
-// The result of sending many records with one call: one promise for all, and metadata made only for those that
-// somebody looks at.
+// The result of sending many records with one call: one promise for all, with each record's
+// metadata created on access.
 
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { BulkReceiver, ProducerBatch, RecordRun } from "../batches/producer-batch.js";
@@ -21,7 +21,7 @@ export class SentRecords implements Iterable<RecordMetadata> {
   readonly length: number;
   readonly #runs: readonly SettledRun[];
   readonly #timestamps: readonly number[];
-  /** Made when somebody looks. */
+  /** The places, created on first access. */
   #places: Places | undefined;
 
   /** @internal */

@@ -51,7 +51,7 @@ export function takeRecord(input: ProducerRecord, nowMs: number, index?: number)
   }
 }
 
-/** Nobody would miss them. */
+/** A misspelling of these optional fields would otherwise go unnoticed. */
 const optionalFields = ["key", "partition", "headers", "timestamp"] as const;
 
 /** More than its fields is fine: a record that was read has an offset, too. But a misspelt key would be lost in silence. */

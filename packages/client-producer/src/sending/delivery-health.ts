@@ -59,7 +59,7 @@ export class DeliveryHealth {
     this.#troubles.delete(keyOf(topic, partition));
   }
 
-  /** @param waiting the topics whose records are still on their way: for others nothing is stalled any more */
+  /** @param waiting the topics that still have unsettled records; other topics are not stalled */
   read(waiting: ReadonlySet<string>, nowMs: number): ProducerHealth {
     for (const [key, { topic }] of this.#troubles) {
       if (!waiting.has(topic)) {

@@ -114,7 +114,7 @@ export class Sender {
     if (this.#leaderless.size > 0) {
       this.#leaderless.clear();
     }
-    // Bounded: each round puts a request on its way, and those are limited per node.
+    // The loop is bounded: each iteration sends a request, and those are limited per node.
     for (;;) {
       const requests = accumulator.drain(nowMs, this.#leaders);
       if (requests.size === 0) {
@@ -156,7 +156,7 @@ export class Sender {
       accumulator.expire(clock.monotonicMs(), this.#lastError);
       this.wake();
     };
-    // Between two attempts no connection may be left: whoever sent a record still waits.
+    // The timer keeps the process alive between attempts, when no connection may be open.
     this.#timer = clock.setTimer(Math.max(0, atMs - nowMs), onTime, { keepsAlive: true });
   }
 

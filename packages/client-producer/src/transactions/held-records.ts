@@ -50,7 +50,7 @@ export class HeldRecords {
     this.records.push(record);
   };
 
-  /** Whoever sent has returned or thrown. */
+  /** Marks that the callback has returned or thrown. */
   end(): void {
     this.#isOver = true;
   }

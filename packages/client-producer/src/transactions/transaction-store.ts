@@ -11,7 +11,7 @@ import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
 
-/** How long the end of a transaction is asked for again, before nobody can say how it ended. */
+/** The time limit for retrying the end of a transaction, after which its outcome is unknown. */
 const END_TIMEOUT_MS = 120_000;
 /** How long topics are waited for that the client does not know yet: as long as `send` does by its defaults. */
 const TOPICS_TIMEOUT_MS = 60_000;
@@ -45,7 +45,7 @@ const PRODUCERS_MAX = 100;
 export class TransactionStore {
   readonly #client: ClusterPort;
   readonly #partitioner: Partitioner;
-  /** Whose positions the transactions commit; null: nobody's. */
+  /** The group whose offsets the transactions commit; null for none. */
   readonly #groupId: string | null;
   /** Those that write none at the moment, the longest unused first: its partitions know best how its last one ended. */
   #idle: Identity[] = [];

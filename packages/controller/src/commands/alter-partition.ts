@@ -37,7 +37,10 @@ export interface IsrProposal {
    * its log is damaged, and another of these shall lead. None: an eligible one shall.
    */
   readonly isr: readonly BrokerIncarnation[];
-  /** Their logs are damaged and will be made anew: not eligible either. Default none. */
+  /**
+   * Replicas whose logs are corrupt and will be rebuilt. They are not eligible either. Default
+   * none.
+   */
   readonly damaged?: readonly NodeId[];
 }
 

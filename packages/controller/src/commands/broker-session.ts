@@ -1,5 +1,6 @@
-// Whether a broker is there. Each heartbeat sets the end of its session anew; a broker whose session ends is fenced. The
-// sessions are timers and nothing else: they are never written, and a new controller gives every broker a full one.
+// Whether a broker is there. Each heartbeat extends the session; a broker whose session expires is
+// fenced. The sessions are timers and nothing else: they are never written, and a new controller
+// gives every broker a full one.
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset } from "@millrace/protocol";
@@ -19,7 +20,9 @@ import {
 } from "./command.js";
 
 const SESSION_TIMEOUT_MS_DEFAULT = 2000;
-/** A timer that is late by this part of the session says that the controller itself stood still. */
+/**
+ * A timer that is late by this fraction of the session shows that the controller itself stalled.
+ */
 const STALL_PART = 1 / 4;
 
 export interface BrokerIncarnation {
@@ -93,7 +96,10 @@ export function fenceBroker(
 }
 
 export interface ControlledShutdownResponse {
-  /** Partitions that nobody else can lead: they are without a leader once the broker has stopped. */
+  /**
+   * The number of partitions that no other replica can lead. They are leaderless once the broker
+   * stops.
+   */
   readonly remainingLeaders: number;
 }
 
@@ -159,8 +165,8 @@ export interface EndSessionRequest extends BrokerIncarnation {
 }
 
 /**
- * The timer's command. After a stall of its own the controller waits once more, as long as it stood still: what the
- * brokers sent meanwhile may have been lost with their connections (KAFKA-15019).
+ * The timer's command. After its own stall the controller waits again for as long, because
+ * heartbeats may have been lost with their connections (KAFKA-15019).
  */
 export function endBrokerSession(
   image: MetadataImage,

@@ -38,7 +38,7 @@ export interface NewTopic {
   readonly replicas?: ChosenReplicas | undefined;
   /** By Kafka's topic keys. */
   readonly config: Readonly<Record<string, string>>;
-  /** Only brokers write to it, and nobody can delete it. Default false. */
+  /** Only brokers write to an internal topic, and it cannot be deleted. Default false. */
   readonly isInternal?: boolean;
 }
 

@@ -35,7 +35,7 @@ const FETCHING_SNAPSHOT = { operation: "fetching a metadata snapshot" };
 const HEARTBEAT_MS = 200;
 /** Of one message: a receiver applies it in one turn. */
 const APPEND_BYTES_MAX = 256 * 1024;
-/** A timer that is this late says that the process stood still. */
+/** A timer that is this late shows that the process stalled. */
 const LATE_MS = 50;
 const noBytes: Uint8Array = new Uint8Array(0);
 
@@ -264,7 +264,7 @@ export class Quorum {
         runtime.logger.error({ error }, "the metadata log cannot be changed"),
       );
     };
-    // A start takes a log in which nobody else had a say for committed.
+    // A start treats a log that only this node voted on as committed.
     const isFirstOfOthers = appendFrom !== undefined && store.votes.state === undefined;
     if (install !== undefined) {
       change(() => store.install(install));
@@ -378,7 +378,7 @@ export class Quorum {
     this.#isFetchingSnapshot = false;
   }
 
-  /** One timer, which is set anew only when it would come too late. */
+  /** Sets the single timer, but only if it would otherwise fire too late. */
   #setTimer(nowMs: number): void {
     const { clock } = this.#options.runtime;
     if (this.#wakeAtMs >= this.#timerAtMs) {

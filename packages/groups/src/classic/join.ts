@@ -16,7 +16,7 @@ import {
   withInstance,
 } from "./members.js";
 import { replaceMember } from "./replace.js";
-import { beginRound, meetingTimer } from "./round.js";
+import { beginRound, joinPhaseTimer } from "./round.js";
 
 type Join = CommandOf<"joinClassic">;
 type Joining = GroupDecision<"joinClassic">;
@@ -70,7 +70,7 @@ export function joinClassic(state: GroupState, command: Join, at: Moment): Joini
         ? []
         : [sessionTimer({ groupId, memberId: former }, null)]),
       sessionTimer({ groupId, memberId }, at.monotonicMs + request.sessionTimeoutMs),
-      meetingTimer(state, { groupId, round }, at),
+      joinPhaseTimer(state, { groupId, round }, at),
     ],
   };
 }
@@ -117,10 +117,13 @@ function joinAgain(
     memberId,
     member: { ...member, round: round.round },
   };
-  return { ...wait, volatile: [again], timers: [meetingTimer(state, { groupId, round }, at)] };
+  return { ...wait, volatile: [again], timers: [joinPhaseTimer(state, { groupId, round }, at)] };
 }
 
-/** The member has lost an answer, or begins anew: nothing has changed for the others. Only the leader may call them together. */
+/**
+ * The member has lost a response or restarted; nothing has changed for the others. Only the leader
+ * may call them together.
+ */
 function isUpToDate({ member, memberId, round }: ClassicMembership, request: ClassicJoin): boolean {
   const hasJoined = round.phase === "completing" && member.round === round.round;
   const isFollower = round.phase === "stable" && round.leader !== memberId;

@@ -1,4 +1,5 @@
-// A static member restarts: it comes with a new member id and its old instance id. Nothing has changed for the others, so nobody meets.
+// A static member restarts: it comes with a new member id and its old instance id. Nothing has
+// changed for the other members, so no rebalance is needed.
 
 import type { Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupDecision } from "../command.js";

@@ -39,7 +39,7 @@ export function beginRound(
 }
 
 /** When to look whether all members are there. The first ones wait a moment for others: a fleet starts at once. */
-export function meetingTimer(
+export function joinPhaseTimer(
   { config }: GroupState,
   { groupId, round }: { readonly groupId: string; readonly round: ClassicRound },
   { monotonicMs }: Moment,
@@ -145,7 +145,7 @@ export function removeClassic(
     ],
     timers: [
       ...memberIds.map((memberId) => sessionTimer({ groupId, memberId }, null)),
-      meetingTimer(state, { groupId, round }, at),
+      joinPhaseTimer(state, { groupId, round }, at),
     ],
   };
 }

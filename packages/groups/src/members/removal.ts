@@ -24,7 +24,7 @@ export function forget(groupId: string, memberIds: readonly string[]): MemberEff
   };
 }
 
-/** Removes members for good; others get their partitions. */
+/** Removes members permanently, and reassigns their partitions. */
 export function remove(
   groupId: string,
   members: { readonly group: Group; readonly memberIds: readonly string[] },

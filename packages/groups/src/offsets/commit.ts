@@ -158,8 +158,9 @@ function metadataProblem({ config }: GroupState, { metadata }: Committed): Refus
 }
 
 /**
- * Refuses what would fill the coordinator's memory. A commit that takes no more than the one before always fits. Groups without
- * members may fill half: a client that invents groups keeps nobody from joining one.
+ * Refuses what would fill the coordinator's memory. A commit that takes no more than the one before
+ * always fits. Groups without members may fill half, so that a client that invents groups cannot
+ * keep others from joining.
  */
 function roomFor(state: GroupState, groupId: string): (entry: Committed) => Refusal | undefined {
   const group = state.groups.get(groupId);

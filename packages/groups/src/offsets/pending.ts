@@ -1,5 +1,5 @@
-// Offsets in transactions of Kafka's clients, which commit them before the transaction ends. Until then whoever asks for them has
-// to ask again.
+// Offsets in transactions of Kafka's clients, which commit them before the transaction ends. Until
+// then, a request for them must be retried.
 
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
 import type { StateRecord } from "../state/apply.js";

@@ -70,7 +70,10 @@ export function groupRecord(groupId: string, epoch: number): StateRecord {
   return { kind: "group", groupId, body: { type: "consumer", epoch, classic: null } };
 }
 
-/** Producers whose last transaction is remembered. Only requests that were on their way when it ended ask for it. */
+/**
+ * Producers whose last transaction is remembered. Only requests that were in flight when it ended
+ * ask for it.
+ */
 const ENDED_MAX = 10_000;
 
 type RecordOf<K extends StateRecord["kind"]> = Extract<StateRecord, { kind: K }>;

@@ -31,7 +31,7 @@ export interface CborLimits {
 const HALF_FLOAT = 0xf9;
 const DOUBLE_FLOAT = 0xfb;
 
-/** Up to so many keys are compared with each other; more go through a Set. */
+/** Up to this many keys are compared pairwise; more go through a Set. */
 const COMPARED_KEYS_MAX = 24;
 
 /**

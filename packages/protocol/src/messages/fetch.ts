@@ -100,7 +100,10 @@ export const replicaProgressRequest = map({
 });
 
 export const replicaProgressResponse = map({
-  /** Damaged replicas on which nothing counts any more: the follower may forget their logs and fetch them anew. */
+  /**
+   * Corrupt replicas that nothing depends on any more: the follower may drop their logs and fetch
+   * them again.
+   */
   startAnew: array(topicIdPartition),
 });
 

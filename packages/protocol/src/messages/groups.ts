@@ -96,8 +96,8 @@ export const leaveGroupRequest = map({
     NAMES_MAX,
   ),
   /**
-   * A member with an instance id is about to restart: its partitions wait for it until its session ends. Members
-   * without one leave for good in any case.
+   * A member with an instance id is about to restart: its partitions wait for it until its session
+   * ends. Members without one always leave permanently.
    */
   isRestarting: optional(boolean, false),
 });

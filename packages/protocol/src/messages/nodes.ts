@@ -31,7 +31,10 @@ export const authenticateRequest = map({
 export const authenticateResponse = map({
   /** The same of the other side. */
   authBytes: bytes(4096),
-  /** After the last step: the connection is closed after this time unless it authenticates anew. 0: it is not. */
+  /**
+   * After the last step: the connection is closed after this time unless it authenticates again. 0
+   * means no limit.
+   */
   sessionLifetimeMs: sparse(integer(0), 0),
 });
 

@@ -28,7 +28,7 @@ export type QuotaKey = Infer<typeof quotaKey>;
 
 /** Whom a quota is for. "*": each that has none of its own. */
 const entity = {
-  /** null: whoever it is. */
+  /** null matches any user. */
   user: nullable(text(200)),
   /** null: whatever the client calls itself. */
   clientId: nullable(text(249)),

@@ -114,9 +114,12 @@ export const partitionDescription = tuple({
   segmentCount: int32,
   /** "online", or why not: "quarantined", "offline". */
   state: text(64),
-  /** Out of sync, and yet with everything that was committed: one of them leads when nobody in sync can (KIP-966). */
+  /**
+   * Out-of-sync replicas that have every committed record. One of them leads when no in-sync
+   * replica can (KIP-966).
+   */
   eligibleLeaderReplicas: optional(array(int32), []),
-  /** Replicas that are on their way. */
+  /** Replicas that a reassignment is adding. */
   addingReplicas: optional(array(int32), []),
   /** Replicas that go when those are in sync. */
   removingReplicas: optional(array(int32), []),

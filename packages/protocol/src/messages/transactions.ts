@@ -50,7 +50,7 @@ export const listTransactionsResponse = map({
   ),
 });
 
-/** For operators: rolls back a transaction that is open, whoever it belongs to. */
+/** For operators: aborts an open transaction of any producer. */
 export const abortTransactionRequest = map({ producerId: integer(0), producerEpoch });
 export const abortTransactionResponse = map({});
 

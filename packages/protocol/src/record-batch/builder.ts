@@ -53,7 +53,7 @@ export class RecordBatchBuilder {
     return this.#bytes.subarray(RECORDS_AT, this.#position);
   }
 
-  /** At most so many bytes `append(record)` adds. */
+  /** Returns an upper bound of the bytes that `append(record)` adds. */
   static estimateBytes(record: RecordInput): number {
     let size = RECORD_OVERHEAD_BYTES_MAX + fieldBytesMax(record.key) + fieldBytesMax(record.value);
     if (record.headers !== undefined) {
@@ -122,8 +122,8 @@ export class RecordBatchBuilder {
   }
 
   /**
-   * The builder's memory, for another builder; the builder must not be used afterwards. What `build` gave is a view
-   * of it: only for callers who know that nobody reads that any more.
+   * The builder's memory, for another builder; the builder must not be used afterwards. The result
+   * of `build` is a view of this buffer, so call this only when that view is no longer read.
    */
   takeBuffer(): Uint8Array {
     const bytes = this.#bytes;

@@ -45,7 +45,8 @@ export function rebaseTimestamps(
 ): Uint8Array {
   const target = new Uint8Array(payload.length + header.recordCount * RECORD_GROWTH_BYTES_MAX);
   const walker = new RecordWalker(header, payload);
-  // Records with LogAppendTime have deltas too, which nobody reads: they count from the new base as the others do.
+  // Records with LogAppendTime have unused deltas too, which count from the new base like the
+  // others.
   let at = 0;
   while (walker.next()) {
     const delta = walker.timestamp - baseTimestamp;

@@ -40,7 +40,7 @@ export const UNUSED_BITS = 0xff80;
 
 const codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
 
-/** The codec of attribute bits 0 to 2; `undefined` for the numbers nobody uses. */
+/** Returns the codec of attribute bits 0 to 2; `undefined` for unassigned numbers. */
 export function codecOf(attributes: number): CompressionCodec | undefined {
   return codecs[attributes & CODEC_MASK];
 }

@@ -41,7 +41,7 @@ async function pipe(
     }
     totalBytes += value.length;
     if (totalBytes > maxBytes) {
-      // Nobody waits for the rest; the stream is dropped with what it had still to do.
+      // The rest is not needed, so the stream is dropped with its remaining work.
       reader.cancel().catch(() => {});
       throw tooLarge(maxBytes);
     }

@@ -72,7 +72,8 @@ export class BrowserNetwork implements Network {
       };
       const fail = (error: unknown): void => {
         settle();
-        // The events of a connection that nobody has must not be missed as errors: they stay handled.
+        // An abandoned connection keeps its handlers, so that its events do not become unhandled
+        // errors.
         webSocket.onopen = () => webSocket.close();
         webSocket.onerror = () => {};
         webSocket.onclose = null;

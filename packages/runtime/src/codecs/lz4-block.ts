@@ -20,7 +20,7 @@ export interface Range {
   readonly to: number;
 }
 
-/** At most so many bytes a block of `length` bytes takes. */
+/** Returns the maximum compressed size of a block of `length` bytes. */
 export const lz4BlockBound = (length: number): number => length + Math.ceil(length / 255) + 16;
 
 /** Compresses a range of at most 64 KiB into `output` at `at`, which has `lz4BlockBound` bytes left; returns the end. */

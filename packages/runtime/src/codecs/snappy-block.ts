@@ -20,7 +20,7 @@ const SKIP_SHIFT = 5;
 /** A block may be as large as the whole input, so it is read in parts. */
 const PART_BYTES = 32 * 1024;
 
-/** At most so many bytes a block of `length` bytes takes. */
+/** Returns the maximum compressed size of a block of `length` bytes. */
 export const snappyBlockBound = (length: number): number => 32 + length + Math.ceil(length / 6);
 
 /** Compresses at most 64 KiB into `output` at `at`, which has `snappyBlockBound` bytes left; returns the end. */

@@ -1,5 +1,5 @@
-// The sequences of a zstd block (RFC 8878, sections 3.1.1.3.2 and 3.1.1.4): so many literals, then a match in what was
-// written before. Three alphabets, whose states share one bit stream.
+// The sequences of a zstd block (RFC 8878, sections 3.1.1.3.2 and 3.1.1.4): a run of literals, then
+// a match in the earlier output. Three alphabets, whose states share one bit stream.
 
 import { malformed } from "./codec-errors.js";
 import { copyMatch } from "./match-finder.js";

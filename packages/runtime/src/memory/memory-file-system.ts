@@ -1,6 +1,6 @@
-// A file system that lives in this object: nothing reaches a disk, and every operation completes at once. It
-// keeps what was written apart from what was synced, so that a test can take the difference away. Faults are
-// not its business: whoever wants a failing sync or a full disk puts that in front.
+// A file system that lives in this object: nothing reaches a disk, and every operation completes at
+// once. It keeps what was written apart from what was synced, so that a test can take the
+// difference away. It injects no faults; a wrapper adds failing syncs or a full disk.
 
 import {
   type Clock,

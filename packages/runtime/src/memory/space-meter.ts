@@ -21,7 +21,7 @@ export class SpaceMeter {
     this.take(-bytes);
   }
 
-  /** Counts anew: these are all files there are. */
+  /** Recounts the space from the sizes of all files. */
   reset(sizes: readonly number[]): void {
     this.#usedBytes = sizes.reduce((sum, size) => sum + size, 0);
   }

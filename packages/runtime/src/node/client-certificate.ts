@@ -36,7 +36,7 @@ function namesIn(certificate: X509Certificate): ClientCertificate["names"] {
   >;
   const inSubject = (field: string): readonly string[] => [subject?.[field] ?? []].flat();
   const { subjectAltName = "" } = certificate;
-  // Node puts names with unusual characters in quotes. Nobody needs them to log in.
+  // Node puts names with unusual characters in quotes. A login does not need them.
   const others = subjectAltName.includes('"') ? [] : subjectAltName.split(", ");
   const among = (kind: string): readonly string[] =>
     others.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length));

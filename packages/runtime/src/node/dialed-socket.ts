@@ -69,7 +69,7 @@ export class DialedSocket {
     }
   }
 
-  /** Whoever listens may keep what it gets. */
+  /** The listener may keep the bytes. */
   #handOn(bytes: Uint8Array): void {
     this.socket.emit("data", Buffer.from(bytes));
   }
@@ -81,7 +81,7 @@ const HEAD_END = [CR, LF, CR, LF];
 
 /** Finds the empty line behind the head of an HTTP answer, across the pieces it comes in. */
 class HeadEnd {
-  /** So many bytes of `HEAD_END` came last. */
+  /** The number of bytes of `HEAD_END` that the input ends with. */
   #matched = 0;
 
   /** How many bytes belong to the head, and whether they end it. */

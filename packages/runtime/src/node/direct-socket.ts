@@ -36,7 +36,7 @@ export class DirectSocket {
       allocate: messageMemory,
       pool,
       onMessage: (message, release) => this.#events?.onMessage(message, release),
-      // Whoever listens may keep what it gets.
+      // The listener may keep the bytes.
       onOther: (bytes) => this.socket.emit("data", Buffer.from(bytes)),
     });
     socket.once("close", () => this.drop());

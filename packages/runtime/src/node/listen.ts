@@ -17,12 +17,12 @@ import { NodeAcceptedConnection } from "./accepted-connection.js";
 import { DirectSocket } from "./direct-socket.js";
 import { sortByFirstByte } from "./first-byte.js";
 import { answerRequest, malformedRequest, refuse, toHttpRequest } from "./http-answers.js";
+import { LengthPrefixedConnection } from "./length-prefixed-connection.js";
 import { bind } from "./listen-error.js";
-import { NEWCOMERS_MAX, Newcomers } from "./newcomers.js";
 import { createScratch } from "./own-socket.js";
 import { PartialMessages, TURNS_INTERVAL_MS } from "./partial-messages.js";
+import { NEWCOMERS_MAX, PendingHandshakes } from "./pending-handshakes.js";
 import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "./real-time.js";
-import { SizedConnection } from "./sized-connection.js";
 import { KEEP_ALIVE_DELAY_MS, webSocketOptions } from "./websocket-options.js";
 import { type WebSocket, WebSocketServer } from "./ws.js";
 
@@ -57,8 +57,8 @@ class NodeListener implements Listener {
   readonly #server: Server;
   readonly #webSockets: WebSocketServer;
   readonly #partialMessages: PartialMessages;
-  readonly #connections = new Set<NodeAcceptedConnection | SizedConnection>();
-  readonly #newcomers = new Newcomers();
+  readonly #connections = new Set<NodeAcceptedConnection | LengthPrefixedConnection>();
+  readonly #handshakes = new PendingHandshakes();
   readonly #scratch = createScratch();
   readonly #pool = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
   readonly #sweep: NodeJS.Timeout;
@@ -194,7 +194,7 @@ class NodeListener implements Listener {
         onRefused: (socket, reason) => this.#report(socket, reason),
       });
     }
-    this.#server.on("connection", (socket: Socket) => this.#newcomers.add(socket));
+    this.#server.on("connection", (socket: Socket) => this.#handshakes.add(socket));
     this.#webSockets.on("wsClientError", (error, socket) => {
       this.#report(socket, error.message);
       refuse(socket, 400, error.message);
@@ -208,7 +208,7 @@ class NodeListener implements Listener {
       refuse(socket, refusal.status, refusal.reason);
       return;
     }
-    this.#newcomers.settle(request.socket);
+    this.#handshakes.settle(request.socket);
     const maxFrameBytes = frameLimitOf(this.#options.limits);
     const [scratch, pool] = [this.#scratch, this.#pool];
     const direct = DirectSocket.takeOver(socket, { maxFrameBytes, scratch, pool });
@@ -225,8 +225,8 @@ class NodeListener implements Listener {
       accepted.destroy();
       return;
     }
-    this.#newcomers.settle(accepted);
-    const connection = new SizedConnection({
+    this.#handshakes.settle(accepted);
+    const connection = new LengthPrefixedConnection({
       accepted,
       scratch: this.#scratch,
       maxFrameBytes: frameLimitOf(this.#options.limits),
@@ -254,7 +254,7 @@ class NodeListener implements Listener {
       : { status: 503, reason: "too many connections" };
   }
 
-  #forget(connection: NodeAcceptedConnection | SizedConnection): void {
+  #forget(connection: NodeAcceptedConnection | LengthPrefixedConnection): void {
     this.#connections.delete(connection);
     if (this.#connections.size === 0) {
       this.#whenEmpty();
@@ -291,7 +291,7 @@ class NodeListener implements Listener {
       connection.attach(this.#options.onConnection(connection));
       connection.startDirect(head);
     } catch (error) {
-      // Without handlers there is nobody to serve this connection, and ws's errors need a listener.
+      // Without handlers this connection cannot be served, and ws's errors need a listener.
       webSocket.on("error", () => {});
       connection.close(INTERNAL_ERROR, "internal error");
       this.#report(socket, `accepting a connection failed: ${String(error)}`);
@@ -304,7 +304,7 @@ class NodeListener implements Listener {
     try {
       this.#options.onViolation?.({ remoteAddress: address, reason });
     } catch {
-      // The log of a violation must not become the next one; there is nobody left to tell.
+      // Logging a violation must not throw another; there is no one left to report to.
     }
   }
 }

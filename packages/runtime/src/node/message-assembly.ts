@@ -96,7 +96,7 @@ export class MessageAssembly {
     return isPooled ? pool.take(bytes) : { bytes: allocate(bytes), release: undefined };
   }
 
-  /** How much to take when so many bytes of the message have come. */
+  /** Returns the memory to allocate once `comeBytes` of the message have arrived. */
   #memoryFor(comeBytes: number): number {
     const totalBytes = this.#messageBytes;
     const isSure = comeBytes >= totalBytes * (this.#options.sureShare ?? SURE_SHARE);

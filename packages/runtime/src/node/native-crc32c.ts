@@ -1,6 +1,7 @@
-// The CRC-32C of @node-rs/crc32, which uses the processor's own instruction, where somebody installed it (the server
-// and the CLI name it as an optional dependency); else the portable one. What was loaded is believed only after it
-// gave the right answers: a wrong checksum would be found by every reader, but too late.
+// The CRC-32C of @node-rs/crc32, which uses the processor's instruction, if that optional
+// dependency of the server and the CLI is installed; otherwise the portable one. What was loaded is
+// believed only after it gave the right answers: a wrong checksum would be found by every reader,
+// but too late.
 
 import { createRequire } from "node:module";
 import { crc32c as portable } from "../crc32c.js";

@@ -1,4 +1,4 @@
-// Node's clock. Timers are unref'd, except those that somebody waits for: a client that is about to try again
+// Node's clock. Timers are unref'd unless a caller waits for them: a client that is about to retry
 // must not see its process end because its only connection is gone.
 
 import type { Clock } from "../clock.js";

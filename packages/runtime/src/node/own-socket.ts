@@ -1,6 +1,6 @@
-// An accepted connection in a socket of our own, which is read without Node's streams into one buffer for all. Node offers
-// that (`onread`) only to whoever makes the socket, and a server's are made by Node; so the connection is taken out of its
-// socket and put into one made here.
+// An accepted connection in a socket of our own, which is read without Node's streams into one
+// buffer for all. Node offers that (`onread`) only to a socket's creator, and it creates a server's
+// sockets itself. So the connection is moved from its socket into one that is created here.
 
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from "node:net";
 import type { Duplex } from "node:stream";

@@ -144,7 +144,7 @@ export class PartialMessages {
     partial.isPaused = true;
   }
 
-  /** The listener's user reads again: the time for progress starts anew. */
+  /** The listener's user reads again, so the progress timeout restarts. */
   resume(partial: PartialMessage, nowMs: number): void {
     partial.isPaused = false;
     this.#excuse(partial, nowMs);
@@ -168,7 +168,7 @@ export class PartialMessages {
     }
   }
 
-  /** Decides anew who is read. Returns whether somebody still waits. */
+  /** Selects the connections to read from. Returns whether any still waits. */
   takeTurns(nowMs: number): boolean {
     if (this.#waitingCount > 0) {
       this.#arrange(nowMs);
@@ -291,7 +291,7 @@ export class PartialMessages {
     }
   }
 
-  /** The time for progress starts anew. */
+  /** Restarts the progress timeout. */
   #excuse(partial: PartialMessage, nowMs: number): void {
     partial.checkedBytes = this.#unfinished.get(partial)?.() ?? 0;
     partial.checkedMs = nowMs;

@@ -41,8 +41,8 @@ export class TlsServer {
         ...contextOf(this.#identity),
         handshakeTimeout: handshakeTimeoutMs,
         requestCert: asksClients,
-        // Nodes of the cluster and people with passwords have none. Who shows a bad one is told so by whoever serves it: TLS has no
-        // words for what to do.
+        // Nodes of the cluster and people with passwords have none. The application reports a bad
+        // certificate, because a TLS alert cannot name the remedy.
         rejectUnauthorized: false,
       },
       (socket) => {

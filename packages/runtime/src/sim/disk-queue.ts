@@ -99,7 +99,7 @@ export class DiskQueue {
 
 /** Returns what the crash made of it, for the tally. */
 function abandon(operation: QueuedOperation<unknown>, prng: Prng): "done" | "part" | "undone" {
-  // A sync that nobody saw succeed promises nothing, and reading leaves nothing.
+  // A sync whose success was not observed promises nothing, and a read leaves nothing.
   const leavesNothing = operation.kind === "sync" || operation.kind === "syncDirectory";
   if (!isMutation(operation.kind) || leavesNothing || prng.chance(0.5)) {
     return "undone";
@@ -112,7 +112,7 @@ function abandon(operation: QueuedOperation<unknown>, prng: Prng): "done" | "par
     operation.perform();
     return "done";
   } catch {
-    // It would have failed; nobody is left to hear of it.
+    // It would have failed, but its caller is gone.
     return "undone";
   }
 }

@@ -16,7 +16,7 @@ interface DriverPlatform {
 const platform = globalThis as unknown as DriverPlatform;
 const settled = Promise.resolve();
 
-/** After so many steps the real event loop gets a turn, so that test runners stay responsive. */
+/** The real event loop gets a turn after this many steps, so that test runners stay responsive. */
 const stepsPerTurn = 2048;
 
 export interface DriverHooks {

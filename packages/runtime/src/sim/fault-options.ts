@@ -26,7 +26,7 @@ export interface NetworkFaults {
   readonly maxSpikeMs: number;
   /** The connection breaks in the middle of a message: the receiver does not get it. */
   readonly resetRate: number;
-  /** From this message on nothing passes in this direction until `heal()`; nobody is told. */
+  /** From this message on, all traffic in this direction is silently dropped until `heal()`. */
   readonly blackHoleRate: number;
   /** Two random machines are separated, one way or both, for up to `maxPartitionMs`. */
   readonly partitionEveryMs: number;
@@ -99,9 +99,9 @@ export function resolveFaults(options: FaultOptions = {}): FaultModel {
 }
 
 /**
- * Swarm testing (Groce et al., ISSTA 2012): each seed enables a random subset of the faults, with random
- * strength. A run with few faults goes deep where a run with all of them never gets.
- * Disk errors are not part of it (a failed sync rightly stops a broker for good): pass them beside it.
+ * Swarm testing (Groce et al., ISSTA 2012): each seed enables a random subset of the faults, with
+ * random strength. A run with few faults goes deep where a run with all of them never gets. Disk
+ * errors are not included, because a failed sync rightly stops a broker; pass them separately.
  */
 export function swarmFaults(seed: number): FaultModel {
   const prng = Prng.fromSeed(seed).fork("swarm");

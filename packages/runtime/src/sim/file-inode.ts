@@ -24,7 +24,7 @@ type PendingOperation = PendingWrite | PendingTruncate;
 /** The least that a disk writes: what is written of a sector takes the rest of it along. */
 const sectorBytesMin = 512;
 
-/** Beyond so many unsynced bytes the kernel writes the oldest back by itself. */
+/** Beyond this many unsynced bytes the kernel writes the oldest back. */
 const writebackBytes = 64 * 1024 * 1024;
 
 /**

@@ -14,7 +14,7 @@ export interface Knock {
   readonly network: SimNetwork;
   readonly process: SimProcess;
   readonly address: Address;
-  /** Nobody waits for an answer any more. */
+  /** Returns whether the dialer has stopped waiting. */
   isOver(): boolean;
   /** In the listener's own event, when the request's head has arrived. */
   onListener(listener: SimListener): void;

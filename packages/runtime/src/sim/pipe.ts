@@ -1,5 +1,6 @@
-// One direction of a connection: what waits in the sender's process, what is on the way, what waits at the
-// receiver. In order, without loss or duplicates, as TCP; it may stand still, or end.
+// One direction of a connection: what waits in the sender's process, what is on the way, what waits
+// at the receiver. Delivery is in order, without loss or duplicates, as in TCP; it may stall or
+// end.
 
 import type { EventOwner, SimEvent } from "./event-queue.js";
 import type { Topology } from "./topology.js";
@@ -133,7 +134,7 @@ export class Pipe {
     this.retry();
   }
 
-  /** The way may be free again: what stood still is sent again. */
+  /** Resends the stalled data, because the path may be free again. */
   retry(): void {
     const count = this.#stalledCount;
     this.#stalledCount = 0;
@@ -145,7 +146,7 @@ export class Pipe {
     this.#acknowledge(0);
   }
 
-  /** The receiving process took so many bytes out of its kernel: room for more. */
+  /** Frees the `bytes` that the receiving process has read from its kernel. */
   consume(bytes: number): void {
     this.#acknowledge(bytes);
   }

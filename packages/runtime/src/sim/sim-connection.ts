@@ -47,7 +47,7 @@ export interface SimConnectionOptions {
 
 /** What the dialing end waits for. */
 export interface DialOutcome {
-  /** The handlers; undefined when nobody wants the connection any more. */
+  /** Returns the handlers; undefined when the connection is no longer wanted. */
   accepted(): ConnectionEvents | undefined;
   rejected(status: number, reason: string): void;
   broken(): void;
@@ -116,7 +116,7 @@ export class SimConnection implements Connection, AcceptedConnection {
     }
   }
 
-  /** @internal It never opened: nobody is told. */
+  /** @internal Drops a connection that never opened, without an event. */
   abandon(): void {
     this.#state = "closed";
     this.#announceClosed();
@@ -177,7 +177,7 @@ export class SimConnection implements Connection, AcceptedConnection {
     this.#finish({ code: 1006, reason: "" });
   }
 
-  /** @internal Both ends lose the connection; nobody closed it. */
+  /** @internal Breaks the connection at both ends, without a close. */
   break(problem: string): void {
     this.#out?.cut({ losesTravelling: true, isSilent: false });
     this.#finish({ code: 1006, reason: "", error: new Error(problem) });
@@ -240,7 +240,7 @@ export class SimConnection implements Connection, AcceptedConnection {
     this.#state = "open";
     const handlers = this.#dial?.accepted();
     if (handlers === undefined) {
-      // Nobody waits any more: the dial timed out or was aborted, or `attach` threw.
+      // The dial timed out or was aborted, or `attach` threw.
       this.terminate();
     } else {
       this.#handlers = handlers;

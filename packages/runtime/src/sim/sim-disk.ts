@@ -116,7 +116,7 @@ export class SimDisk {
     return this.#openFileCount;
   }
 
-  /** The disk holds so many bytes (default 1 TiB). Below what is used it is simply full. */
+  /** Sets the disk's capacity in bytes (default 1 TiB). Below what is used it is simply full. */
   setCapacity(bytes: number): void {
     this.#capacityBytes = bytes;
   }

@@ -163,8 +163,9 @@ export class Volume {
   }
 
   /**
-   * Removes a directory from the leaves up, as `rm -r` does: one change of names each. With `stopAfter` only
-   * so many of them, as when the process dies on the way. Returns the files removed.
+   * Removes a directory from the leaves up, as `rm -r` does: one change of names each. With
+   * `stopAfter` only that many are removed, as when the process dies midway. Returns the files
+   * removed.
    */
   removeDirectory(path: string, stopAfter = Number.POSITIVE_INFINITY): FileInode[] {
     const directory = this.directory(path);

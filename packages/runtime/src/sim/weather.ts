@@ -1,5 +1,5 @@
-// The faults that come by themselves and need nobody's help: partitions, pauses, clock jumps. Each is a
-// background event that plants the next; `calm` stops them.
+// The faults that occur spontaneously: partitions, pauses and clock jumps. Each is a background
+// event that plants the next; `calm` stops them.
 
 import type { Prng } from "./prng.js";
 import type { SimNetwork } from "./sim-network.js";

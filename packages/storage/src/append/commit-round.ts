@@ -19,12 +19,14 @@ import type { PendingBatch } from "../state/tail-cache.js";
 const RELATIVE_OFFSET_MAX = 2 ** 31 - 1;
 
 /**
- * Writes the oldest queued batches (up to `roundBytesMax`, within one segment) and moves the written mark.
- * Undefined when there was nothing to write, or nobody to write it for any more. `holds` gets the round's own shares in
- * the batches, which may leave the tail meanwhile: for the caller to give back when neither the write nor the extent is
- * looked at any more. `journaled`: the batches are to become durable in the commit journal, and so do new leader epochs.
- * @throws RoundRefused when the disk is full; the file was cut back to where it was, and synced. Anything else that
- *   is thrown is final.
+ * Writes the oldest queued batches (up to `roundBytesMax`, within one segment) and moves the
+ * written mark. The result is undefined when there was nothing to write, or the write is no longer
+ * needed. `holds` gets the round's own shares in the batches, which may leave the tail meanwhile:
+ * for the caller to give back when neither the write nor the extent is looked at any more.
+ * `journaled`: the batches are to become durable in the commit journal, and so do new leader
+ * epochs.
+ * @throws RoundRefused when the disk is full; the file was cut back to where it was, and synced.
+ *   Anything else that is thrown is final.
  */
 export async function writeRound(
   log: LogState,

@@ -1,6 +1,7 @@
-// Decides which logs of a data directory write and sync, how many at once, and which way: each log syncs its own file, or,
-// while more logs wait than may do that, they share the commit journal. Fair: a log that is still busy after its round
-// goes to the back of the queue. Only urgent logs wait for nobody. Knows nothing about files: a round is the log's own.
+// Decides which logs of a data directory write and sync, how many at once, and which way: each log
+// syncs its own file, or, while more logs wait than may do that, they share the commit journal.
+// Fair: a log that is still busy after its round goes to the back of the queue. Only urgent logs
+// never wait. Knows nothing about files: a round is the log's own.
 
 import type { Clock } from "@millrace/runtime";
 

@@ -42,7 +42,7 @@ export class FlushWaiters {
     }
   }
 
-  /** Whoever waits for `offset` or beyond waits in vain. */
+  /** Rejects the waiters for `offset` and beyond. */
   refuseFrom(offset: number, error: Error): void {
     const first = this.#places.findIndex((place) => place.offset >= offset);
     for (const { waiter } of first < 0 ? [] : this.#places.splice(first)) {

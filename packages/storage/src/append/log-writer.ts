@@ -155,8 +155,9 @@ export class LogWriter implements CommitTarget {
   }
 
   /**
-   * Goes offline when what changes files right now has ended; what was acknowledged is in the log's own files then. Closes
-   * those that nobody reads: to remove a log takes file handles, of which there may be none left.
+   * Goes offline when what changes files right now has ended; what was acknowledged is in the log's
+   * own files then. Closes the files without readers, because removing a log needs file handles and
+   * none may be left.
    */
   async stop(reason: string): Promise<void> {
     this.abandon(reason);
@@ -308,7 +309,7 @@ export class LogWriter implements CommitTarget {
     return isDurable;
   }
 
-  /** Takes back all that is not written: log end, producers, epochs; and refuses whoever waits for it. */
+  /** Rolls back everything unwritten (log end, producers, epochs), and rejects its waiters. */
   discardPending(error: Error): void {
     const { tail, marks, producers, epochs, services } = this.#parts;
     for (const { undo } of tail.pendingNewestFirst()) {

@@ -20,7 +20,7 @@ export interface PacerOptions {
   /** Reads and writes together; infinite: no bound. */
   readonly maxBytesPerSecond: number;
   readonly isStopped: () => boolean;
-  /** Somebody waits for the event loop. */
+  /** Returns whether other work waits for the event loop. */
   readonly isBusy: () => boolean;
 }
 

@@ -25,7 +25,7 @@ export interface CompactionQuestion {
   readonly cleanedTo: number;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** Nothing at or beyond it is decided for good: the high watermark, or the last stable offset. */
+  /** The first offset that is not final: the high watermark, or the last stable offset. */
   readonly stableOffset: number;
   /** The earliest delete horizon still to come, as far as known. */
   readonly nextHorizonMs: number | undefined;

@@ -1,7 +1,8 @@
-// SipHash-2-4 with 128 bits of output (Aumasson, Bernstein): a hash under a secret key, so that nobody who chooses record
-// keys can make two of them collide. The log cleaner believes that equal hashes mean equal keys: with n keys in a
-// pass the odds that it is wrong once are n^2 / 2^129, for three million about 10^-26. 64-bit words are pairs of 32-bit
-// halves; the result stays in four fields, so that hashing allocates nothing.
+// SipHash-2-4 with 128 bits of output (Aumasson, Bernstein). The hash has a secret key, so that a
+// producer cannot choose record keys that collide. The log cleaner believes that equal hashes mean
+// equal keys: with n keys in a pass the odds that it is wrong once are n^2 / 2^129, for three
+// million about 10^-26. 64-bit words are pairs of 32-bit halves; the result stays in four fields,
+// so that hashing allocates nothing.
 
 export class KeyHash {
   /** The result of the last `hash`, unsigned. */

@@ -208,7 +208,7 @@ async function lockDirectory(options: OpenDirectoryOptions): Promise<DirectoryLo
   }
 }
 
-/** Another start would find the same: somebody has to look. */
+/** Another start would fail the same way, so an operator must act. */
 function unusable(message: string, cause?: unknown): MillraceError {
   return new MillraceError("KAFKA_STORAGE_ERROR", message, { cause, retriable: false });
 }

@@ -1,6 +1,6 @@
-// The last space there is on a completely full disk whose reserve is gone: files that are hints. The indexes of segments
-// are built again from the log when somebody needs them, and nothing here reads Kafka's producer snapshots. Ours stay:
-// what they know of records that retention removed is nowhere else.
+// The last space there is on a completely full disk whose reserve is gone: files that are hints.
+// Segment indexes are rebuilt from the log on demand, and Kafka's producer snapshots are never
+// read. Ours stay: what they know of records that retention removed is nowhere else.
 
 import type { FileSystem } from "@millrace/runtime";
 import { removeIfPresent } from "../files/files.js";

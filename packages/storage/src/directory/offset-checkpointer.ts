@@ -1,5 +1,5 @@
-// When and how recovery points, log start offsets, the cleaner's and the committed offsets reach the disk: all logs in one file
-// each, one store at a time, and whoever asks while one runs shares the next.
+// Stores the recovery points, log start offsets, cleaner offsets and committed offsets, each in one
+// file for all logs. One store runs at a time, and callers that arrive meanwhile share the next.
 
 import type { Timer } from "@millrace/runtime";
 import { partitionDirectoryName } from "../files/segment-name.js";

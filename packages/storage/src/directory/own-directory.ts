@@ -1,5 +1,5 @@
-// Where the file system ignores case (macOS, Windows), `Orders-0` is the directory of `orders-0` too: whoever is to make
-// it must find out first.
+// On a case-insensitive file system (macOS, Windows), `Orders-0` is also the directory of
+// `orders-0`, so its creation must check first.
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";

@@ -1,6 +1,7 @@
-// Finds bit rot before somebody needs the records: verifies the sealed segments of all logs, over and over, at a low
-// rate. One slice at a time, then a rest that keeps the rate: readers and writers hardly notice. Where a pass stands is
-// remembered over restarts, by the log it has come to.
+// Finds bit rot before a consumer needs the records: verifies the sealed segments of all logs
+// continuously, at a low rate. One slice at a time, then a rest that keeps the rate: readers and
+// writers hardly notice. Where a pass stands is remembered over restarts, by the log it has come
+// to.
 
 import type { Timer } from "@millrace/runtime";
 import { readTextIfPresent, replaceFile } from "../files/files.js";

@@ -72,8 +72,9 @@ export class SpaceReserve {
   }
 
   /**
-   * Does `work`, which helps to free space; when the disk is full, gives the reserve up and does it again. When that is
-   * gone, and somebody else took its space, hints are given up. `work` must bear being done three times.
+   * Does `work`, which helps to free space; when the disk is full, gives the reserve up and does it
+   * again. When that is gone and another process took its space, rebuildable indexes are deleted.
+   * `work` must bear being done three times.
    */
   async useAll<T>(work: () => Promise<T>): Promise<T> {
     try {

@@ -9,7 +9,7 @@ import {
 } from "@millrace/runtime";
 import { TEMPORARY_SUFFIX } from "./segment-name.js";
 
-/** Up to so many bytes at once where a file is read or rewritten from end to end. */
+/** The chunk size for reading or rewriting a whole file. */
 export const CHUNK_BYTES = 1024 * 1024;
 
 /**

@@ -1,6 +1,7 @@
-// Says that a log is damaged. The broker writes it beside the log when it finds the damage, because the next start might not find it:
-// a start trusts what was synced. Or it might take the damage for a torn end, if the recovery point was lost meanwhile. The marker
-// goes when the log is repaired, and when a follower begins the log anew.
+// Says that a log is damaged. The broker writes it beside the log when it finds the damage, because
+// the next start might not find it: a start trusts what was synced. Or it might take the damage for
+// a torn end, if the recovery point was lost meanwhile. The marker is removed when the log is
+// repaired, and when a follower restarts the log.
 
 import type { FileSystem } from "@millrace/runtime";
 import { readTextIfPresent, removeIfPresent, replaceFile } from "./files.js";

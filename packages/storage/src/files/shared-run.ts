@@ -9,7 +9,10 @@ export class SharedRun {
     this.#work = work;
   }
 
-  /** Resolves when a run that began after this call is done. Whoever asks while one goes on shares the next. */
+  /**
+   * Resolves when a run that began after this call is done. Callers that arrive during a run share
+   * the next one.
+   */
   run(): Promise<void> {
     if (this.#running === undefined) {
       this.#running = this.#work().finally(() => {

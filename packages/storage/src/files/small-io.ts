@@ -8,7 +8,10 @@ import { assertWhole } from "./files.js";
 
 const BLOCKED_BY_WRITE_MS = 5;
 const BLOCKED_BY_SYNC_MS = 1;
-/** For so many times as long as the call blocked: the event loop spends a hundredth of its time on finding out. */
+/**
+ * The pool takes over for this multiple of the blocked time, so that probing costs the event loop
+ * at most a hundredth of its time.
+ */
 const POOL_TIMES = 100;
 const POOL_MS_MAX = 5_000;
 
@@ -43,7 +46,7 @@ export class SmallIo {
     assertWhole(file, sizeBytes, written);
   }
 
-  /** Syncs so many new bytes. @throws FileError */
+  /** Syncs a file that has `sizeBytes` of new data. @throws FileError */
   async sync(file: FileHandle, sizeBytes: number): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     const mayBlock =

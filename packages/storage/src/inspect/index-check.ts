@@ -1,5 +1,6 @@
-// Follows a segment's two indexes while its batches are read: what they say must be true of the batches. An index that
-// does not have its checksum is built again by whoever needs it; one that has it is believed.
+// Follows a segment's two indexes while its batches are read: what they say must be true of the
+// batches. An index with a wrong checksum is rebuilt on demand; one with the right checksum is
+// trusted.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { ScannedBatch } from "../segment/batch-scanner.js";

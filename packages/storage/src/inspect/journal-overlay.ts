@@ -61,7 +61,8 @@ export class JournalOverlay {
           overlaid.set(name, one);
         }
       }
-      // A running broker begins its files anew: what was compared then was not what the journal holds.
+      // A running broker reuses its journal files, so the comparison may have read outdated
+      // content.
       return (await areUnchanged(runtime, journals))
         ? new JournalOverlay({ journals, damages, overlaid })
         : new JournalOverlay({ journals, damages: [], overlaid: new Map() });

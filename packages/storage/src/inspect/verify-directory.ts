@@ -19,7 +19,7 @@ const LOOKS_MAX = 10;
 export interface VerifyOptions {
   /** A data directory, or a partition's in it. */
   readonly path: string;
-  /** So many bytes of log files more were read. What it throws ends the work. */
+  /** Called with the number of log bytes read since the last call. What it throws ends the work. */
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }
 

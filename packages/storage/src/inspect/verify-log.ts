@@ -58,7 +58,7 @@ export interface LogVerifierOptions {
   /** The partition's. */
   readonly directory: string;
   readonly offsets: DirectoryAtRest;
-  /** So many bytes more were read. What it throws ends the work. */
+  /** Called with the number of bytes read since the last call. What it throws ends the work. */
   readonly onProgress: (bytes: number) => void;
 }
 

@@ -157,8 +157,8 @@ export interface JournalFrameHeader {
 }
 
 /**
- * How often a frame of so many bytes is written, one behind the other, so that a lost sector, or any one flipped bit, leaves
- * it to be found.
+ * Returns how many consecutive copies a frame of this size needs to survive a lost sector or one
+ * flipped bit.
  */
 export function copiesThatSurvive(frameBytes: number): number {
   return Math.ceil(SECTOR_BYTES / frameBytes) + 2;

@@ -1,7 +1,8 @@
-// The commit journal: one append-only file that makes rounds of many logs durable with one write and one sync, when more
-// logs wait than syncs may run at once. The logs' own files are written before, without a sync; the journal syncs them
-// later, one after the other, before it begins a file anew. Two files take turns. Reading them is journal-replay.ts;
-// ADR 0007 says why it is there and what it must not break.
+// The commit journal: one append-only file that makes rounds of many logs durable with one write
+// and one sync, when more logs wait than syncs may run at once. The logs' own files are written
+// first, without a sync; the journal syncs them one by one before it reuses a file. Two files take
+// turns. Reading them is journal-replay.ts; ADR 0007 says why it is there and what it must not
+// break.
 
 import { FileError, type FileHandle } from "@millrace/runtime";
 import { assertWhole, isFileError, removeIfPresent } from "../files/files.js";
@@ -31,7 +32,9 @@ const NOTES_BYTES_MAX = 4 * JOURNAL_BODY_BYTES_MAX;
 export interface JournaledLog {
   /** The records that were appended when it was called are durable in the log's own file when it resolves. */
   land(): Promise<void>;
-  /** The leader epochs are durable when it resolves, in the log's own file or appended here anew. */
+  /**
+   * The leader epochs are durable when it resolves, in the log's own file or appended here again.
+   */
   landEpochs(): Promise<void>;
 }
 
@@ -41,7 +44,10 @@ export interface CommitJournalOptions {
   readonly io: SmallIo;
   /** The data directory. */
   readonly path: string;
-  /** Something failed for good: what is in the journal must stay there for the next start. */
+  /**
+   * Returns whether a permanent failure occurred. The journal's content must then stay for the next
+   * start.
+   */
   readonly hasFailed: () => boolean;
   readonly fail: (failure: StorageFailure) => void;
 }
@@ -218,7 +224,7 @@ export class CommitJournal {
     generation.position += frames.reduce((sum, frame) => sum + frame.length, 0);
   }
 
-  /** The generation that takes so many bytes; undefined when neither does. */
+  /** Returns the generation with space for `sizeBytes`; undefined when neither has it. */
   async #roomFor(sizeBytes: number, mustFit: boolean): Promise<Generation | undefined> {
     const halfBytes = Math.floor(this.#options.storage.journalBytes / 2);
     let generation = await this.#generation(this.#current);

@@ -33,8 +33,8 @@ export interface JournalFrame {
   readonly bodyAt: number;
   readonly bodyBytes: number;
   /**
-   * Undefined: the checksum is wrong. At the end of a file (`isTorn`) the write was interrupted, and nobody was promised
-   * anything; anywhere else it is damage.
+   * Undefined: the checksum is wrong. At the end of a file (`isTorn`) the write was interrupted and
+   * never acknowledged; anywhere else it is corruption.
    */
   readonly entries: readonly FoundEntry[] | undefined;
   readonly isTorn: boolean;

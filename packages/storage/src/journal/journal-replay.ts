@@ -110,8 +110,8 @@ async function replayLog(
 }
 
 /**
- * The log's own file may have been stored later: it knows newer ones then. Without it nobody knows whether the journal has the
- * newest, and the log reads them from its batches.
+ * The log's own file may have been stored later: it knows newer ones then. Without it the journal's
+ * epochs may be outdated, so the log reads them from its batches.
  */
 async function replayEpochs(
   fileSystem: FileSystem,

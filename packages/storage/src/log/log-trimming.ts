@@ -149,7 +149,7 @@ export async function trimBack(log: LogState, offset: number): Promise<void> {
   const stateName = segmentFileName(segment.baseOffset, INDEX_STATE_SUFFIX);
   await removeIfPresent(fileSystem, `${log.directory}/${stateName}`);
   await fileSystem.syncDirectory(log.directory);
-  // Inside, so that nobody closes the file of a sealed segment that has come to rest.
+  // The work runs inside `reading`, so that the file of an idle sealed segment stays open.
   await segment.reading(async (file) => {
     await file.truncate(indexes.logBytes);
     await file.sync();

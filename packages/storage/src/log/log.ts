@@ -41,7 +41,10 @@ export class Log {
   readonly #reader: LogReader;
   readonly #writer: LogWriter;
   #topicId: string;
-  /** The start was moved and could not be stored: whoever deletes up to it is not promised anything yet. */
+  /**
+   * True when the log start moved but could not be stored. A deletion up to it cannot be
+   * acknowledged yet.
+   */
   #isStartUnstored = false;
 
   /** @internal */

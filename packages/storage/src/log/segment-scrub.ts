@@ -1,5 +1,5 @@
-// Verifying what a log has on disk, a slice at a time: every batch of its sealed segments is read again, before
-// somebody needs it. Damage is reported like a read's.
+// Verifies a log's files in slices: every batch of its sealed segments is read before a consumer
+// needs it. Damage is reported like a read's.
 
 import type { LogDamage } from "../read/log-damage.js";
 import { SegmentDamage } from "../read/segment-reader.js";

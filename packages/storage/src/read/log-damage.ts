@@ -28,7 +28,7 @@ export class LogDamage {
   async mapped(segment: Segment): Promise<void> {
     await this.#mapping.get(segment);
     if (segment.mappedBytes !== undefined && segment.mappedBytes < segment.sizeBytes) {
-      // What was on its way to the disk when the damage was found has arrived since.
+      // Writes that were in flight when the corruption was found have completed since.
       await this.#map(segment);
     }
   }

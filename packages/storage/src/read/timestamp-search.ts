@@ -101,8 +101,9 @@ interface Search {
 }
 
 /**
- * Visits the live records with at least `minTimestamp`, until the visitor returns false. A batch whose contents cannot be
- * read (a client sent it so) counts as one record at its beginning: whoever reads from there misses nothing.
+ * Visits the live records with at least `minTimestamp`, until the visitor returns false. An
+ * unreadable batch (a client sent it so) counts as one record at its beginning, so a consumer that
+ * starts there misses nothing.
  */
 async function visitRecords(
   search: Search,

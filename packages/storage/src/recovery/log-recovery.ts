@@ -115,7 +115,8 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
     { ...options, marked: areBack ? undefined : marked },
     foundDamage,
   );
-  // A damaged log ends where it once was known to end, so that nobody reads less without noticing.
+  // A corrupt log ends where it was last known to end, so that consumers notice the missing
+  // records.
   const knownEnd = Math.max(end, options.recoveryPoint);
   const logEnd = damage === undefined ? end : knownEnd;
   const parts: LogState = {
@@ -323,8 +324,8 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
   damage ??= active.damage;
   const isBehindStart = active.segment.endOffset < (options.logStartOffset ?? 0);
   if (damage === undefined && isBehindStart) {
-    // With flush=os a power cut may take records back that were deleted before: nothing of the log is left. What its files
-    // hold would look damaged as soon as nobody knew the log start.
+    // With flush=os a power cut may take records back that were deleted before: nothing of the log
+    // is left. Its files would look corrupt if the log start were lost.
     for (const segment of [...segments, active.segment]) {
       await segment.retire();
       await segment.remove();

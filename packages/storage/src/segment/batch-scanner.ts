@@ -1,5 +1,6 @@
-// Walks over the batches of a segment file from one position to another, reading it in large chunks and skipping
-// bodies that nobody looks at. Reports where the walk ended and why; what that means is the caller's decision.
+// Walks over the batches of a segment file between two positions, reading large chunks and skipping
+// the bodies that are not needed. Reports where the walk ended and why; what that means is the
+// caller's decision.
 
 import {
   type BatchHeader,

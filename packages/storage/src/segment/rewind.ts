@@ -1,5 +1,5 @@
-// Indexes go back with their log: to an indexed batch before some offset. Whoever walks on from there need not read the whole
-// segment.
+// Indexes go back with their log: to an indexed batch before some offset. A scan from there need
+// not read the whole segment.
 
 import { isMillraceError, RECORD_BATCH_HEADER_BYTES, readBatchHeader } from "@millrace/protocol";
 import { type ReadableFile, readFully } from "../files/files.js";

@@ -1,6 +1,7 @@
-// One segment: a `.log` file of batches back to back, its indexes, and the readers that still need them. Knows
-// nothing about marks or recovery. The last segment of a log is active (its indexes stay in memory and grow), the
-// others are sealed (their indexes are loaded when somebody looks something up, and may be dropped again).
+// One segment: a `.log` file of batches back to back, its indexes, and the readers that still need
+// them. Knows nothing about marks or recovery. The last segment of a log is active: its indexes
+// stay in memory and grow. The others are sealed: their indexes are loaded for a lookup, and may be
+// dropped again.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
@@ -215,7 +216,9 @@ export class Segment {
     return indexes;
   }
 
-  /** Lets go of what can be had again: the indexes in memory, and the open file when nobody reads it. */
+  /**
+   * Releases what can be reloaded: the indexes in memory, and the open file if it has no reader.
+   */
   rest(): void {
     if (this.#isActive) {
       return;
@@ -231,8 +234,9 @@ export class Segment {
   }
 
   /**
-   * Takes the place of the indexes, before the end of the file is cut. The segment is active from now on. Resolves when
-   * nobody builds or stores other ones any more: those would describe what is about to go.
+   * Takes the place of the indexes, before the end of the file is cut. The segment is active from
+   * now on. Resolves when no other indexes are being built or stored, because those would describe
+   * the removed data.
    */
   async replaceIndexes(indexes: SegmentIndexes): Promise<void> {
     this.#isActive = true;
@@ -289,7 +293,7 @@ export class Segment {
     await this.file();
   }
 
-  /** From now on the index files are somebody else's: nothing of this segment reads or writes them any more. */
+  /** Hands the index files over: this segment no longer reads or writes them. */
   async leaveIndexFiles(): Promise<void> {
     this.#hasIndexFiles = false;
     await this.#loading?.catch(() => undefined);

@@ -154,7 +154,9 @@ class Surveyor {
     return end.problem;
   }
 
-  /** Whether the bad place and all behind it is what a power cut left of writes that nobody was promised. */
+  /**
+   * Returns whether the bad place and everything after it is a torn tail of unacknowledged writes.
+   */
   async #isTorn(next: FoundBatch | undefined): Promise<boolean> {
     const { isQuarantined, mayHaveHoles, nextSegment, recoveryPoint } = this.#options;
     if (nextSegment !== undefined || this.#offset < recoveryPoint) {

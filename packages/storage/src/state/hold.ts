@@ -1,5 +1,5 @@
-// A share in bytes whose memory is used again: while anybody has one, the bytes stay what they are. Whoever forgets
-// to give a share back only keeps that memory from being used again.
+// A share in bytes whose memory is used again: while anybody has one, the bytes stay what they are.
+// A share that is never released only keeps that memory from being reused.
 
 import type { PooledBuffer } from "@millrace/runtime";
 

@@ -84,8 +84,8 @@ export interface LogState {
   /** Written since the last producer snapshot. Counted by the rounds of the group commit, and by the replay at a start. */
   bytesSinceSnapshot: number;
   /**
-   * The log is closed or deleted, or the directory failed: a round in flight must not touch the state any more. Set by
-   * `LogWriter.abandon`, for good.
+   * The log is closed or deleted, or the directory failed: a round in flight must not touch the
+   * state any more. Set permanently by `LogWriter.abandon`.
    */
   isOffline: boolean;
   /** Why the log is quarantined. Set by `LogDamage`, together with the marker file; over when the log starts again. */

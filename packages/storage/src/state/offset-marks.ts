@@ -110,8 +110,8 @@ export class OffsetMarks {
   }
 
   /**
-   * The log is empty and begins at `offset` from now on. What is synced does not move forward: only a file at `offset`
-   * that is there for good may do that (`syncedTo`).
+   * The log is empty and begins at `offset` from now on. The synced offset does not advance; only a
+   * durable file at `offset` may do that (`syncedTo`).
    */
   startedAgain(offset: number): void {
     this.#start = offset;

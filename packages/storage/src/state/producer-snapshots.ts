@@ -19,7 +19,7 @@ import {
 import type { ProducerState } from "./producer-state.js";
 
 const SNAPSHOTS_KEPT = 2;
-/** A snapshot is due after so many bytes: the bound of what a start replays. */
+/** A snapshot is due after this many bytes, which bounds what a start replays. */
 export const SNAPSHOT_INTERVAL_BYTES = 64 * 1024 * 1024;
 
 export interface SnapshotPlace {

@@ -1,5 +1,5 @@
-// Files of removed segments, on their way out: kept for `file.delete.delay.ms` and until their last reader left. After a
-// stop in between, the next start removes them (they are named `.deleted`).
+// Files of removed segments, which are kept for `file.delete.delay.ms` and until their last reader
+// has left. After a stop in between, the next start removes them (they are named `.deleted`).
 
 import type { Timer } from "@millrace/runtime";
 import type { Segment } from "../segment/segment.js";

@@ -12,7 +12,10 @@ export interface TailBatch {
   readonly bytes: Uint8Array;
   readonly baseOffset: number;
   readonly lastOffset: number;
-  /** The tail's share in the bytes, which it gives back when it drops the batch; undefined when nobody uses their memory again. */
+  /**
+   * The tail's share in the bytes, released when it drops the batch; undefined when their memory is
+   * not pooled.
+   */
   readonly hold: Hold | undefined;
 }
 
@@ -190,7 +193,10 @@ export class LogTail {
     return this.#pending[0];
   }
 
-  /** The oldest unwritten batches, until `accept` says no. At most one call's worth is on its way to the disk. */
+  /**
+   * The oldest unwritten batches, until `accept` says no. At most one call's batches are being
+   * written at a time.
+   */
   takePending(accept: (batch: PendingBatch) => boolean): PendingBatch[] {
     const taken: PendingBatch[] = [];
     for (const batch of this.#pending) {

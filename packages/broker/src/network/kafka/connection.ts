@@ -28,7 +28,7 @@ import type { ByteBudget, ConnectionBudgets } from "../byte-budget.js";
 import { ClientFacts } from "../client-facts.js";
 import { OutputGate } from "../output-gate.js";
 import type { Peer } from "../peer.js";
-import type { Turns, Worker } from "../turns.js";
+import type { FairScheduler, Worker } from "../turns.js";
 import { type Answered, apiOfKey, isForStrangers, serve, servedApi } from "./dispatch.js";
 import type { KafkaCall } from "./handler.js";
 import { loginStep } from "./sasl.js";
@@ -54,7 +54,7 @@ export interface KafkaConnectionOptions {
   readonly connection: AcceptedConnection;
   readonly broker: BrokerServices;
   readonly budgets: ConnectionBudgets;
-  readonly turns: Turns;
+  readonly turns: FairScheduler;
   readonly logger: Logger;
   readonly credentials: Peer;
   /** While true nothing more is served. */
@@ -370,8 +370,8 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
       version: received.header.apiVersion,
       startedAtMs: received.atMs,
       records: noBytes,
-      // Nobody else uses the memory of the message: logs keep the batches as they are.
-      letGoOfRecords: undefined,
+      // The message's memory is not pooled, so logs keep the batches without a copy.
+      releaseRecords: undefined,
       letGo: (stillHeldBytes) => this.#letGo(received, stillHeldBytes),
       holdUntil: () => {},
       whenSent: (release) => {

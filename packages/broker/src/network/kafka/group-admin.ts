@@ -266,7 +266,7 @@ export const deleteGroups: KafkaHandler<"deleteGroups"> = {
 
 /**
  * The topics that the members read.
- * @throws MillraceError when nobody can tell
+ * @throws MillraceError when the topics cannot be determined
  */
 function topicsInUse(broker: BrokerServices, group: Described): ReadonlySet<string> {
   const { groupId, members, state, type } = group;

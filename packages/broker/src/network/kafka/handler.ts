@@ -8,7 +8,7 @@ import type { Call } from "../../handlers/handler.js";
 export interface KafkaCall extends Call {
   /** Of the request; its answer has the same. */
   readonly version: number;
-  /** Calls back once when nobody looks at the answer's records any more. */
+  /** Calls back once when the response's records are no longer read. */
   whenSent(release: () => void): void;
   /** Closes the connection once what was answered has left, and logs the reason. */
   disconnect(reason: string): void;

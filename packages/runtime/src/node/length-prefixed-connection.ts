@@ -30,10 +30,10 @@ export interface SizedConnectionOptions {
   readonly maxFrameBytes: number;
   readonly partialMessages: PartialMessages;
   readonly onViolation: (reason: string) => void;
-  readonly onClosed: (connection: SizedConnection) => void;
+  readonly onClosed: (connection: LengthPrefixedConnection) => void;
 }
 
-export class SizedConnection implements AcceptedConnection {
+export class LengthPrefixedConnection implements AcceptedConnection {
   readonly origin = undefined;
   readonly host: string;
   readonly remoteAddress: string;

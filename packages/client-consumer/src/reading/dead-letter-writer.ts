@@ -26,7 +26,7 @@ export interface DeadLetterOfficeOptions {
   readonly signal: AbortSignalLike;
 }
 
-export class DeadLetterOffice {
+export class DeadLetterWriter {
   readonly #options: DeadLetterOfficeOptions;
   readonly #preparation = new Contact();
 

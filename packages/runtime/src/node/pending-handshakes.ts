@@ -1,5 +1,6 @@
-// Sockets that are no connections yet: they have said nothing, are in the middle of a handshake, or ask by plain HTTP. There are seats for
-// them besides those of connections. While many come, the one that has taken longest gives up its own, so silence keeps nobody out.
+// Sockets that are no connections yet: they have said nothing, are in the middle of a handshake, or
+// ask by plain HTTP. There are seats for them besides those of connections. When the slots are
+// full, the oldest handshake is closed, so silent sockets cannot block new clients.
 
 import type { Socket } from "node:net";
 
@@ -8,7 +9,7 @@ export const NEWCOMERS_MAX = 1_000;
 /** Inside TLS it is another object, with the same peer. */
 const peerOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
 
-export class Newcomers {
+export class PendingHandshakes {
   /** In the order in which they came. */
   readonly #sockets = new Map<string, Socket>();
 

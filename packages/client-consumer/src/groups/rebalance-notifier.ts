@@ -5,7 +5,7 @@ import type { Logger } from "@millrace/runtime";
 import type { GroupConfig } from "../group-options.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
-export class AssignmentNews {
+export class RebalanceNotifier {
   readonly #config: GroupConfig;
   readonly #logger: Logger;
   /** `onAssigned` was told of them. */

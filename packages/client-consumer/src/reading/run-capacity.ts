@@ -16,7 +16,7 @@ const SLOW_SHARE = 16;
 /** Open records of one partition. What is done between them takes up to 44,000 bytes of a commit. */
 const OPEN_RECORDS_MAX = 4_000;
 
-export class RunRoom {
+export class RunCapacity {
   readonly #options: RunRoomOptions;
   readonly #progress: ReadonlyMap<PartitionState, PartitionProgress>;
   readonly #crowded = new Set<PartitionState>();
