@@ -69,7 +69,7 @@ export async function ownAuthority(options: OwnAuthorityOptions): Promise<OwnAut
   } catch (error) {
     throw new MillraceError(
       "KAFKA_STORAGE_ERROR",
-      `the broker's own authority in ${directory} cannot be used: ${String(error)}`,
+      `cannot use the broker's own certificate authority in ${directory}: ${String(error)}`,
       { cause: error },
     );
   }

@@ -209,7 +209,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--secure",
     environment: "MILLRACE_SECURE",
     description:
-      "for other machines, at once: --host 0.0.0.0 with TLS, by an authority of its own unless --tls-cert is given, and --require-login, with a first user",
+      "serve other machines: --host 0.0.0.0, --require-login with a first user, and TLS from a generated certificate authority (CA) unless --tls-cert is given",
   },
   {
     name: "tlsCert",
@@ -217,7 +217,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--tls-cert <path>",
     environment: "MILLRACE_TLS_CERT",
     description:
-      "file with this broker's certificate and those that lead to its authority (PEM): turns TLS on. A new one takes effect without a restart",
+      "file with this broker's certificate and its chain (PEM); turns TLS on, and reloads without a restart",
   },
   {
     name: "tlsKey",
@@ -232,7 +232,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--tls-client-ca <path>",
     environment: "MILLRACE_TLS_CLIENT_CA",
     description:
-      "file with authorities (PEM) whose certificates log clients in, without a password; needs TLS",
+      "file with the certificate authorities (PEM) of client certificates, for mutual TLS",
   },
   {
     name: "tlsClientCrl",
@@ -240,7 +240,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--tls-client-crl <path>",
     environment: "MILLRACE_TLS_CLIENT_CRL",
     description:
-      "file with lists of certificates that those authorities have taken back (PEM), one of each. A new one takes effect without a restart",
+      "file with a certificate revocation list (CRL, PEM) for each of those CAs; reloads without a restart",
   },
   {
     name: "tlsClientUser",
@@ -319,7 +319,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--new-admin-password",
     environment: "MILLRACE_NEW_ADMIN_PASSWORD",
     description:
-      "when nobody can log in any more: the user admin gets a new password, shown once, and may do everything",
+      "recover access: make the user admin a superuser with a new password, shown once",
   },
   {
     name: "allowInsecureListen",

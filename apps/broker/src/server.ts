@@ -279,7 +279,7 @@ function certificateLogins(options: ServerOptions): NodeConfig["certificates"] {
   if (requireTlsClient === true || (tlsClientCrl ?? tlsClientUser) !== undefined) {
     throw new MillraceError(
       "INVALID_CONFIG_VALUE",
-      "--tls-client-ca is missing: it names the authorities that sign certificates of clients",
+      "--tls-client-ca is missing: it names the certificate authorities of client certificates",
     );
   }
   return undefined;

@@ -182,7 +182,7 @@ function parseKey(text: string, path: string): KeyObject {
   } catch (error) {
     const isLocked = text.includes("ENCRYPTED");
     const problem = isLocked
-      ? "is protected by a password, which nobody can type at a start; `openssl pkey -in FILE -out NEW` writes it without one"
+      ? "is protected by a password, which the broker cannot ask for; `openssl pkey -in FILE -out NEW` writes it without one"
       : "holds no private key in PEM";
     throw invalid(`--tls-key: ${path} ${problem}`, error);
   }

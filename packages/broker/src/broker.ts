@@ -406,7 +406,7 @@ export class Broker {
     await wait(idle, "requests in flight were not answered in time");
     await listener.close(hasFailed ? 0 : CLOSE_GRACE_MS);
     await wait(groups, "changes of groups were not written in time");
-    await wait(this.#services.audit.close(), "who changed what was not written in time");
+    await wait(this.#services.audit.close(), "timed out flushing the audit log");
     await this.#options.logs.cleaner.stop();
     await this.#housekeeping.stop();
     this.#services.registration.stop();

@@ -15,16 +15,16 @@ export interface CatalogueEntry {
 
 export const groups: Readonly<Record<string, string>> = {
   topics: "create, list, describe, change and delete topics",
-  groups: "see where consumer groups are, and move them",
+  groups: "inspect consumer groups, and reset their offsets",
   transactions: "see which transactions are open, and end them",
-  dead: "look at records that could not be processed, and send them again",
-  cluster: "see the cluster as a whole, and who decides in it",
-  brokers: "list brokers, and take them out",
+  dead: "inspect and replay dead letters",
+  cluster: "inspect, start, upgrade and recover a cluster",
+  brokers: "list, drain and remove brokers",
   partitions: "move replicas, and elect leaders",
-  users: "say who may log in",
+  users: "manage users and passwords",
   tokens: "let web pages and programs in without a password",
-  acls: "say who may do what",
-  quotas: "say how much a user or client may ask for",
+  acls: "manage access control lists (ACLs)",
+  quotas: "manage quotas of users and clients",
   config: "look up what configuration keys mean, and what a broker has",
   log: "inspect and repair a data directory's files",
   bench: "measure a broker",
@@ -75,12 +75,12 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["topics", "trim"],
-    summary: "delete a partition's oldest records, for good",
+    summary: "permanently delete a partition's oldest records",
     load: async () => (await import("./commands/topics/topics-trim.js")).topicsTrimCommand,
   },
   {
     path: ["topics", "delete"],
-    summary: "delete topics and all their records, for good",
+    summary: "permanently delete topics and all their records",
     load: async () => (await import("./commands/topics/topics-delete.js")).topicsDeleteCommand,
   },
   {
@@ -95,7 +95,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["groups", "reset-offsets"],
-    summary: "move a group without members to another place",
+    summary: "reset the committed offsets of a group without members",
     load: async () =>
       (await import("./commands/groups/groups-reset-offsets.js")).groupsResetOffsetsCommand,
   },
@@ -107,7 +107,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["groups", "delete"],
-    summary: "delete a group without members, and forget how far it is",
+    summary: "delete a group without members, and its offsets",
     load: async () => (await import("./commands/groups/groups-delete.js")).groupsDeleteCommand,
   },
   {
@@ -118,13 +118,13 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["transactions", "describe"],
-    summary: "show whose a transaction is, and where readers wait for it",
+    summary: "show a transaction's owner, and the partitions that it blocks",
     load: async () =>
       (await import("./commands/transactions/transactions.js")).transactionsDescribeCommand,
   },
   {
     path: ["transactions", "abort"],
-    summary: "roll a transaction back, so that readers go on",
+    summary: "abort a transaction, which unblocks its consumers",
     load: async () =>
       (await import("./commands/transactions/transactions.js")).transactionsAbortCommand,
   },
@@ -166,7 +166,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["cluster", "health"],
-    summary: "say what is wrong and what to do; exit code 1 when something is",
+    summary: "list problems and their remedies; exit code 1 if there are any",
     load: async () => (await import("./commands/cluster/cluster-health.js")).clusterHealthCommand,
   },
   {
@@ -176,12 +176,12 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["cluster", "upgrade"],
-    summary: "let the cluster use what its new release brings, once all brokers run it",
+    summary: "raise metadata.version, once all brokers run the new release",
     load: async () => (await import("./commands/cluster/cluster-upgrade.js")).clusterUpgradeCommand,
   },
   {
     path: ["cluster", "recover"],
-    summary: "let one broker decide alone, after a majority of the voters is lost for good",
+    summary: "make one broker the only voter, after a majority of the voters is permanently lost",
     load: async () => (await import("./commands/cluster/cluster-recover.js")).clusterRecoverCommand,
   },
   {
@@ -238,22 +238,22 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["tokens", "list"],
-    summary: "list tokens: whom they act for, and when they end",
+    summary: "list tokens with their owners and expiry",
     load: async () => (await import("./commands/tokens/tokens.js")).tokensListCommand,
   },
   {
     path: ["tokens", "revoke"],
-    summary: "end a token now, and close its connections",
+    summary: "revoke a token, and close its connections",
     load: async () => (await import("./commands/tokens/tokens.js")).tokensRevokeCommand,
   },
   {
     path: ["audit"],
-    summary: "show who changed what, who logged in, and who was refused",
+    summary: "show the audit log: changes, logins and refusals",
     load: async () => (await import("./commands/audit/audit.js")).auditCommand,
   },
   {
     path: ["acls", "list"],
-    summary: "list access rules, and whether they are enforced",
+    summary: "list ACLs, and whether they are enforced",
     load: async () => (await import("./commands/acls/acls.js")).aclsListCommand,
   },
   {
@@ -263,7 +263,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["acls", "remove"],
-    summary: "delete access rules",
+    summary: "delete ACLs",
     load: async () => (await import("./commands/acls/acls.js")).aclsRemoveCommand,
   },
   {
@@ -273,7 +273,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["acls", "enforce"],
-    summary: "from now on users may only do what rules allow",
+    summary: "turn ACL enforcement on or off",
     load: async () => (await import("./commands/acls/acls.js")).aclsEnforceCommand,
   },
   {
@@ -283,12 +283,12 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["quotas", "set"],
-    summary: "slow a user or client down that asks for more of a broker",
+    summary: "set quotas for a user or client id",
     load: async () => (await import("./commands/quotas/quotas.js")).quotasSetCommand,
   },
   {
     path: ["quotas", "remove"],
-    summary: "take limits back",
+    summary: "remove quotas",
     load: async () => (await import("./commands/quotas/quotas.js")).quotasRemoveCommand,
   },
   {
@@ -313,7 +313,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["log", "repair"],
-    summary: "set damaged ranges aside, so that the partition serves again; offsets stay",
+    summary: "set corrupt ranges aside and end the quarantine; offsets stay",
     load: async () => (await import("./commands/log/log-repair.js")).logRepairCommand,
   },
   {
@@ -343,7 +343,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   },
   {
     path: ["profile", "show"],
-    summary: "show what a profile says",
+    summary: "show a profile's settings",
     load: async () => (await import("./commands/profile/profile.js")).profileShowCommand,
   },
   {

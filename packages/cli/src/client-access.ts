@@ -20,7 +20,7 @@ export function clientAccess({ defaults }: Pick<CommandContext, "defaults">): Cl
   } catch (error) {
     throw usageError(
       error instanceof Error ? error.message : String(error),
-      "--ca names the authority that signed the broker's certificate; --cert and --cert-key are the client's own.",
+      "--ca names the certificate authority that signed the broker's certificate; --cert and --cert-key are the client's own.",
     );
   }
 }

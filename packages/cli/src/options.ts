@@ -40,7 +40,7 @@ export function addJsonOption(
 function addEarlyOptions(command: Command): Command {
   return command
     .option("--profile <name>", "take defaults from this profile")
-    .option("--ca <file>", "trust this authority (PEM) for wss:// (MILLRACE_CA)")
+    .option("--ca <file>", "trust this certificate authority (PEM) (MILLRACE_CA)")
     .option(
       "--fingerprint <sha256>",
       "trust the certificate with this fingerprint, or what it signed (MILLRACE_FINGERPRINT)",

@@ -128,7 +128,7 @@ export type ClusterClientConfig = ConfigOf<typeof clusterClientOptions>;
 /** Options of kafkajs. */
 export const clusterClientHabits: Habits = {
   brokers: 'write bootstrap: "127.0.0.1:9092", or a list of addresses',
-  ssl: "write an address with wss:// in bootstrap, and name an authority of your own in tls: { ca }",
+  ssl: "write an address with wss:// in bootstrap, and name your own certificate authority in tls: { ca }",
   sasl: "write auth: { username, password } or auth: { token }",
   connectionTimeout: "write connectTimeoutMs",
   retry: "write retryBackoffMs and retryBackoffMaxMs; reconnecting never ends",

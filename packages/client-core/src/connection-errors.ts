@@ -89,7 +89,7 @@ function dialProblem(error: unknown): string {
     case "INVALID_URL":
       return "not a usable WebSocket URL";
     case "UNTRUSTED":
-      return `its certificate is not trusted (${peerText(error.message)}); name the authority that signed it, or its fingerprint: option tls, on the command line --ca or --fingerprint`;
+      return `its certificate is not trusted (${peerText(error.message)}); name the certificate authority that signed it, or its fingerprint: option tls, on the command line --ca or --fingerprint`;
     case "UNKNOWN_HOST":
       return "no address is known for this host name";
     case "UNREACHABLE":

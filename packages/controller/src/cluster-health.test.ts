@@ -107,7 +107,7 @@ describe("what is wrong with a cluster", () => {
       topics: [{ name: "t", replicationFactor: -1, partitions: [{ partition: 0, replicas: [1] }] }],
     });
     expect(problemsOf(cluster)[0]).toBe(
-      "notice: Replicas of 1 partition are on their way to other brokers (t-0): nothing to do.",
+      "notice: Replicas of 1 partition are moving to other brokers (t-0): nothing to do.",
     );
     cluster.alterIsr("t", cluster.partition("t").replicas);
     expect(problemsOf(cluster)).toEqual([

@@ -277,7 +277,7 @@ function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Clu
   );
   if (found.length > 0) {
     const advice = hasStalls ? "the failures above may hold them up" : "nothing to do";
-    const message = `Replicas of ${counted(found.length, "partition")} are on their way to other brokers (${examples(found)}): ${advice}.`;
+    const message = `Replicas of ${counted(found.length, "partition")} are moving to other brokers (${examples(found)}): ${advice}.`;
     yield { severity: "notice", message };
   }
 }

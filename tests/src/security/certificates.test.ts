@@ -150,7 +150,7 @@ describe("a certificate", () => {
     await expect(send({ ca: namesake.certificate })).rejects.toMatchObject({
       code: "SSL_AUTHENTICATION_FAILED",
       retriable: false,
-      message: expect.stringContaining("name the authority that signed it"),
+      message: expect.stringContaining("name the certificate authority"),
     });
     const { key } = client("other");
     const [cert, other] = [await file("a.pem", client("a").certificate), await file("b.key", key)];

@@ -109,7 +109,7 @@ export class Connections {
       if (refusal !== undefined) {
         const { remoteAddress } = connection;
         const fields = { remoteAddress, reason: reasonOf(refusal) };
-        this.#warnings.warn(logger, fields, "a certificate logs nobody in");
+        this.#warnings.warn(logger, fields, "a client certificate maps to no user");
       }
       connection.terminate();
       return { onMessage: () => {}, onClose: () => {} };

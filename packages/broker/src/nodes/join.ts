@@ -123,7 +123,7 @@ async function round(options: JoinOptions): Promise<Membership | Waiting> {
   }
   if (silent !== undefined) {
     return {
-      waitsFor: `${silent}. This node founds the cluster once all others have said that they have none; leave out of --join what is gone for good`,
+      waitsFor: `${silent}. This node bootstraps the cluster once all others report that they have none; remove permanently lost nodes from --join`,
     };
   }
   lobby.isFounding = true;

@@ -221,7 +221,7 @@ export class Audit implements LoginWatch {
           this.#hasTold = true;
           this.#logger.error(
             { error, events: this.#waiting.length },
-            "who changed what cannot be written at the moment; it waits in memory",
+            "cannot write the audit log; its events wait in memory",
           );
         }
         if (this.#isClosing) {

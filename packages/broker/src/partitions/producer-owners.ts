@@ -30,7 +30,7 @@ export class ProducerOwners {
     }
     const { firstProducerId, nextProducerId } = this.#controller.image;
     if (id < firstProducerId || id >= nextProducerId) {
-      return `nobody was given the id ${id}`;
+      return `the producer id ${id} was never issued`;
     }
     const owner = this.#owners.get(id);
     return owner === undefined || owner === writer

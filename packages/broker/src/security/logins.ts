@@ -188,7 +188,7 @@ export class Logins {
     const { clientCertificate: certificate, clientCertificateProblem } = security ?? {};
     if (clientCertificateProblem !== undefined) {
       throw failed(
-        `the client's certificate is not accepted (${clientCertificateProblem}): show one that is valid today, for clients, from an authority in the broker's --tls-client-ca, or none`,
+        `the client's certificate is not accepted (${clientCertificateProblem}): show one that is valid today, for clients, from a CA in the broker's --tls-client-ca, or none`,
       );
     }
     if (certificate === undefined || certificates === undefined) {

@@ -69,7 +69,7 @@ describe("the broker's side of SCRAM-SHA-256", () => {
     };
     for (const [what, message] of Object.entries(refused)) {
       const broker = exchange();
-      expect(() => broker.first(textBytes(message)), what).toThrow("no message of SCRAM");
+      expect(() => broker.first(textBytes(message)), what).toThrow("malformed or unexpected");
     }
   });
 
@@ -97,7 +97,7 @@ describe("the broker's side of SCRAM-SHA-256", () => {
     for (const [what, message] of Object.entries(malformed)) {
       const broker = exchange();
       broker.first(textBytes(first));
-      expect(() => broker.last(textBytes(message)), what).toThrow("no message of SCRAM");
+      expect(() => broker.last(textBytes(message)), what).toThrow("malformed or unexpected");
     }
     const wrong = {
       zeros: toBase64(new Uint8Array(32)),
@@ -112,13 +112,13 @@ describe("the broker's side of SCRAM-SHA-256", () => {
       expect(broker.last(textBytes(`c=biws,r=${both},p=${proof}`)), what).toBeUndefined();
     }
     const early = exchange();
-    expect(() => early.last(textBytes(last))).toThrow("no message of SCRAM");
+    expect(() => early.last(textBytes(last))).toThrow("malformed or unexpected");
   });
 
   it("refuses a whole login that is repeated: its own nonce is new each time", () => {
     const again = exchange("another-nonce-of-the-broker");
     again.first(textBytes(first));
-    expect(() => again.last(textBytes(last))).toThrow("no message of SCRAM");
+    expect(() => again.last(textBytes(last))).toThrow("malformed or unexpected");
   });
 
   it("takes no name for another that looks like it", () => {

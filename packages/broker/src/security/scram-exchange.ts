@@ -119,4 +119,4 @@ function proofOf(text: string, sizeBytes: number): Uint8Array {
 }
 
 const malformed = (): MillraceError =>
-  new MillraceError("SASL_AUTHENTICATION_FAILED", "this is no message of SCRAM that fits here");
+  new MillraceError("SASL_AUTHENTICATION_FAILED", "malformed or unexpected SCRAM message");

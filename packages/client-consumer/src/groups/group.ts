@@ -312,7 +312,7 @@ export class Group implements PartitionSource {
     } catch (error) {
       this.#options.client.runtime.logger.warn(
         { group: this.#member.groupId, ...place, error: String(error) },
-        "what the group has beyond its offset cannot be read, and is ignored",
+        "cannot decode the retry state of the committed offset; ignoring it",
       );
       return undefined;
     }

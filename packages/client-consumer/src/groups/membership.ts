@@ -13,7 +13,7 @@ import type { Member, MemberSettings, OwnedPartition } from "./member.js";
 /** An answer that is this late will not come: the connection is dead. */
 const LATE_MS = 5_000;
 const STOOD_STILL =
-  "this process stood still for longer than its session, and its partitions may have gone to others; a handler that blocks the event loop does that";
+  "this process stalled for longer than its session timeout, so other members may own its partitions; check for a handler that blocks the event loop";
 /** After a run has failed, the next one may begin this much later without losing the partitions. */
 const NEXT_READER_MS = 5_000;
 const NOBODY_READS =

@@ -108,7 +108,7 @@ function lastAdministrator(
   if (left.size === 1) {
     return failure(
       "POLICY_VIOLATION",
-      `${name} is the last user who may do everything: first let another one, by millrace acls add NAME everything`,
+      `${name} is the last superuser; add another first: millrace acls add NAME everything`,
     );
   }
   left.delete(name);

@@ -185,7 +185,7 @@ function registrationProblem(
   ) {
     return refusal(
       "DUPLICATE_BROKER_REGISTRATION",
-      `broker ${nodeId} is running at ${place}, with a copy of this data directory: stop one of the two for good`,
+      `broker ${nodeId} is running at ${place}, with a copy of this data directory: stop one of the two permanently`,
     );
   }
   return undefined;

@@ -41,7 +41,7 @@ export function createToken(
   if (unclear !== undefined) {
     return refusal(
       "INVALID_REQUEST",
-      `${unclear.operation} ${unclear.resourceType}: keys narrow what is written to topics, and nothing else; whoever may read a topic may read all of it`,
+      `${unclear.operation} ${unclear.resourceType}: a key prefix can only restrict writes to topics; reads always cover the whole topic`,
     );
   }
   if (storedVerifier(image, owner) === undefined) {

@@ -52,7 +52,7 @@ export async function learnFromSuccessors(
         wasTold = true;
         logger.error(
           { reason: reasonOf(error) },
-          "by its own disk this node decides the metadata alone, and the other brokers may know better: it waits until one of them answers. If all of them are gone for good, stop this node and run `millrace cluster recover` on its data directory",
+          "by its own disk this node decides the metadata alone, and the other brokers may know better: it waits until one of them answers. If all of them are permanently lost, stop this node and run `millrace cluster recover` on its data directory",
         );
       }
       await clock.sleep(RETRY_MS, signal);

@@ -71,7 +71,7 @@ export class RecordCheck {
       if (keyPrefixes !== undefined && !hasPrefix(reader, keyLength, keyPrefixes)) {
         throw refuse(
           "TOPIC_AUTHORIZATION_FAILED",
-          `has a record (${index}) whose key does not begin as this token's must`,
+          `has a record (${index}) whose key lacks a prefix that this token allows`,
         );
       }
       if (keyLength < 0 && requireKeys === true) {

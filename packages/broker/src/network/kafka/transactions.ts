@@ -47,7 +47,7 @@ async function coordinated<T>(
 
 function nameOf(producerId: ProducerId, epoch: number): TransactionName {
   if (!Number.isSafeInteger(producerId) || producerId < 0) {
-    throw new MillraceError("INVALID_PRODUCER_ID_MAPPING", `nobody has the id ${producerId}`);
+    throw new MillraceError("INVALID_PRODUCER_ID_MAPPING", `no producer has the id ${producerId}`);
   }
   return { producerId, epoch };
 }

@@ -172,7 +172,7 @@ async function enforceAcls(
 
 export function aclsListCommand(context: CommandContext): Command {
   const command = new Command("list")
-    .description("list access rules, and whether they are enforced")
+    .description("list ACLs, and whether they are enforced")
     .addArgument(new Argument("[user]", "only those of this user"))
     .action((principal: string | undefined, options: Options) =>
       listAcls(context, principal, options),
@@ -202,7 +202,7 @@ export function aclsAddCommand(context: CommandContext): Command {
 
 export function aclsRemoveCommand(context: CommandContext): Command {
   const command = new Command("remove")
-    .description("delete access rules")
+    .description("delete ACLs")
     .addArgument(new Argument("<user>", user))
     .addArgument(new Argument("[right...]", `${right}; without it all`))
     .option("--deny", "those that deny")
@@ -231,7 +231,7 @@ export function aclsCheckCommand(context: CommandContext): Command {
 
 export function aclsEnforceCommand(context: CommandContext): Command {
   const command = new Command("enforce")
-    .description("from now on users may only do what rules allow")
+    .description("turn ACL enforcement on or off")
     .option("--off", "every client may do everything again")
     .action((options: Options) => enforceAcls(context, options));
   addClientOptions(command, context);

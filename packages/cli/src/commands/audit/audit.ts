@@ -132,7 +132,7 @@ async function showAudit(context: CommandContext, options: AuditOptions): Promis
 
 export function auditCommand(context: CommandContext): Command {
   const command = new Command("audit")
-    .description("show who changed what, who logged in, and who was refused")
+    .description("show the audit log: changes, logins and refusals")
     .addOption(
       new Option("--from <position>", "earliest, last:N, 10m (back from now), a date")
         .argParser((text) => parseStartPosition(text))

@@ -129,7 +129,7 @@ async function showHealth(context: CommandContext, options: HealthOptions): Prom
 
 export function clusterHealthCommand(context: CommandContext): Command {
   const command = new Command("health")
-    .description("say what is wrong and what to do; exit code 1 when something is")
+    .description("list problems and their remedies; exit code 1 if there are any")
     .option("--strict", "exit with 1 also for stalled groups and open dead letters")
     .addOption(
       new Option("--brokers-only", "do not check groups and dead letters").conflicts("strict"),

@@ -66,7 +66,7 @@ export function clusterQuorumCommand(context: CommandContext): Command {
     .description("show which brokers vote on the cluster's metadata, or change them")
     .option(
       "--voters <nodes>",
-      "exactly these from now on: three or five brokers; of two brokers one",
+      "the new voters: three or five node ids, or one in a two-broker cluster",
       parseNodes,
     )
     .action((options: QuorumOptions) => showQuorum(context, options));

@@ -48,7 +48,7 @@ async function recover(
     if (!terminal.isInteractive) {
       throw usageError("This needs a confirmation.", "Add --yes to do it without being asked.");
     }
-    const question = `Are the other voters lost for good? Broker ${plan.nodeId} then decides alone; two brokers that do so make two clusters.`;
+    const question = `Are the other voters permanently lost? Broker ${plan.nodeId} becomes the only voter; doing this on two brokers splits the cluster.`;
     if (!(await confirm(context, question))) {
       terminal.note("Nothing was changed.");
       return;
@@ -70,7 +70,7 @@ async function recover(
 
 export function clusterRecoverCommand(context: CommandContext): Command {
   const command = new Command("recover")
-    .description("let one broker decide alone, after a majority of the voters is lost for good")
+    .description("make one broker the only voter, after a majority of the voters is permanently lost")
     .addArgument(new Argument("<dir>", "its data directory; the broker must be stopped"))
     .option("--apply", "do it; without this the command only shows what the broker knows")
     .option("-y, --yes", "do not ask")

@@ -45,7 +45,7 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
 
 export function clusterUpgradeCommand(context: CommandContext): Command {
   const command = new Command("upgrade")
-    .description("let the cluster use what its new release brings, once all brokers run it")
+    .description("raise metadata.version, once all brokers run the new release")
     .option("--dry-run", "only say what would change")
     .action((options: UpgradeOptions) => upgrade(context, options));
   addClientOptions(command, context);

@@ -133,7 +133,7 @@ export function checkTls(address: Address, timeoutMs: number): Promise<string> {
             })
           : new Unhealthy(
               `the certificate of ${place} is not accepted: ${error.message}`,
-              "--ca FILE names the authority that signed it, --fingerprint the certificate itself; check the name and the dates in it too.",
+              "--ca FILE names the certificate authority that signed it, --fingerprint the certificate itself; check the name and the dates in it too.",
               { cause: error },
             ),
       );

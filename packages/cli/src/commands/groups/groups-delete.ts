@@ -36,7 +36,7 @@ async function deleteGroup(
 
 export function groupsDeleteCommand(context: CommandContext): Command {
   const command = new Command("delete")
-    .description("delete a group without members, and forget how far it is")
+    .description("delete a group without members, and its offsets")
     .addArgument(new Argument("<name>", "a consumer group"))
     .option("-y, --yes", "do not ask")
     .action((name: string, options: DeleteOptions) => deleteGroup(context, name, options));

@@ -125,7 +125,7 @@ async function noteMembers(
 
 export function groupsResetOffsetsCommand(context: CommandContext): Command {
   const command = new Command("reset-offsets")
-    .description("move a group without members to another place")
+    .description("reset the committed offsets of a group without members")
     .addArgument(new Argument("<group>", "a consumer group"))
     .addOption(new Option("--to <position>", forms).argParser(parseTarget).makeOptionMandatory())
     .option("-t, --topic <name>", "only this topic (default: all that the group has read)")

@@ -139,7 +139,7 @@ async function repair(
 
 export function logRepairCommand(context: CommandContext): Command {
   const command = new Command("repair")
-    .description("set damaged ranges aside, so that the partition serves again; offsets stay")
+    .description("set corrupt ranges aside and end the quarantine; offsets stay")
     .addArgument(
       new Argument("<dir>", "the data directory; with --apply its broker must be stopped"),
     )

@@ -60,7 +60,7 @@ async function reassignPartitions(
     const done = results.flatMap((item) => (item.ok ? [item.partition] : []));
     const text = cancel
       ? `Replicas stay where they were: ${partitionsText(done.length)} of ${topic}.`
-      : `Replicas are on their way: ${partitionsText(done.length)} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
+      : `Reassignment started: ${partitionsText(done.length)} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
     terminal.out(options.json ? jsonText({ topic, partitions: done }) : text);
     await throwFirstFailure(context, client, results);
   });

@@ -82,7 +82,7 @@ async function sendAll(
     for await (const record of input.records) {
       await sender.add(record);
       if (terminal.showsProgress) {
-        progress.update(sender.acknowledged, `${formatCount(sender.inFlight)} on their way`);
+        progress.update(sender.acknowledged, `${formatCount(sender.inFlight)} in flight`);
       }
       if (sender.handedIn >= max || sender.failures.length > 0) {
         break;

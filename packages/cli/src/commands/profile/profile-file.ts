@@ -35,12 +35,12 @@ export interface ProfileFile {
 export const profileKeys: Readonly<Record<ProfileKey, string>> = {
   bootstrap: "ws://HOST:PORT of a broker",
   output: "text or json",
-  ca: "the path of a PEM file with the authority that signed the broker's certificate",
+  ca: "the path of a PEM file with the broker's certificate authority (CA)",
   cert: "the path of a PEM file with the certificate to log in with",
   certKey: "the path of its key, unless that file holds it, too",
   user: "the name of the user to log in as",
   passwordFile: "the path of a file with the user's password, which only you can read",
-  fingerprint: "the SHA-256 fingerprint of the broker's certificate or its authority's",
+  fingerprint: "the SHA-256 fingerprint of the broker's certificate or of its CA",
 };
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;

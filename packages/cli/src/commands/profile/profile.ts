@@ -184,7 +184,7 @@ export function profileListCommand(context: CommandContext): Command {
 
 export function profileShowCommand(context: CommandContext): Command {
   const command = new Command("show")
-    .description("show what a profile says")
+    .description("show a profile's settings")
     .addArgument(new Argument("[name]", "the profile (default: the one in use)"))
     .action((name: string | undefined, options: OutputOptions) =>
       showProfile(context, name, options),

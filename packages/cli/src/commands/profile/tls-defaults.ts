@@ -38,7 +38,7 @@ function trustIn({ env, option, profile }: TlsSources): TlsTrust | undefined {
   }
   const { ca, fingerprint } = named;
   return {
-    ca: ca === undefined ? undefined : readPem(ca, "CERTIFICATE", "the authority's certificate"),
+    ca: ca === undefined ? undefined : readPem(ca, "CERTIFICATE", "the CA certificate"),
     fingerprint,
   };
 }
@@ -75,6 +75,6 @@ const refusal = (message: string, cause?: unknown): CliError =>
   new CliError(message, {
     code: "TLS",
     exitCode: exitCodes.USAGE,
-    hint: "--ca names the authority that signed the broker's certificate; --cert and --cert-key are the client's own.",
+    hint: "--ca names the certificate authority that signed the broker's certificate; --cert and --cert-key are the client's own.",
     cause,
   });

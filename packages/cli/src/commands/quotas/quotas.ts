@@ -133,7 +133,7 @@ export function quotasListCommand(context: CommandContext): Command {
 export function quotasSetCommand(context: CommandContext): Command {
   const keys = `KEY=LIMIT for each broker: ${quotaKeys.join(", ")}`;
   const command = new Command("set")
-    .description("slow a user or client down that asks for more of a broker")
+    .description("set quotas for a user or client id")
     .addArgument(new Argument("<limit...>", keys).argParser(parseLimit))
     .action((limits: readonly Limit[], options: Options) =>
       alterQuota(context, Object.fromEntries(limits), options),
@@ -149,7 +149,7 @@ export function quotasSetCommand(context: CommandContext): Command {
 
 export function quotasRemoveCommand(context: CommandContext): Command {
   const command = new Command("remove")
-    .description("take limits back")
+    .description("remove quotas")
     .addArgument(
       new Argument("[key...]", "only these; without it all").argParser(
         (text: string, before: readonly QuotaKey[] | undefined) => [

@@ -67,7 +67,7 @@ function printBanner(context: CommandContext, server: RunningServer): void {
         ? []
         : [
             "",
-            "  Browsers do not trust the broker's own authority. For the dashboard and for web pages, start",
+            "  Browsers do not trust the broker's own CA. For the dashboard and for web pages, start",
             "  it with a public certificate (--tls-cert, --tls-key), or put a proxy that has one before it.",
           ]),
       "",

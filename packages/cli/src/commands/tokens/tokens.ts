@@ -130,7 +130,7 @@ export function tokensCreateCommand(context: CommandContext): Command {
 
 export function tokensListCommand(context: CommandContext): Command {
   const command = new Command("list")
-    .description("list tokens: whom they act for, and when they end")
+    .description("list tokens with their owners and expiry")
     .action((options: Options) => listTokens(context, options));
   addClientOptions(command, context);
   return addExamples(command, ["millrace tokens list"]);
@@ -138,7 +138,7 @@ export function tokensListCommand(context: CommandContext): Command {
 
 export function tokensRevokeCommand(context: CommandContext): Command {
   const command = new Command("revoke")
-    .description("end a token now, and close its connections")
+    .description("revoke a token, and close its connections")
     .argument("<id>", "the token's id, as `tokens list` shows it")
     .action((tokenId: string, options: Options) => revokeToken(context, tokenId, options));
   addClientOptions(command, context);

@@ -24,7 +24,7 @@ async function deleteTopics(
   options: DeleteOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  if (options.yes !== true && !(await confirm(context, `Delete ${names.join(", ")} for good?`))) {
+  if (options.yes !== true && !(await confirm(context, `Permanently delete ${names.join(", ")}?`))) {
     terminal.note("Nothing was deleted.");
     return;
   }
@@ -44,7 +44,7 @@ async function deleteTopics(
 
 export function topicsDeleteCommand(context: CommandContext): Command {
   const command = new Command("delete")
-    .description("delete topics and all their records, for good")
+    .description("permanently delete topics and all their records")
     .addArgument(new Argument("<name...>", "names of the topics"))
     .option("-y, --yes", "do not ask")
     .action((names: string[], options: DeleteOptions) => deleteTopics(context, names, options));

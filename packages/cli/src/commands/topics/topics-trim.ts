@@ -113,7 +113,7 @@ async function trim(context: CommandContext, topic: string, options: TrimOptions
       if (terminal.isInteractive) {
         printPlan(context, plan, { toResult: false });
       }
-      if (!(await confirm(context, `Delete ${formatCount(total)} offsets of ${topic} for good?`))) {
+      if (!(await confirm(context, `Permanently delete ${formatCount(total)} offsets of ${topic}?`))) {
         terminal.note("Nothing was deleted.");
         return;
       }
@@ -153,7 +153,7 @@ async function applyPlan(
 
 export function topicsTrimCommand(context: CommandContext): Command {
   const command = new Command("trim")
-    .description("delete a partition's oldest records, for good")
+    .description("permanently delete a partition's oldest records")
     .addArgument(new Argument("<name>", "an existing topic"))
     .requiredOption("--before <offset>", "the first offset to keep, or end", parseTrimPosition)
     .option("-p, --partition <list>", "these partitions: 0 or 0,2,5-7", parsePartitions)

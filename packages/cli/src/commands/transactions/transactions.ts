@@ -172,7 +172,7 @@ export function transactionsListCommand(context: CommandContext): Command {
 
 export function transactionsDescribeCommand(context: CommandContext): Command {
   const command = new Command("describe")
-    .description("show whose a transaction is, and where readers wait for it")
+    .description("show a transaction's owner, and the partitions that it blocks")
     .argument("<producer>", "the id of the producer, or its transactional id")
     .action((name: string, options: Options) => describeTransaction(context, name, options));
   addClientOptions(command, context);
@@ -181,7 +181,7 @@ export function transactionsDescribeCommand(context: CommandContext): Command {
 
 export function transactionsAbortCommand(context: CommandContext): Command {
   const command = new Command("abort")
-    .description("roll a transaction back, so that readers go on")
+    .description("abort a transaction, which unblocks its consumers")
     .argument("<producer>", "the id of the producer, or its transactional id")
     .action((name: string, options: Options) => abortTransaction(context, name, options));
   addClientOptions(command, context);

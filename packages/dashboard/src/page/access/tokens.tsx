@@ -55,7 +55,7 @@ export function TokensView(): JSX.Element {
       title: "Revoke this token?",
       action: "Revoke it",
       command: `millrace tokens revoke ${tokenId}`,
-      effect: `Nobody can act for ${owner} with it any more, and its connections are closed.`,
+      effect: `The token stops working for ${owner}, and its connections are closed.`,
       run: async () => {
         await admin.tokens.revoke(tokenId);
         reload();
