@@ -318,8 +318,7 @@ export const serverOptions: readonly ServerOption[] = [
     kind: "boolean",
     flag: "--new-admin-password",
     environment: "MILLRACE_NEW_ADMIN_PASSWORD",
-    description:
-      "recover access: make the user admin a superuser with a new password, shown once",
+    description: "recover access: make the user admin a superuser with a new password, shown once",
   },
   {
     name: "allowInsecureListen",

@@ -111,7 +111,9 @@ export class PendingRequest implements Costed {
       return false;
     }
     this.#holder?.givenUp(this, "abort");
-    this.fail(new MillraceError("CONNECTION_FAILED", `${this.api} was cancelled before it was sent`));
+    this.fail(
+      new MillraceError("CONNECTION_FAILED", `${this.api} was cancelled before it was sent`),
+    );
     return true;
   }
 

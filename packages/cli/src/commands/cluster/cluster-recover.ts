@@ -70,7 +70,9 @@ async function recover(
 
 export function clusterRecoverCommand(context: CommandContext): Command {
   const command = new Command("recover")
-    .description("make one broker the only voter, after a majority of the voters is permanently lost")
+    .description(
+      "make one broker the only voter, after a majority of the voters is permanently lost",
+    )
     .addArgument(new Argument("<dir>", "its data directory; the broker must be stopped"))
     .option("--apply", "do it; without this the command only shows what the broker knows")
     .option("-y, --yes", "do not ask")

@@ -24,7 +24,10 @@ async function deleteTopics(
   options: DeleteOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  if (options.yes !== true && !(await confirm(context, `Permanently delete ${names.join(", ")}?`))) {
+  if (
+    options.yes !== true &&
+    !(await confirm(context, `Permanently delete ${names.join(", ")}?`))
+  ) {
     terminal.note("Nothing was deleted.");
     return;
   }

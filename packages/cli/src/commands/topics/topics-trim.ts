@@ -113,7 +113,9 @@ async function trim(context: CommandContext, topic: string, options: TrimOptions
       if (terminal.isInteractive) {
         printPlan(context, plan, { toResult: false });
       }
-      if (!(await confirm(context, `Permanently delete ${formatCount(total)} offsets of ${topic}?`))) {
+      if (
+        !(await confirm(context, `Permanently delete ${formatCount(total)} offsets of ${topic}?`))
+      ) {
         terminal.note("Nothing was deleted.");
         return;
       }
