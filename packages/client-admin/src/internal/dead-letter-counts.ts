@@ -31,6 +31,8 @@ export class DeadLetterCounter {
   readonly #sources: WorkSources;
   /** Whether a topic's first record is a dead letter, by topic id. */
   readonly #verdicts = new Map<string, boolean>();
+  /** The last count by topic id. It holds until the offsets or the marks change. */
+  readonly #counts = new Map<string, { readonly version: string; readonly open: number }>();
 
   constructor(sources: WorkSources) {
     this.#sources = sources;
@@ -100,8 +102,14 @@ export class DeadLetterCounter {
       0,
     );
     const isUpperBound = unmarked > READ_LETTERS_MAX;
+    if (isUpperBound || unmarked === 0) {
+      return [{ topic, open: unmarked, isUpperBound, failure: null }];
+    }
+    const version = JSON.stringify([ranges, marks]);
+    const last = this.#counts.get(topicId);
     const open =
-      isUpperBound || unmarked === 0 ? unmarked : await probe.countOpenLetters(topic, signal);
+      last?.version === version ? last.open : await probe.countOpenLetters(topic, signal);
+    this.#counts.set(topicId, { version, open });
     return [{ topic, open, isUpperBound, failure: null }];
   }
 

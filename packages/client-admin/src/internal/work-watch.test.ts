@@ -13,6 +13,7 @@ function setUp(change = {}) {
     committedAtMs: 9 * HOUR,
     recordAtMs: (9 * HOUR) as number | null,
     end: 10,
+    reads: 0,
     failure: undefined as Error | undefined,
     ...change,
   };
@@ -35,14 +36,16 @@ function setUp(change = {}) {
       ],
     },
     probe: {
-      firstRecords: async (ranges: { topic: string }[]) =>
-        new Map(
-          ranges.map(({ topic }) => [
-            `${topic}-0`,
-            state.recordAtMs && { timestamp: state.recordAtMs, isDeadLetter: topic === "failed" },
-          ]),
-        ),
-      countOpenLetters: async () => 7,
+      firstRecords: async (ranges: { topic: string }[]) => {
+        state.reads += ranges.length;
+        const factsOf = (topic: string) =>
+          state.recordAtMs && { timestamp: state.recordAtMs, isDeadLetter: topic === "failed" };
+        return new Map(ranges.map(({ topic }) => [`${topic}-0`, factsOf(topic)]));
+      },
+      countOpenLetters: async () => {
+        state.reads += 1;
+        return 7;
+      },
     },
   } as unknown as WorkWatchOptions);
   const read = (memberCount: number, names: string[] = []) =>
@@ -129,4 +132,15 @@ test("the figures show the fullest disk, and leave out internal topics and group
     partitionCount: 3,
     groupCount: 1,
   });
+});
+
+test("a second reading fetches records only where something changed", async () => {
+  const { read, state } = setUp();
+  const first = await read(1, ["failed"]);
+  state.reads = 0;
+  expect(await read(1, ["failed"])).toEqual(first);
+  expect(state.reads).toBe(0);
+  state.end += 1;
+  await read(1, ["failed"]);
+  expect(state.reads).toBe(1);
 });

@@ -6,6 +6,7 @@ import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { ClusterTraffic } from "../cluster-watch.js";
 import type { GroupStats } from "../stats.js";
+import { cachingProbe } from "./caching-probe.js";
 import { userGroups } from "./cluster-figures.js";
 import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";
 import {
@@ -56,7 +57,7 @@ export class WorkWatch {
   #checks = new Map<string, GroupCheck>();
 
   constructor(options: WorkWatchOptions) {
-    this.#options = options;
+    this.#options = { ...options, probe: cachingProbe(options.probe, options.clock) };
     this.#deadLetters = new DeadLetterCounter(options);
   }
 

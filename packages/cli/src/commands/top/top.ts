@@ -10,7 +10,7 @@ import {
   type ClientOptions,
   type OutputOptions,
 } from "../../options.js";
-import { parsePositiveCount } from "../../parse.js";
+import { parseSeconds } from "../../parse.js";
 import { FullScreen } from "../../terminal/full-screen.js";
 import { jsonText } from "../../terminal/json.js";
 import { workWatchOf } from "../groups/work-watch.js";
@@ -191,7 +191,7 @@ export function topCommand(context: CommandContext): Command {
   const command = new Command("top")
     .description("watch topics, groups and clients at work")
     .option("--once", "print one picture and end; so does a pipe")
-    .option("--interval <seconds>", "between two pictures", parsePositiveCount, 1)
+    .option("--interval <seconds>", "between two pictures: 2, 500ms, 1m", parseSeconds, 1)
     .action((options: TopOptions) => top(context, options));
   addClientOptions(command, context);
   return addExamples(command, [

@@ -11,4 +11,4 @@ export {
   trafficProblems,
   type WorkProblem,
 } from "@millrace/client-admin/internal";
-export { encodeRecordLine, jsonBytes, parseDuration } from "@millrace/client-core/internal";
+export { encodeRecordLine, jsonBytes, plainSetting } from "@millrace/client-core/internal";

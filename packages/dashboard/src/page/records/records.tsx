@@ -241,7 +241,7 @@ function Progress({
     <>
       <p role="status">
         {count(found.length)} shown, {coverageOf(search)}
-        {readBytes > 1_000_000 ? `, ${bytes(readBytes)}` : ""}
+        {readBytes > 1_000_000 ? `; ${bytes(readBytes)} read` : ""}
       </p>
       {status === "reading" ? (
         <>

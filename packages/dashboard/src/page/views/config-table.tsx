@@ -6,7 +6,7 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { bytes, duration } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { parseDuration } from "../data/shared.js";
+import { plainSetting } from "../data/shared.js";
 import { Button, notify, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { Command } from "./command.js";
@@ -112,9 +112,7 @@ function EditSetting({
     notify(`${entry.key} is changed.`);
   };
   const save = async (): Promise<void> => {
-    const hasUnit = entry.key.endsWith(".ms") && /\d\s*[a-z]/i.test(value);
-    const sent = hasUnit ? String(parseDuration(value)) : value;
-    await admin.alterConfig(resource, { set: { [entry.key]: sent } });
+    await admin.alterConfig(resource, { set: { [entry.key]: plainSetting(entry.key, value) } });
     done();
   };
   const reset = async (): Promise<void> => {
