@@ -83,8 +83,8 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
     return error === undefined ? <Waiting /> : <Problem error={error} />;
   }
   const rows = lags.data ?? [];
-  const lagError =
-    lags.error === undefined ? undefined : `Could not read the lag: ${reason(lags.error)}`;
+  const failure = lags.error === undefined ? (health?.failure ?? null) : reason(lags.error);
+  const lagError = failure === null ? undefined : `Could not read the lag: ${failure}`;
   const lag = rows.reduce((sum, row) => sum + row.lag, 0);
   const close = (): void => setDialog(undefined);
   return (
@@ -114,12 +114,18 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
       </div>
       <Problem error={error ?? lagError} />
       <LagChart groups={health === undefined ? [] : [health]} />
-      <Table
-        label="Offsets and lag"
-        columns={columns}
-        rows={rows}
-        keyOf={({ partition, topic }) => `${topic}-${partition}`}
-      />
+      {lags.data === undefined ? (
+        failure === null ? (
+          <Waiting />
+        ) : null
+      ) : (
+        <Table
+          label="Offsets and lag"
+          columns={columns}
+          rows={rows}
+          keyOf={({ partition, topic }) => `${topic}-${partition}`}
+        />
+      )}
       <h2>Members</h2>
       {group.members.length === 0 ? (
         <p class="quiet">None at the moment. The group keeps its committed offsets.</p>
