@@ -35,19 +35,19 @@ const OTHERS = "";
 type Rate = "producer_byte_rate" | "consumer_byte_rate" | "request_percentage";
 
 /** Who shares a limit: empty texts stand for any. */
-interface QuotaClient {
+interface QuotaScope {
   readonly user: string;
   readonly clientId: string;
 }
 
 /** One limit of a user or client. The more it uses at once, the further in the future is the time that it has paid for. */
 class Meter {
-  readonly sharers: QuotaClient;
+  readonly scope: QuotaScope;
   readonly perSecond: number;
   #paidUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(sharers: QuotaClient, perSecond: number) {
-    this.sharers = sharers;
+  constructor(scope: QuotaScope, perSecond: number) {
+    this.scope = scope;
     this.perSecond = perSecond;
   }
 
@@ -81,7 +81,7 @@ export interface WaitLimit {
 /** What limits one client; undefined: nothing. */
 export type Allowance = { readonly [R in Rate]: Meter | undefined } & {
   /** What each of its connections may write and read in a second. */
-  readonly each: (QuotaClient & { readonly limit: number }) | undefined;
+  readonly each: (QuotaScope & { readonly limit: number }) | undefined;
 };
 
 const unlimited: Allowance = {
@@ -128,7 +128,7 @@ class QuotaTable {
     key: QuotaKey,
     user: string,
     clientId: string,
-  ): (QuotaClient & { limit: number }) | undefined {
+  ): (QuotaScope & { limit: number }) | undefined {
     for (const ofUser of [user, EACH, null]) {
       for (const ofClient of [clientId, EACH, null]) {
         const limit = this.#limits.get(textOf(ofUser, ofClient))?.[key];
@@ -199,7 +199,7 @@ export class Quotas {
   #table: QuotaTable | undefined;
   #isClosed = false;
   /** How long clients had to wait, by who shares the limit. */
-  readonly waits = new Map<string, QuotaClient & { ms: number }>([
+  readonly waits = new Map<string, QuotaScope & { ms: number }>([
     [OTHERS, { user: "", clientId: "", ms: 0 }],
   ]);
 
@@ -265,14 +265,14 @@ export class Quotas {
       return undefined;
     }
     const neededMs = longest.waitMs(nowMs) - mayOweMs;
-    const { sharers } = longest;
+    const { scope } = longest;
     return new Promise((resolve) => {
       const end = (): void => {
         this.#waiting.get(end)?.cancel();
         this.#waiting.delete(end);
         leave?.();
         const waitedMs = this.#clock.monotonicMs() - nowMs;
-        this.#note(sharers, waitedMs);
+        this.#note(scope, waitedMs);
         resolve(waitedMs >= neededMs);
       };
       this.#waiting.set(end, this.#clock.setTimer(Math.min(neededMs, maxMs), end));
@@ -345,11 +345,11 @@ export class Quotas {
     return this.#table;
   }
 
-  #note(sharers: QuotaClient, ms: number): void {
-    const name = textOf(sharers.user, sharers.clientId);
+  #note(scope: QuotaScope, ms: number): void {
+    const name = textOf(scope.user, scope.clientId);
     const isFull = this.waits.size > LABELS_MAX && !this.waits.has(name);
     const key = isFull ? OTHERS : name;
-    const entry = this.waits.get(key) ?? { ...sharers, ms: 0 };
+    const entry = this.waits.get(key) ?? { ...scope, ms: 0 };
     entry.ms += ms;
     this.waits.set(key, entry);
   }
