@@ -337,7 +337,11 @@ export class Log {
         bearsExhaustion: true,
       });
     } catch (error) {
-      this.#isStartUnstored ||= marks.start !== before;
+      if (marks.start !== before) {
+        // Readers and replicas see the new start already, although it is not stored.
+        this.#isStartUnstored = true;
+        this.#writer.notify();
+      }
       throw error;
     }
   }
