@@ -151,7 +151,9 @@ describe("millrace dead", () => {
     await work("refunds", "refunds", { count: 3, handler: fail, deadLetter: topic });
     const drop = async (...filter: readonly string[]) =>
       (await run("dead", "drop", topic, ...filter, "--yes")).stdout;
-    expect(await drop("--since", "2999-01-01")).toBe("Dropped 0 records.\n");
+    const none = await run("dead", "drop", topic, "--since", "2999-01-01", "--yes");
+    expect(none.stdout).toBe("Dropped 0 records.\n");
+    expect(none.stderr).toContain("2999-01-01");
     expect(await drop("--key", "2")).toBe("Dropped 1 record.\n");
     const left = (await json("dead", "list", topic, "--records")) as { readonly key: string }[];
     expect(left.map(({ key }) => key)).toEqual(["1", "3"]);

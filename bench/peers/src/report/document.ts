@@ -56,10 +56,15 @@ function targetTable(targets: readonly Target[]): string {
 
 const targetText = `What Millrace set itself, computed from this run. A ratio to a peer is one of medians. A ratio to the disk or the socket by
 themselves is taken in each round against slices right before and right after that very load, because a virtual disk changes its
-speed by the second; the figures are [below](#the-machine-by-itself). \`diskRatio\` is that of four parts of load, each between two slices
+speed by the second; the figures are in docs/benchmarks.md. \`diskRatio\` is that of four parts of load, each between two slices
 of the disk (1 MiB appends, each with \`fdatasync\`), as \`millrace bench produce\` has it. *Back to back* is how the targets are worded and judged;
 a disk that is asked as seldom as the load asks may be slower or quicker, so that is beside it.
 `;
+
+/** Returns the project's own speed targets beside the results, for the terminal. */
+export function targetsText(results: Results): string {
+  return `${targetText}\n${targetTable(targetsOf(results))}`;
+}
 
 function plotImage(plots: readonly PlotLink[], name: string): string {
   const plot = plots.find((one) => one.name === name);
@@ -173,7 +178,6 @@ export function documentOf(
 ): string {
   const sections: readonly Section[] = [
     ["Where a peer is ahead", aheadText(results)],
-    ["Targets", targetText, targetTable(targetsOf(results))],
     ["How it is measured", methodText],
     [
       "The machine by itself",

@@ -61,7 +61,10 @@ export const figures = {
     serverPeakBytes === undefined ? undefined : serverPeakBytes / 1e6,
   connectionMegabytes: ({ answer }) => {
     const memory = answer?.connectionMemory;
-    return memory === undefined ? undefined : (memory.idleBytes - memory.beforeBytes) / 1e6;
+    // A server that shrank ran a garbage collection, which hides what the connections cost.
+    return memory === undefined || memory.idleBytes < memory.beforeBytes
+      ? undefined
+      : (memory.idleBytes - memory.beforeBytes) / 1e6;
   },
   /** The median of the parts. */
   diskRatio: ({ answer }) => spread((answer?.diskParts ?? []).map(partRatio))?.median,

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import type { Phase } from "../job.js";
 import { emptyResults, type Measurement, type Results, record } from "../results.js";
 import { aheadText, leadsOf } from "./ahead.js";
-import { documentOf } from "./document.js";
+import { documentOf, targetsText } from "./document.js";
 import { allSeries, figureOf, figures } from "./figures.js";
 import { cell, number, table, winner } from "./tables.js";
 import { targetsOf } from "./targets.js";
@@ -242,9 +242,7 @@ describe("targets", () => {
     expect(verdict(results, "back to back")).toMatchObject({ figure: 6, passes: false });
     const paced = verdict(results, "one every millisecond");
     expect(paced).toMatchObject({ figure: 3, isInformation: true });
-    expect(documentOf(results, { plots: [], resultFile: "x" })).toMatch(
-      /one every millisecond.*\| 3 \| for information \|/,
-    );
+    expect(targetsText(results)).toMatch(/one every millisecond.*\| 3 \| for information \|/);
   });
 
   it("hold an idle topic against two round trips and two appends", () => {

@@ -76,7 +76,8 @@ function gapOf(results: Results, row: Row, column: Column): Gap {
       one.workload === column.workload,
   );
   if (measured.some(({ answer }) => answer !== undefined)) {
-    return { mark: "*short*", reason: `over in less than ${SECONDS_MIN} s, which says nothing` };
+    const reason = `not measurable: over in less than ${SECONDS_MIN} s, or the memory shrank meanwhile`;
+    return { mark: "*short*", reason };
   }
   return measured.length > 0
     ? { mark: "*failed*", reason: "see [what is missing](#what-is-missing)" }

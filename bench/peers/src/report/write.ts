@@ -1,10 +1,10 @@
-// Writes docs/benchmarks.md and its plots from a file of results.
+// Writes docs/benchmarks.md and its plots from a file of results, and prints the targets.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { checkout } from "../places.js";
 import { loadResults } from "../results.js";
-import { documentOf, type PlotLink } from "./document.js";
+import { documentOf, type PlotLink, targetsText } from "./document.js";
 
 interface DrawnPlot extends PlotLink {
   readonly svg: string;
@@ -28,5 +28,6 @@ export async function writeReport(file: string): Promise<void> {
   }
   const resultFile = relative(checkout, file);
   writeFileSync(join(docs, "benchmarks.md"), documentOf(results, { plots, resultFile }));
+  process.stdout.write(targetsText(results));
   process.stderr.write(`docs/benchmarks.md and ${plots.length} plots are written\n`);
 }

@@ -7,6 +7,8 @@ export interface GroupLag
   extends Pick<GroupOverview, "groupId" | "state" | "memberCount" | "epoch"> {
   /** By topic, over its partitions; those without a replica here are left out. */
   readonly topics: readonly { readonly topic: string; readonly records: number }[];
+  /** The number of partitions that were left out. */
+  readonly omittedPartitions: number;
 }
 
 export type FindPartition = (topicId: string, partition: number) => Partition | undefined;
@@ -24,12 +26,15 @@ export function openRecords(
 export function lagOf(group: GroupOverview, find: FindPartition): GroupLag {
   const { epoch, groupId, memberCount, state } = group;
   const topics: { topic: string; records: number }[] = [];
+  let omittedPartitions = 0;
   for (const [topicId, offsets] of group.offsets) {
     let records = 0;
     let topic: string | undefined;
     for (const [number, { offset }] of offsets) {
       const partition = find(topicId, number);
-      if (partition !== undefined) {
+      if (partition === undefined) {
+        omittedPartitions += 1;
+      } else {
         topic = partition.topic;
         records += openRecords(partition, offset).count;
       }
@@ -38,5 +43,5 @@ export function lagOf(group: GroupOverview, find: FindPartition): GroupLag {
       topics.push({ topic, records });
     }
   }
-  return { groupId, state, memberCount, epoch, topics };
+  return { groupId, state, memberCount, epoch, topics, omittedPartitions };
 }

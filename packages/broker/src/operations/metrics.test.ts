@@ -41,6 +41,7 @@ test("every metric of the catalogue is there from the start, each with its help 
     const needMore = [
       "group_members",
       "group_rebalances_total",
+      "group_lag_omitted_partitions",
       "group_lag_records",
       "group_lag_seconds",
     ];

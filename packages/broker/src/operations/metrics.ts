@@ -18,6 +18,8 @@ export interface GroupFigures {
   readonly state: string;
   readonly memberCount: number;
   readonly epoch: number;
+  /** Partitions that `topics` does not cover, because this node has no replica of them. */
+  readonly omittedPartitions?: number;
   readonly topics: readonly {
     readonly topic: string;
     readonly records: number;
@@ -200,6 +202,9 @@ function addGroups(text: MetricsText, groups: Iterable<GroupFigures>): void {
   }
   for (const { epoch, groupId: group } of all) {
     text.add("millrace_group_rebalances_total", epoch, { group });
+  }
+  for (const { groupId: group, omittedPartitions = 0 } of all) {
+    text.add("millrace_group_lag_omitted_partitions", omittedPartitions, { group });
   }
   const lags = all.flatMap(({ groupId: group, topics }) =>
     topics.map(({ ageMs, records, topic }) => ({ labels: { group, topic }, ageMs, records })),

@@ -12,7 +12,13 @@ import {
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
-import { addFilterOptions, type LetterFilter, matches, readLetters } from "./letter-filter.js";
+import {
+  addFilterOptions,
+  type LetterFilter,
+  matches,
+  noteSince,
+  readLetters,
+} from "./letter-filter.js";
 
 interface DropOptions extends ClientOptions, OutputOptions, LetterFilter {
   readonly yes?: boolean;
@@ -22,6 +28,7 @@ async function drop(context: CommandContext, topic: string, options: DropOptions
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
     const letters = await readLetters(client, topic, signal);
+    noteSince(context, options);
     const chosen = letters.open.filter((letter) => matches(letter, options));
     const question = `Drop ${counted(chosen.length, "record")} of ${topic}?`;
     if (chosen.length > 0 && options.yes !== true && !(await confirm(context, question))) {

@@ -19,7 +19,13 @@ import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted, formatCount } from "../../terminal/numbers.js";
 import { Progress } from "../../terminal/progress.js";
-import { addFilterOptions, type LetterFilter, matches, readLetters } from "./letter-filter.js";
+import {
+  addFilterOptions,
+  type LetterFilter,
+  matches,
+  noteSince,
+  readLetters,
+} from "./letter-filter.js";
 
 interface ReplayOptions extends ClientOptions, OutputOptions, LetterFilter {
   readonly to?: string;
@@ -112,6 +118,7 @@ async function replay(
   const { signal, terminal } = context;
   await withClient(context, options, async (client) => {
     const letters = await readLetters(client, topic, signal);
+    noteSince(context, options);
     const chosen = letters.open.filter((letter) => matches(letter, options));
     const topics = [...new Set(chosen.map((letter) => topicFor(letter, options)))];
     letters.checkFinish(chosen);

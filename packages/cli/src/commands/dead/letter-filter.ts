@@ -2,8 +2,11 @@
 
 import { DeadLetterTopic, type FailedRecord, kindOfFailure } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
+import { formatMoment } from "@millrace/client-core/internal";
 import { type Command, InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import type { OutputOptions } from "../../options.js";
 import { parseStartPosition, type StartPosition } from "../../parse.js";
 
 export interface LetterFilter {
@@ -31,6 +34,16 @@ function parseSince(text: string): number {
     return position.timestamp;
   }
   throw new InvalidArgumentError("Expected a time: 10m (back from now), or a date.");
+}
+
+/** Shows the moment that `--since` was understood as. */
+export function noteSince(
+  { terminal }: CommandContext,
+  { json, since }: LetterFilter & OutputOptions,
+): void {
+  if (since !== undefined && !json) {
+    terminal.note(`Only letters since ${formatMoment(since)}.`);
+  }
 }
 
 export function matches(letter: FailedRecord, { cause, group, key, since }: LetterFilter): boolean {
