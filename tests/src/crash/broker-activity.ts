@@ -57,8 +57,9 @@ const SCRUB_REST_MS = 3_000_000;
 /** Preloaded by a broker, makes it verify sealed segments all the time. */
 export function hurriedScrubbing(): Record<string, string> {
   const script = `
-    const start = globalThis.setTimeout;
-    globalThis.setTimeout = (callback, delayMs, ...rest) => {
+    import timers from "node:timers";
+    const start = timers.setTimeout;
+    timers.setTimeout = (callback, delayMs, ...rest) => {
       const isScrub = delayMs === ${SCRUB_START_MS} || delayMs > ${SCRUB_REST_MS};
       return start(callback, isScrub ? 10 : delayMs, ...rest);
     };`;
