@@ -3,6 +3,7 @@
 import { createTestCluster } from "@millrace/testing";
 import type { AclRule, Admin } from "millrace";
 import { expect, it } from "vitest";
+import { millrace } from "../cli/millrace.js";
 
 const parts = ["users", "tokens", "acls", "quotas", "transactions", "quorum"] as const;
 
@@ -129,7 +130,8 @@ it("answers every admin call after the controller is killed", async () => {
 });
 
 it("reports a group's lag while one of its partitions has no leader", async () => {
-  await using cluster = await createTestCluster();
+  const config = { "controlled.shutdown.timeout.ms": "0" };
+  await using cluster = await createTestCluster({ config });
   const client = cluster.client();
   const admin = client.admin({ timeoutMs: 30_000 });
   await admin.createTopic("t", { partitions: 3, replicationFactor: 1 });
@@ -149,4 +151,7 @@ it("reports a group's lag while one of its partitions has no leader", async () =
     online,
   ]);
   await refused(admin.groupLag("g", { timeoutMs: 1_000 }), "LEADER_NOT_AVAILABLE");
+  const describe = ["groups", "describe", "g", "-b", cluster.urls.join()];
+  expect((await millrace(describe)).stdout).toMatch(/at least 2 records.*offline/s);
+  expect(JSON.parse((await millrace([...describe, "--json"])).stdout)).toMatchObject({ lag: null });
 });

@@ -4,7 +4,8 @@ import { createTestCluster } from "@millrace/testing";
 import { expect, it } from "vitest";
 
 it("trims a replicated topic while all disks are full", async () => {
-  await using cluster = await createTestCluster({ topics: ["t"] });
+  const config = { "controlled.shutdown.timeout.ms": "0" };
+  await using cluster = await createTestCluster({ topics: ["t"], config });
   const client = cluster.client();
   await client.producer().send([..."abcde"].map((value) => ({ topic: "t", value })));
   await cluster.inSync("t");

@@ -1,6 +1,6 @@
 // The lag of a consumer group in records and in time, and whether the group has stalled.
 
-import { isMillraceError } from "@millrace/protocol";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { GroupLag } from "../group-progress.js";
 import type { GroupListing } from "../groups.js";
@@ -53,7 +53,7 @@ async function measure(
   groupId: string,
   { nowMs, signal, withAgeLimit }: LagOptions,
 ): Promise<Measured> {
-  const lags = await admin.groupLag(groupId, { signal });
+  const lags = await admin.groupLag(groupId, { signal, allowOffline: true });
   const waiting = lags
     .filter(({ lag }) => lag > 0)
     .map(({ endOffset: end, lag, partition, topic }) => ({
@@ -105,6 +105,10 @@ export class GroupCheck {
       measure(this.#sources, groupId, options),
       this.#sources.admin.listGroupOffsets(groupId, { signal }),
     ]);
+    const offline = rows.find(({ isOffline }) => isOffline);
+    if (offline !== undefined) {
+      throw new MillraceError("LEADER_NOT_AVAILABLE", `${nameOf(offline)} has no leader`);
+    }
     if (commits.some((each) => each.offset > (this.#committed.get(nameOf(each)) ?? each.offset))) {
       this.#advancedAtMs = nowMs;
     }

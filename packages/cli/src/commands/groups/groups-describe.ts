@@ -31,8 +31,12 @@ function lagColumns(
     { title: "Topic", value: (row) => row.topic, isFlexible: true },
     { title: "Partition", value: (row) => String(row.partition), align: "right" },
     { title: "CommittedOffset", value: (row) => offset(row.committedOffset), align: "right" },
-    { title: "EndOffset", value: (row) => String(row.endOffset), align: "right" },
-    { title: "Lag", value: (row) => formatCount(row.lag), align: "right" },
+    {
+      title: "EndOffset",
+      value: (row) => (row.isOffline ? "offline" : String(row.endOffset)),
+      align: "right",
+    },
+    { title: "Lag", value: (row) => (row.isOffline ? "-" : formatCount(row.lag)), align: "right" },
     {
       title: "Behind",
       value: (row) => (row.lagMs === null ? "-" : formatMs(row.lagMs)),
@@ -79,11 +83,12 @@ function print(
   const total = rows.reduce((sum, { lag }) => sum + lag, 0);
   const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
   const behind = ages.length === 0 ? "" : `, up to ${formatMs(Math.max(...ages))} behind`;
+  const bound = rows.some(({ isOffline }) => isOffline) ? "at least " : "";
   const head = [
     cell("Group", escapeControls(group.groupId)),
     cell("State", escapeControls(group.state)),
     cell("Members", String(group.members.length)),
-    cell("Lag", `${counted(total, "record")}${behind}`),
+    cell("Lag", `${bound}${counted(total, "record")}${behind}`),
   ];
   terminal.out(head.join("  "));
   if (rows.length > 0) {
@@ -105,7 +110,8 @@ async function describeGroup(
     const group = await new Admin({ client }).describeGroup(name, { signal });
     const partitions = await workWatchOf(client).partitions(name, { signal });
     if (options.json) {
-      const lag = partitions.reduce((sum, row) => sum + row.lag, 0);
+      const isKnown = !partitions.some(({ isOffline }) => isOffline);
+      const lag = isKnown ? partitions.reduce((sum, row) => sum + row.lag, 0) : null;
       terminal.out(jsonText({ ...group, lag, partitions }));
     } else {
       print(context, group, partitions);

@@ -41,11 +41,17 @@ const columns: readonly Column<PartitionLag>[] = [
         count(committedOffset)
       ),
   },
-  { title: "End", isNumber: true, class: "minor", cell: ({ endOffset }) => count(endOffset) },
+  {
+    title: "End",
+    isNumber: true,
+    class: "minor",
+    cell: ({ endOffset, isOffline }) => (isOffline ? "offline" : count(endOffset)),
+  },
   {
     title: "Lag",
     isNumber: true,
-    cell: ({ lag }) => <b class={lag > 0 ? "lag" : ""}>{count(lag)}</b>,
+    cell: ({ isOffline, lag }) =>
+      isOffline ? "–" : <b class={lag > 0 ? "lag" : ""}>{count(lag)}</b>,
   },
   {
     title: "Behind",
@@ -75,7 +81,7 @@ const memberColumns: readonly Column<GroupMember>[] = [
 
 export function GroupView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: group, error } = usePolling(() => admin.describeGroup(groupId), 2_000, groupId);
-  // The lag needs every partition's leader; the members are shown without them.
+  // The members are shown even when the lag cannot be read.
   const lags = usePolling(() => workWatch().partitions(groupId), 2_000, groupId);
   const health = useWork().data?.groups.find((each) => each.groupId === groupId);
   const [dialog, setDialog] = useState<"move" | "delete">();
@@ -95,7 +101,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
         </h1>
         <GroupState state={group.state} stall={health?.stall ?? null} />
         <span class="fill facts">
-          {lags.data === undefined
+          {lags.data === undefined || rows.some(({ isOffline }) => isOffline)
             ? ""
             : lag === 0
               ? "Up to date"
