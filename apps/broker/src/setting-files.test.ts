@@ -60,8 +60,13 @@ it("variables lose the white space around them", async () => {
 
 describe("durations", () => {
   it("become numbers in the unit of their key", () => {
-    const given = { "a.ms": "1h30m", "b.ms": "-1", "c.minutes": "2d", "d.bytes": "1m" };
-    expect(plainConfig(given)).toEqual({ ...given, "a.ms": "5400000", "c.minutes": "2880" });
+    const given = { "a.ms": "1h30m", "b.ms": "-1", "c.minutes": "2d", "d.bytes": "1MiB" };
+    expect(plainConfig(given)).toEqual({
+      ...given,
+      "a.ms": "5400000",
+      "c.minutes": "2880",
+      "d.bytes": "1048576",
+    });
     expect(parseTopicsFile('[{"name": "a", "config": {"retention.ms": "7d"}}]')).toMatchObject([
       { config: { "retention.ms": "604800000" } },
     ]);

@@ -19,7 +19,7 @@ export async function readSettingFile(
 }
 
 /**
- * Converts durations such as `7d` to numbers.
+ * Converts durations such as `7d` and sizes such as `1GiB` to numbers.
  * @param prefix goes before the key in an error message
  * @throws MillraceError `INVALID_CONFIG_VALUE`
  */

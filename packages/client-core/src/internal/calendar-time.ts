@@ -17,6 +17,7 @@ const monthNames =
   "january february march april may june july august september october november december".split(
     " ",
   );
+const weekdayNames = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
 const ZONE = String.raw`(?:utc|gmt)?\s?[+-]\d{1,2}(?::?\d{2})?|utc|gmt|z`;
 const CLOCK = new RegExp(
@@ -148,28 +149,49 @@ function refuseZoneName(text: string, dateText: string): void {
   }
 }
 
+/** A text may name its zone twice, as Go's `+0000 UTC` does. */
+function agreedOffsetMs(text: string, zones: readonly (string | undefined)[]): number | undefined {
+  const [offsetMs, other] = zones.filter((zone) => zone !== undefined).map(zoneOffsetMs);
+  if (other !== undefined && other !== offsetMs) {
+    throw new InputError("ambiguous", `${quoteInput(text)} has two zones. Remove one of them.`);
+  }
+  return offsetMs;
+}
+
+/** A weekday only confirms a date: `Mon 09:00` must not mean this morning on a Friday. */
+function checkWeekday(text: string, weekday: string | undefined, day: Day): void {
+  if (weekday !== undefined && weekday !== weekdayNames[new Date(midnightUtc(day)).getUTCDay()]) {
+    throw new InputError(
+      "ambiguous",
+      `The weekday in ${quoteInput(text)} is not that of ${isoDay(day)}. ` +
+        "Write the date as year-month-day.",
+    );
+  }
+}
+
 /**
  * Returns the moment of a date, a time of day or both, or undefined if the text is something else.
  * Without a zone they are local, and a date alone is the start of that day.
  * @throws InputError
  */
 export function tryParseCalendarTime(text: string, nowMs: number): number | undefined {
-  const plain = text
+  const spelled = text
     .toLowerCase()
     .replace(/(?:,?\s)+/g, " ")
     // JavaScript's `Date` prints the zone's name after its offset.
-    .replace(/(?<=[+-]\d{4}) \(.*\)$/, "")
-    .replace(WEEKDAY, "");
+    .replace(/(?<=[+-]\d{4}) \(.*\)$/, "");
+  const weekday = WEEKDAY.exec(spelled)?.[0].slice(0, 3);
+  const plain = spelled.replace(WEEKDAY, "");
   const clock = CLOCK.exec(plain);
   const rest = plain.replace(CLOCK, "");
-  const zone = clock?.[6] ?? LAST_ZONE.exec(rest)?.[1];
-  const offsetMs = zone === undefined ? undefined : zoneOffsetMs(zone);
+  const offsetMs = agreedOffsetMs(text, [clock?.[6], LAST_ZONE.exec(rest)?.[1]]);
   const dateText = rest.replace(LAST_ZONE, "").trim();
   const day = dayOf(dateText, nowMs + (offsetMs ?? localOffsetMs(nowMs)));
   if (day === undefined || (clock === null && dateText === "")) {
     refuseZoneName(text, clock === null ? "" : dateText);
     return undefined;
   }
+  checkWeekday(text, weekday, day);
   const wallClockMs = midnightUtc(day) + (clock === null ? 0 : timeOfDayMs(clock));
   if (wallClockMs < -DAY_MS) {
     throw new InputError("impossible", `Expected a time from 1970 on, got ${quoteInput(text)}.`);

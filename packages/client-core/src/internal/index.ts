@@ -7,9 +7,9 @@ export { LASTING_MS, logRetry, type RetriedWork } from "../retry-log.js";
 export { checkUnknown, nearMissOf, type Warn, warnerOf } from "../unknown-options.js";
 export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";
-export { plainSetting } from "./duration-settings.js";
 export { InputError, quoteInput } from "./input-error.js";
 export { type PasswordKeys, passwordKeys } from "./password-keys.js";
+export { plainSetting } from "./plain-setting.js";
 export {
   type DecodedRecord,
   decodeRecordLine,

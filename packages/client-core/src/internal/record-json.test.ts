@@ -11,7 +11,7 @@ describe("the record format", () => {
   it("keeps any record, on one line", () => {
     const record = fc.record({
       partition: fc.nat(),
-      timestamp: fc.maxSafeNat(),
+      timestamp: fc.oneof(fc.constant(-1), fc.maxSafeNat()),
       key: bytes,
       value: bytes,
       headers: fc.array(fc.record({ key: fc.string({ unit: "binary" }), value: bytes })),
@@ -34,7 +34,7 @@ describe("the record format", () => {
   });
 
   it("needs only a value", () => {
-    expect(decodeRecordLine('{"value":null,"timestamp":-1}')).toEqual({
+    expect(decodeRecordLine('{"value":null,"partition":-1}')).toEqual({
       partition: undefined,
       timestamp: undefined,
       key: null,

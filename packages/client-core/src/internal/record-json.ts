@@ -105,7 +105,7 @@ function bytesOf(field: string, json: unknown): Uint8Array | null {
   }
 }
 
-/** -1 is the protocol's word for an absent number. */
+/** In Kafka's protocol, -1 stands for any partition, and for a record that has no timestamp. */
 function numberOf(field: string, json: unknown): number | undefined {
   if (json === undefined || json === null || json === -1) {
     return undefined;
@@ -158,7 +158,7 @@ export function decodeRecordLine(line: string): DecodedRecord {
   const { headers, key, partition, timestamp, value } = json;
   return {
     partition: numberOf("partition", partition),
-    timestamp: numberOf("timestamp", timestamp),
+    timestamp: timestamp === -1 ? timestamp : numberOf("timestamp", timestamp),
     key: bytesOf("key", key),
     value: bytesOf("value", value),
     headers: headersOf(headers ?? []),

@@ -119,3 +119,15 @@ describe("start positions", () => {
     expect(() => parseStartPosition(text, now)).toThrow(because("malformed"));
   });
 });
+
+it.each([
+  "Mon 09:00",
+  "Tue, 02 Mar 2026 09:00 GMT",
+  "2026-03-02 09:00Z +02:00",
+  "20260302090000",
+  "2026030209",
+])("refuses %s on a Friday, because it has two readings", (text) => {
+  expect(() => parseMoment(text, Date.UTC(2026, 11, 25, 12))).toThrow(
+    expect.objectContaining({ reason: "ambiguous" }),
+  );
+});

@@ -18,6 +18,8 @@ const POSITION_FORMS = `earliest, latest, offset:N, last:N, ${MOMENT_FORMS}`;
 /** Unix time has 10 digits in seconds and 13 in milliseconds, from 2001 to 2286. */
 const SECONDS_DIGITS = 10;
 const MILLISECONDS_DIGITS = 13;
+/** The start of `date +%Y%m%d%H%M%S`. */
+const COMPACT_DATE = /^20\d\d(?:0[1-9]|1[0-2])[0-3]\d/;
 
 function unixTimeMs(digits: string, unit: string | undefined): number {
   const isSeconds = unit === undefined ? digits.length === SECONDS_DIGITS : unit === "s";
@@ -43,7 +45,15 @@ function tryParseMoment(text: string, nowMs: number): number | undefined {
           `Expected offset:${text}, a unit as in ${text}s, or year-month-day.`,
       );
     }
-    return unixTimeMs(text, undefined);
+    const atMs = unixTimeMs(text, undefined);
+    if (atMs > nowMs && COMPACT_DATE.test(text)) {
+      throw new InputError(
+        "ambiguous",
+        `${text} can be a date or a Unix time in the future. ` +
+          `Write year-month-day, or timestamp:${text}.`,
+      );
+    }
+    return atMs;
   }
   const [, digits, unit] = /^timestamp:\s*(\d+)(s|ms)?$/i.exec(text) ?? [];
   if (digits !== undefined) {

@@ -18,7 +18,7 @@ export interface SetOptions {
   readonly config?: Settings;
 }
 
-/** Collects the settings, with durations such as `7d` converted to the numbers that brokers take. */
+/** Collects the settings, with `7d` and `1GiB` converted to the numbers that brokers take. */
 function collectSetting(text: string, previous: Settings = {}): Settings {
   const [key = "", value = ""] = Object.entries(collectKeyValue(text))[0] ?? [];
   return { ...previous, [key]: asArgument(() => plainSetting(key, value)) };
