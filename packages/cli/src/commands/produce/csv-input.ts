@@ -106,6 +106,23 @@ const looksLikeHeader = (first: Row, second: Row): boolean =>
   first.fields.every((field) => /^[\p{L}_][\p{L}\d_ .()-]*$/u.test(field)) &&
   second.fields.some((field) => /^-?\d/.test(field));
 
+/** Files that were joined keep their header rows. `trim` also removes their byte-order marks. */
+const repeatsHeader = ({ fields }: Row, names: readonly string[]): boolean =>
+  fields.every((field, index) => field.trim() === names[index]);
+
+/** In TSV that was written without quoting, a quote at a field's start swallows the next rows. */
+const spansRows = (field: string): boolean => field.includes("\n") && field.includes("\t");
+
+/** Returns why a valid row may not be what the user expects. */
+function oddityOf(row: Row, { names }: Layout, { separator }: CsvOptions): string | undefined {
+  if (names !== undefined && repeatsHeader(row, names)) {
+    return "repeats the header row, and is sent as a record.";
+  }
+  return separator === "\t" && row.fields.some(spansRows)
+    ? "has a quote that joins it with the next lines, which are sent as one record."
+    : undefined;
+}
+
 export async function* readCsv(
   chunks: AsyncIterable<Buffer>,
   options: CsvOptions,
@@ -115,6 +132,7 @@ export async function* readCsv(
   const headers = encodeHeaders(options.headers ?? []);
   let layout: Layout | undefined;
   let rowCount = 0;
+  const noted = new Set<string>();
   for await (const row of readRows(chunks, options.separator)) {
     rowCount += 1;
     layout ??= layoutOf(row, options);
@@ -125,6 +143,11 @@ export async function* readCsv(
     checkWidth(row, layout);
     if (rowCount === 2 && names === undefined && looksLikeHeader(first, row)) {
       note(`line ${first.line} is sent as a record; if it names the columns, add --header-row.`);
+    }
+    const oddity = oddityOf(row, layout, options);
+    if (oddity !== undefined && !noted.has(oddity)) {
+      noted.add(oddity);
+      note(`line ${row.line} ${oddity}`);
     }
     const keyText = keyIndex === undefined ? "" : (row.fields[keyIndex] ?? "");
     const valueText = valueIn(row, layout);

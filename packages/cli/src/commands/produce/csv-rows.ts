@@ -20,6 +20,8 @@ const SAMPLE_ROWS = 20;
 const SAMPLE_BYTES = 64 * 1024;
 /** Excel takes the separator from such a first line. */
 const SEPARATOR_LINE = /^"?sep=(.)"?(?:[\r\n]|$)/i;
+/** Windows PowerShell's Export-Csv writes the objects' type above the header row. */
+const TYPE_LINE = /^#TYPE [^\r\n]*(?:\r\n|\r|\n)/;
 const LINE_BREAK = /\r\n|\r|\n/g;
 
 /** Whether the first row has a space after every separator, as in `id, name, city`. */
@@ -133,7 +135,9 @@ export async function* readRows(
   // The last line of a long sample may be cut.
   const sample = isSampleWhole(head) ? start.slice(0, start.lastIndexOf("\n") + 1) || start : start;
   const declared = SEPARATOR_LINE.exec(sample)?.[1];
-  const dialect = dialectOf(sample, given ?? declared ?? detectSeparator(sample));
+  const table = sample.replace(TYPE_LINE, "");
+  const hasPreamble = declared !== undefined || table !== sample;
+  const dialect = dialectOf(table, given ?? declared ?? detectSeparator(table));
   let line = 1;
   try {
     for await (const bytes of parseRows(all, dialect)) {
@@ -141,7 +145,7 @@ export async function* readRows(
         throw encodingError(line);
       }
       const fields = bytes.map((field) => Buffer.from(field).toString());
-      if (!isEmptyRow(fields) && (line > 1 || declared === undefined)) {
+      if (!isEmptyRow(fields) && (line > 1 || !hasPreamble)) {
         yield { line, fields };
       }
       line += 1 + (fields.join(",").match(LINE_BREAK)?.length ?? 0);

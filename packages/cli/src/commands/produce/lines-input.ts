@@ -30,7 +30,12 @@ const hasOnlyCarriageReturns = (text: string): boolean =>
   text.trim().includes("\r") && !/\p{Cc}/u.test(text.replace(/[\t\r]/g, ""));
 
 /** @throws CliError when the first line shows that the input is not split as the user expects */
-function checkFirstLine(line: Buffer, options: LinesOptions, note: Note): void {
+function checkFirstLine(
+  line: Buffer,
+  hasLineFeed: boolean,
+  options: LinesOptions,
+  note: Note,
+): void {
   const text = isUtf8(line) ? line.toString() : "";
   if (RECORD_LINE.test(text)) {
     note(
@@ -38,11 +43,13 @@ function checkFirstLine(line: Buffer, options: LinesOptions, note: Note): void {
     );
   }
   if (options.delimiter === undefined && hasOnlyCarriageReturns(text)) {
-    throw lineError(
-      1,
-      "The line has carriage returns inside.",
-      "Add --delimiter '\\r' if they end the lines, or --input-format lines to keep them.",
-    );
+    const hint =
+      "Add --delimiter '\\r' if they end the lines, or --input-format lines to keep them.";
+    if (!hasLineFeed) {
+      throw lineError(1, "The line has carriage returns inside.", hint);
+    }
+    // Progress bars leave carriage returns inside the lines of a log.
+    note(`line 1 is sent with the carriage returns inside it. ${hint}`);
   }
   const { keySeparator = "" } = options;
   const [key = ""] = line.toString().split(keySeparator || "\n", 1);
@@ -121,10 +128,17 @@ export async function* readLines(
   const keepsBlank = delimiter !== undefined || encoding === "binary" || nullValue === "";
   const oddities = new Oddities();
   let line = 0;
+  let hasLineFeed = false;
+  async function* watchedChunks(): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      hasLineFeed ||= chunk.includes("\n");
+      yield chunk;
+    }
+  }
   const nextInput = (bytes: Buffer): InputRecord => {
     line += 1;
     if (line === 1 && isGuessed) {
-      checkFirstLine(bytes, options, note);
+      checkFirstLine(bytes, hasLineFeed, options, note);
     }
     const input = { line, record: onLine(line, () => toRecord(bytes)) };
     if (mayBeCsv && hasCsvQuotes(input.record, options)) {
@@ -136,7 +150,7 @@ export async function* readLines(
   // Blank lines are held back until another line follows them.
   const held: Buffer[] = [];
   try {
-    for await (const bytes of splitLines(chunks, { delimiter })) {
+    for await (const bytes of splitLines(watchedChunks(), { delimiter })) {
       if (!keepsBlank && isBlank(bytes)) {
         held.push(bytes);
         continue;
