@@ -19,7 +19,8 @@ export class RequestWatch {
 
   readonly #onRequest = (message: unknown): void => {
     const { api, error } = message as { readonly api: unknown; readonly error: unknown };
-    if (!isMillraceError(error)) {
+    // A request that this process cancelled is not repeated, so it is no obstacle.
+    if (!isMillraceError(error) || error.code === "ABORTED") {
       this.#failing.delete(api);
       return;
     }

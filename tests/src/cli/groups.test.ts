@@ -65,7 +65,9 @@ describe("millrace groups", () => {
       { kind: "dead-letters", name: "tickets-failed" },
     ]);
     expect((await run("cluster", "health", "--strict")).code).toBe(1);
-    expect((await run("groups", "list")).stdout).toMatch(/printing +stalled +0 +2 /);
+    expect((await run("groups", "list")).stdout).toMatch(
+      /printing +empty +0 +consumer +stalled +2 /,
+    );
     expect((await run("top")).stdout).toContain("tickets-failed has 1 open dead letter");
   });
 

@@ -26,6 +26,8 @@ export interface GroupHealth extends GroupSummary {
   readonly stall: "no-members" | "no-progress" | null;
   /** The reason why the group could not be checked. */
   readonly failure: string | null;
+  /** Set when a stall is possible, but the age of the waiting records could not be read. */
+  readonly isUncertain?: true;
 }
 
 /** A group with members has stalled when a record has waited this long without a commit. */
@@ -118,18 +120,23 @@ export class GroupCheck {
     const waiting = rows.filter((row) => row.lag > 0 && firstRecords.get(nameOf(row)) !== null);
     const waitingSince = new Map<string, number>();
     let longestWaitMs = 0;
+    let mayHaveWaitedLong = false;
     for (const row of waiting) {
       const place = `${nameOf(row)}@${row.committedOffset}`;
       const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
       waitingSince.set(place, seenAtMs);
       // An old record proves no stall while the group still commits: the group is catching up.
-      const idleMs = Math.min(row.lagMs ?? 0, nowMs - (committedAt.get(nameOf(row)) ?? nowMs));
+      const sinceCommitMs = nowMs - (committedAt.get(nameOf(row)) ?? nowMs);
+      const idleMs = Math.min(row.lagMs ?? 0, sinceCommitMs);
+      mayHaveWaitedLong ||= row.lagMs === null && sinceCommitMs >= STALLED_AFTER_MS;
       longestWaitMs = Math.max(longestWaitMs, idleMs, nowMs - seenAtMs);
     }
     this.#waitingSince = waitingSince;
     // Consumers that assign partitions themselves commit without being members.
     const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STALLED_AFTER_MS;
     const hasWaitedLong = longestWaitMs >= STALLED_AFTER_MS;
+    const stall =
+      isAbandoned && waiting.length > 0 ? "no-members" : hasWaitedLong ? "no-progress" : null;
     const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
     return {
       groupId,
@@ -138,8 +145,8 @@ export class GroupCheck {
       topics: [...new Set(rows.map(({ topic }) => topic))],
       lag: rows.reduce((sum, { lag }) => sum + lag, 0),
       lagMs: ages.length === 0 ? null : ages.reduce((most, age) => Math.max(most, age)),
-      stall:
-        isAbandoned && waiting.length > 0 ? "no-members" : hasWaitedLong ? "no-progress" : null,
+      stall,
+      ...(stall === null && mayHaveWaitedLong && { isUncertain: true }),
       isEstimate: false,
       failure: null,
     };

@@ -14,6 +14,8 @@ function setUp(change = {}) {
     recordAtMs: (9 * HOUR) as number | null,
     end: 10,
     reads: 0,
+    seesAll: true,
+    isOffline: false,
     failure: undefined as Error | undefined,
     ...change,
   };
@@ -21,12 +23,13 @@ function setUp(change = {}) {
   const watch = new WorkWatch({
     clock: { nowMs: () => state.nowMs, setTimer: () => ({ cancel() {} }) },
     admin: {
+      acls: { check: async () => ({ isAllowed: state.seesAll }) },
       groupLag: async () => {
         if (state.failure) {
           throw state.failure;
         }
-        const { committed: committedOffset } = state;
-        return [{ ...place, committedOffset, endOffset: 10, lag: 10 - committedOffset }];
+        const { committed: committedOffset, isOffline } = state;
+        return [{ ...place, committedOffset, endOffset: 10, lag: 10 - committedOffset, isOffline }];
       },
       listGroupOffsets: async () => [
         { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
@@ -90,6 +93,20 @@ describe("a group", () => {
     expect(await stall(0)).toBeNull();
   });
 
+  test("without a recent commit is reported when the age of its records is unknown", async () => {
+    expect((await setUp({ recordAtMs: -1 }).read(1)).problems).toMatchObject([
+      { kind: "unchecked", name: "billing" },
+    ]);
+    const working = setUp({ recordAtMs: -1, committedAtMs: 10 * HOUR });
+    expect((await working.read(1)).problems).toEqual([]);
+  });
+
+  test("has no lag while a partition has no leader", async () => {
+    expect((await setUp({ isOffline: true }).read(1)).groups).toMatchObject([
+      { lag: null, failure: expect.stringContaining("orders-0") },
+    ]);
+  });
+
   test("that cannot be read has no lag, and is reported", async () => {
     expect(await setUp({ failure: new Error("refused") }).read(1)).toMatchObject({
       groups: [{ lag: null, stall: null }],
@@ -143,4 +160,9 @@ test("a second reading fetches records only where something changed", async () =
   state.end += 1;
   await read(1, ["failed"]);
   expect(state.reads).toBe(1);
+});
+
+test("a reading says that ACLs may hide groups and topics", async () => {
+  const { problems } = await setUp({ committed: 10, seesAll: false }).read(1);
+  expect(problems).toMatchObject([{ kind: "unchecked" }, { kind: "unchecked" }]);
 });

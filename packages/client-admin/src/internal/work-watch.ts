@@ -65,13 +65,45 @@ export class WorkWatch {
   read(traffic: ClusterTraffic, { signal }: ReadOptions = {}): Promise<WorkReading> {
     return this.#within(READING_TIMEOUT_MS, signal, async (limit) => {
       const byLag = userGroups(traffic.groups).toSorted((one, other) => other.lag - one.lag);
-      const [checked, deadLetters] = await Promise.all([
+      const [checked, deadLetters, hidden] = await Promise.all([
         this.groups(byLag.slice(0, CHECKED_GROUPS_MAX), { signal: limit }),
         this.#deadLetters.count(traffic, limit),
+        Promise.all([
+          this.hidden("group", { signal: limit }),
+          this.hidden("topic", { signal: limit }),
+        ]),
       ]);
       const groups = [...checked, ...byLag.slice(CHECKED_GROUPS_MAX).map(estimateOf)];
-      return { groups, deadLetters, problems: problemsOf(groups, deadLetters) };
+      return {
+        groups,
+        deadLetters,
+        problems: [...problemsOf(groups, deadLetters), ...hidden.flat()],
+      };
     });
+  }
+
+  /** Returns a problem if ACLs may hide groups or topics: brokers omit them without an error. */
+  async hidden(type: "group" | "topic", { signal }: ReadOptions = {}): Promise<WorkProblem[]> {
+    let message = `Only the ${type}s that this user may describe are covered.`;
+    try {
+      // Only a rule for every name matches the name `*`.
+      const question = {
+        principal: null,
+        operation: "describe",
+        resourceType: type,
+        name: "*",
+      } as const;
+      const { isAllowed, principal } = await this.#within(GROUP_TIMEOUT_MS, signal, (limit) =>
+        this.#options.admin.acls.check(question, { signal: limit }),
+      );
+      if (isAllowed) {
+        return [];
+      }
+      message += ` To cover all, give ${principal} the right "describe" on ${type}:*.`;
+    } catch (error) {
+      message += ` The user's rights could not be checked: ${reasonOf(error)}`;
+    }
+    return [{ kind: "unchecked", name: null, message }];
   }
 
   /** Returns the health of these groups in their order, and forgets the history of all others. */
@@ -173,6 +205,10 @@ function problemsOf(
   const problems: WorkProblem[] = groups
     .filter(({ stall }) => stall !== null)
     .map((group) => ({ kind: "stalled-group", name: group.groupId, message: stallMessage(group) }));
+  for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
+    const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; reading it takes the right "read" on their topic.`;
+    problems.push({ kind: "unchecked", name: groupId, message });
+  }
   for (const { failure, isUpperBound, open, topic } of deadLetters) {
     if (open === null) {
       const message = `The dead letters in ${topic} could not be counted: ${failure}`;

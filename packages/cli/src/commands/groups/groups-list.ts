@@ -23,21 +23,30 @@ const LAG_TIMEOUT_MS = 20_000;
 
 type Row = GroupListing & GroupHealth;
 
+function healthOf({ failure, isUncertain, stall }: Row): string {
+  if (stall !== null) {
+    return "stalled";
+  }
+  return failure !== null || isUncertain ? "?" : "ok";
+}
+
+/** Scripts read the columns by position, so new ones go to the end. */
 const columnsOf = (colors: Colors): readonly Column<Row>[] => [
   { title: "Group", value: (group) => escapeControls(group.groupId), isFlexible: true },
+  { title: "State", value: (group) => escapeControls(group.state) },
+  { title: "Members", value: (group) => String(group.memberCount), align: "right" },
+  { title: "Type", value: (group) => escapeControls(group.type), isOptional: true },
   {
-    title: "State",
-    value: ({ stall, state }) => (stall === null ? escapeControls(state) : "stalled"),
+    title: "Health",
+    value: healthOf,
     paint: (text, { stall }) => (stall === null ? text : colors.yellow(text)),
   },
-  { title: "Members", value: (group) => String(group.memberCount), align: "right" },
   { title: "Lag", value: ({ lag }) => (lag === null ? "?" : formatCount(lag)), align: "right" },
   {
     title: "Behind",
     value: ({ lagMs }) => (lagMs === null ? "-" : formatMs(lagMs)),
     align: "right",
   },
-  { title: "Type", value: (group) => escapeControls(group.type), isOptional: true },
 ];
 
 async function listGroups(
@@ -45,22 +54,34 @@ async function listGroups(
   options: ClientOptions & OutputOptions,
 ): Promise<void> {
   const { signal, terminal } = context;
-  const all = await withClient(context, options, async (client): Promise<readonly Row[]> => {
+  const { all, hidden } = await withClient(context, options, async (client) => {
     const listed = await new Admin({ client }).listGroups({ signal });
     const limit = AbortSignal.any([signal, AbortSignal.timeout(LAG_TIMEOUT_MS)]);
-    const health = await workWatchOf(client).groups(listed, { signal: limit });
+    const watch = workWatchOf(client);
+    const [health, problems] = await Promise.all([
+      watch.groups(listed, { signal: limit }),
+      watch.hidden("group", { signal: limit }),
+    ]);
     signal.throwIfAborted();
-    return listed.map((group, index) => ({ ...group, ...(health[index] as GroupHealth) }));
+    const rows = listed.map(
+      (group, index): Row => ({ ...group, ...(health[index] as GroupHealth) }),
+    );
+    return { all: rows, hidden: problems };
   });
   const groups = userGroups(all);
   for (const { failure, groupId } of groups.filter((group) => group.failure !== null)) {
     terminal.note(escapeControls(`The lag of ${groupId} could not be read: ${failure}`));
   }
+  for (const { message } of hidden) {
+    terminal.note(escapeControls(message));
+  }
   if (options.json) {
     terminal.out(jsonText(all));
   } else if (groups.length === 0) {
     terminal.note(
-      "There are no consumer groups yet. `millrace consume TOPIC --group NAME` makes one.",
+      hidden.length > 0
+        ? "No consumer groups are visible."
+        : "There are no consumer groups yet. `millrace consume TOPIC --group NAME` makes one.",
     );
   } else {
     const { colors, columns: width } = terminal;
