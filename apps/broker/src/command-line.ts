@@ -9,7 +9,10 @@ import { readSettingFile } from "./setting-files.js";
 
 const CONFIG_FILE_VARIABLE = "MILLRACE_CONFIG_FILE";
 
-/** What was typed, by the names of `ServerSettings`; `configFile` is the path given with `--config`. */
+/**
+ * The command line's values, by the names of `ServerSettings`; `configFile` is the path given with
+ * `--config`.
+ */
 export type ServerFlags = Readonly<Partial<Record<keyof ServerSettings, unknown>>> & {
   readonly configFile?: string | undefined;
 };

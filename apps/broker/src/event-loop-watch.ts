@@ -1,4 +1,4 @@
-// Notices when the event loop was held up: then no client got an answer. A timer that fires late says so and
+// Notices when the event loop was held up: then no client got a response. A timer that fires late says so and
 // by how much. It only tells; what held the loop up is for a profiler to say.
 
 import type { Clock, Logger, Timer } from "@millrace/runtime";

@@ -10,7 +10,10 @@ import { ProviderKeys } from "./provider-keys.js";
 export interface IdentityProviderOptions {
   /** Exactly as its tokens have it in `iss`. */
   readonly issuer: string;
-  /** What its tokens must have in `aud`: they may be for other services, too. */
+  /**
+   * The value that tokens must have in `aud`, because the provider also issues them for other
+   * services.
+   */
   readonly audience: string;
   /** The claim that holds the audience. Default `aud`; Amazon Cognito's access tokens have `client_id`. */
   readonly audienceClaim?: string | undefined;
@@ -45,7 +48,7 @@ const types = /^(application\/)?(at\+)?jwt$/i;
 /** Some providers' subjects are base64. */
 const BASE64_PADDING = /={1,2}$/;
 
-/** What `fetch` says of a wrong answer or of none is not what is wrong with a token. */
+/** A failed or wrong response from `fetch` is not a fault of the token. */
 const isAboutTheToken = (error: unknown): boolean =>
   [
     errors.JOSEAlgNotAllowed,

@@ -75,7 +75,7 @@ export class Membership {
       : (directoryId) => this.#identify(directoryId, { secret, join });
   }
 
-  /** What a broker is given of it. */
+  /** The parts of it that a broker needs. */
   get forBroker(): Pick<BrokerOptions, "clusterSecret" | "nodes" | "nodeUrl"> {
     return this.#secret === undefined
       ? {}

@@ -35,7 +35,7 @@ export interface NodeConfig {
   readonly advertisedUrl?: string | undefined;
   /** Further ports for clients in other networks, each with its own advertised address. */
   readonly listeners?: BrokerListenerOptions["listeners"];
-  /** What the nodes of the cluster share; absent: the node stays alone. */
+  /** The secret that the cluster's nodes share; without it the node stays alone. */
   readonly clusterSecret?: string | undefined;
   /** Addresses of nodes. With a new data directory the node joins their cluster; the first of them founds it. */
   readonly join?: readonly string[] | undefined;
@@ -101,7 +101,7 @@ export interface Node {
 /** Names every topic; the directory of its only partition. */
 const METADATA_LOG = `${METADATA_TOPIC}-0`;
 
-/** What was opened so far, to be closed in reverse. */
+/** Closes one opened resource; they are closed in reverse order. */
 type Closing = () => Promise<void>;
 
 /**

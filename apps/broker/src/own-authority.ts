@@ -19,10 +19,10 @@ const RENEW_MS = 365 * DAY_MS;
 const KEY_MODE = 0o600;
 const DIRECTORY_MODE = 0o700;
 
-/** What `--secure` makes for brokers without a certificate. */
+/** The certificate authority (CA) that `--secure` creates for brokers without a certificate. */
 export interface OwnAuthority {
   readonly paths: TlsPaths;
-  /** Of the authority, SHA-256: clients need no more to know all that it signs. */
+  /** The CA's SHA-256 fingerprint, which lets clients trust every certificate that it signs. */
   readonly fingerprint: string;
 }
 

@@ -1,5 +1,5 @@
-// What Node and the disk say about this process, for the broker's statistics. Reading is cheap: the disk and the open
-// files are asked for on the side, at most every ten seconds.
+// Reads the process's and the disk's metrics, for the broker's statistics. Reading is cheap: the
+// disk and the open files are asked for on the side, at most every ten seconds.
 
 import { readdir, statfs } from "node:fs/promises";
 import {

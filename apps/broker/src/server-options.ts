@@ -4,7 +4,7 @@
 import { allowedOriginProblem, certificateUserProblem } from "@millrace/broker";
 import { isBrokerUrl, listenersProblem } from "./listener-option.js";
 
-/** What a server can be told; all of it is optional. */
+/** The server's settings; all are optional. */
 export interface ServerSettings {
   readonly host?: string;
   readonly port?: number;
@@ -68,7 +68,7 @@ export interface ServerOption {
   /** The variable's name; of a map, an example: each key has a variable of its own. */
   readonly environment: string;
   readonly description: string;
-  /** What applies when nothing is said, for the help text. */
+  /** The default, for the help text. */
   readonly default?: string;
   /** Why a value is not acceptable ("expected ..."), or undefined. */
   readonly problem?: (value: unknown) => string | undefined;
@@ -99,7 +99,10 @@ function originsProblem(value: unknown): string | undefined {
     .find((found) => found !== undefined);
 }
 
-/** Why this cannot be a provider's address; undefined: it can. Who could change its answers could log in as everybody. */
+/**
+ * Why this cannot be a provider's address; undefined: it can. An attacker who could change its
+ * responses could log in as any user.
+ */
 export const issuerProblem = (issuer: unknown): string | undefined =>
   /^https:\/\/[^\s?#]+$/.test(String(issuer)) ||
   /^http:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?(\/[^\s?#]*)?$/.test(String(issuer))

@@ -131,8 +131,8 @@ const expected: Readonly<Record<ServerOption["kind"], string>> = {
 };
 
 /**
- * Kubernetes tells every pod where the services of its namespace are. Of one that is called `millrace` it says
- * `MILLRACE_PORT=tcp://10.0.0.1:9092`, which is no setting of ours.
+ * Kubernetes tells every pod where the services of its namespace are. For a service named
+ * `millrace` it sets `MILLRACE_PORT=tcp://10.0.0.1:9092`, which is not a setting.
  */
 function isServiceLink({ name }: ServerOption, text: string): boolean {
   return name === "port" && text.startsWith("tcp://");

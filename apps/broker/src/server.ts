@@ -54,7 +54,7 @@ export interface RunningServer {
   readonly dashboardUrl: string | undefined;
   /** With `secure`, at the first start of a cluster, or with `newAdminPassword`: to be told once, it is kept nowhere. */
   readonly firstUser?: FirstUser | undefined;
-  /** Of the broker's own authority, when it has one: what clients need to trust it. */
+  /** The fingerprint of the broker's own CA, if it has one. Clients need it to trust the broker. */
   readonly fingerprint?: string | undefined;
   /** Answers what is in flight, syncs everything, releases the data directory. Idempotent. */
   stop(): Promise<void>;
@@ -141,7 +141,7 @@ function checkOptions(options: ServerOptions): void {
   }
 }
 
-/** What `--secure` stands for. */
+/** Expands `--secure` into the options that it implies. */
 function secured(options: ServerOptions, authority: OwnAuthority | undefined): ServerOptions {
   return {
     host: "0.0.0.0",

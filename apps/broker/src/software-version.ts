@@ -2,7 +2,10 @@
 
 import { createRequire } from "node:module";
 
-/** What brokers and `--version` report. Returns "unknown" in a bundle, which has no such package. */
+/**
+ * Returns the version that brokers and `--version` report. Returns "unknown" in a bundle, which has
+ * no such package.
+ */
 export function softwareVersion(): string {
   try {
     const manifest: { name?: string; version: string } = createRequire(import.meta.url)(

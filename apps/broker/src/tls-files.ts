@@ -1,5 +1,6 @@
-// The broker's certificate and key, from files that others renew. They are read again all the time, since tools replace
-// files in many ways. What does not fit is told and not taken: the broker goes on with what it has.
+// The broker's certificate and key, from files that others renew. They are read again all the time,
+// since tools replace files in many ways. Invalid files are logged and ignored: the broker keeps
+// its current ones.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
@@ -17,9 +18,9 @@ const CRL = /-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs;
 export interface TlsPaths {
   readonly certificate: string;
   readonly key: string;
-  /** Of the authorities that sign certificates of clients. Absent: clients are asked for none. */
+  /** The file with the CAs of client certificates. Absent: clients are asked for none. */
   readonly clientCa?: string | undefined;
-  /** Of the lists of certificates that those have taken back. */
+  /** The file with their certificate revocation lists. */
   readonly clientCrl?: string | undefined;
 }
 

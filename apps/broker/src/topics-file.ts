@@ -174,7 +174,10 @@ export async function applyTopics(
   }
 }
 
-/** Without a controller at the moment the node waits for one. What was created before an answer was lost is there already. */
+/**
+ * Without a controller at the moment the node waits for one. A topic that was created before a
+ * response was lost already exists.
+ */
 async function whenReachable<T>(
   { clock, controller }: ApplyTopicsOptions,
   work: () => Promise<T>,
@@ -254,7 +257,7 @@ function createLater(topics: readonly TopicSpec[], options: ApplyTopicsOptions):
   start();
 }
 
-/** What the file asks for and the topic has not, in words. */
+/** Describes how the topic differs from the file. */
 export function differences(
   spec: TopicSpec,
   topic: Pick<TopicImage, "partitions">,

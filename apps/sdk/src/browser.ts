@@ -133,7 +133,7 @@ export {
   type Transaction,
   type TransactionOptions,
 } from "@millrace/client-producer";
-// Access rules and the audit
+// ACLs and the audit
 // Errors and records
 export {
   type AclOperation,
@@ -149,7 +149,7 @@ export {
   type TokenRight,
   type TopicPartition,
 } from "@millrace/protocol";
-// What the client takes from its platform
+// Types that the client takes from its platform
 export type { AbortSignalLike, ClientRuntime, CompressionCodec, Logger } from "@millrace/runtime";
 // The client
 export { Millrace } from "./browser-millrace.js";

@@ -318,8 +318,8 @@ export abstract class Client implements AsyncDisposable {
 }
 
 /**
- * What has to be closed with the client, as long as anybody holds it. An unreferenced producer has
- * nothing left to send, because records in flight reference it.
+ * The producers, consumers and admin clients to close with the client, while they are referenced.
+ * An unreferenced producer has nothing left to send, because records in flight reference it.
  */
 class Children {
   readonly #references = new Set<WeakRef<Child>>();

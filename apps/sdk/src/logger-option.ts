@@ -1,4 +1,4 @@
-// What users pass as `logger`: one that takes fields, or the platform's console.
+// The option `logger`: a structured logger, or the platform's console.
 
 import { rule } from "@millrace/client-core";
 import { type Clock, createConsoleLogger, type Logger } from "@millrace/runtime";

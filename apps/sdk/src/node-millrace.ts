@@ -7,7 +7,7 @@ import {
 } from "@millrace/runtime/node";
 import { Client, type MillraceOptions } from "./client.js";
 
-/** Of all clients that are given none. */
+/** The logger of all clients that are given none. */
 const logger = createStderrLogger({ level: "info" });
 
 /**

@@ -133,7 +133,8 @@ export class OpenTelemetryTracing implements Tracing {
     attributes: Attributes,
   ): Promise<T> {
     const links = records.map(({ headers }) => contextIn(headers));
-    // What is active has no say: a run that began in a span would make one trace of a day's records.
+    // The active context is ignored: a run that began in a span would make one trace of a day's
+    // records.
     const parent = (records.length === 1 ? links[0] : undefined) ?? ROOT_CONTEXT;
     const span = this.#start("process", records, {
       kind: SpanKind.CONSUMER,

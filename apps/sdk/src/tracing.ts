@@ -11,10 +11,10 @@ import {
   type SentRecords,
 } from "@millrace/client-producer";
 
-/** What `producer.send` is called with. */
+/** The argument of `producer.send`. */
 export type RecordsToSend = ProducerRecord | readonly ProducerRecord[];
 
-/** What is known of each call besides its records. */
+/** The context of each traced call. */
 export interface TracedClient {
   /** As the client's options say it. */
   readonly clientId?: string | undefined;

@@ -28,7 +28,7 @@ export interface BrokerConfigKey extends ConfigKeyMeaning {
   readonly default: number;
   readonly min: number;
   readonly max: number;
-  /** What it takes instead of numbers: the value 0 is the first word. */
+  /** The words that it takes instead of numbers; the first has the value 0. */
   readonly words?: readonly string[] | undefined;
 }
 
@@ -276,7 +276,7 @@ export interface BrokerConfig
   readonly transactions: TransactionsConfig;
   /** Topic entries that apply where a topic sets nothing itself. */
   readonly topicDefaults: Readonly<Record<string, string>>;
-  /** What was given, by dotted key; the rest are defaults. */
+  /** The explicit settings, by dotted key; all others have their defaults. */
   readonly entries: Readonly<Record<string, string>>;
 }
 

@@ -50,7 +50,7 @@ export interface BrokerServices {
   /** Background work that keeps failing, on any broker. */
   readonly stalls: ClusterStalls;
   readonly sessions: FetchSessions;
-  /** Of followers on other nodes, by connection. */
+  /** The fetch sessions of followers on other nodes, by connection. */
   readonly replicaSessions: WeakMap<object, ReplicaSession>;
   readonly newestReplicaSession: NewestSession;
   readonly parkedFetches: ParkedFetches;
@@ -64,17 +64,17 @@ export interface BrokerServices {
   readonly encodedTopics: EncodedTopics;
   /** How users prove who they are. */
   readonly logins: Logins;
-  /** What each of them may do. */
+  /** The permissions of the callers. */
   readonly callers: Callers;
-  /** Who changed what. */
+  /** The audit log. */
   readonly audit: Audit;
   /** How much each of them may ask for. */
   readonly quotas: Quotas;
-  /** What nodes prove themselves by; undefined: no other node can join. */
+  /** The secret with which nodes authenticate; undefined when no other node can join. */
   readonly clusterSecret: ClusterSecret | undefined;
   /** Asks other nodes. */
   readonly nodes: NodeRequests;
-  /** What other nodes are served of the metadata; undefined: there are none. */
+  /** The metadata service for other nodes; undefined when there are none. */
   readonly controllerLink: ControllerLink | undefined;
   readonly brokerWatch: BrokerWatch | undefined;
   /** Where a client that came by this connection reaches this node. */

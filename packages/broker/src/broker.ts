@@ -60,10 +60,10 @@ export interface BrokerOptions extends LoginSettings {
   readonly config: BrokerConfig;
   readonly listener: BrokerListener;
   readonly softwareVersion: string;
-  /** What other nodes and clients are told; absent: what each client used. */
+  /** The address advertised to nodes and clients. Default: the address that each client used. */
   readonly advertisedUrl?: string | undefined;
   readonly rack?: string | undefined;
-  /** What the parts that were there before the broker count in, too. */
+  /** The metrics, shared with the parts that start before the broker. */
   readonly figures?: BrokerFigures | undefined;
   /** Reads what the platform says of this process. */
   readonly readProcess?: (() => ProcessFigures) | undefined;
@@ -73,7 +73,7 @@ export interface BrokerOptions extends LoginSettings {
   readonly nodes?: NodeRequests | undefined;
   /** Where other nodes reach this one; null: as they know it. */
   readonly nodeUrl?: string | null | undefined;
-  /** What this node's metadata serve to other nodes. Default: there are none. */
+  /** The metadata service for other nodes. Default: there are none. */
   readonly controllerLink?: ControllerLink | undefined;
 }
 
@@ -354,7 +354,10 @@ export class Broker {
     });
   }
 
-  /** What is not committed is neither old nor superseded. A log without a partition here waits for the metadata. */
+  /**
+   * Uncommitted records are neither expired nor superseded. A log without a partition here waits
+   * for the metadata.
+   */
   #stableOffsets(): (log: Log) => number {
     const stable = new Map<Log, number>();
     for (const { log, lastStableOffset } of this.#services.partitions) {

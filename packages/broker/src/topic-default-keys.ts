@@ -30,7 +30,10 @@ export const topicDefaultKeys = {
 export const topicDefaultMeaning = (topicKey: string): string =>
   `Sets ${topicKey} for all topics that do not set it themselves.`;
 
-/** What follows "unknown key": the key of a similar name, or the one for all topics. Empty when nothing is near. */
+/**
+ * Returns the hint after "unknown key": a similar key, or the broker key for all topics. Empty when
+ * nothing is near.
+ */
 export function brokerKeyHint(name: string, brokerKeys: readonly string[]): string {
   if (isTopicConfigKey(name)) {
     const forAll = Object.entries(topicDefaultKeys).find(([, topicKey]) => topicKey === name)?.[0];

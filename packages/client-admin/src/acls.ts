@@ -1,4 +1,4 @@
-// Who may do what. Users without a rule may do nothing, once rules are enforced.
+// Access control lists (ACLs). Users without a rule may do nothing, once rules are enforced.
 
 import {
   listOf,

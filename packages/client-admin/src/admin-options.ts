@@ -1,12 +1,12 @@
-// What an `Admin` is made with.
+// The options of an `Admin`.
 
 import { type ClusterClientOptions, type OptionTable, withDefault } from "@millrace/client-core";
 import * as takes from "./arguments.js";
 import type { ClusterPort } from "./cluster-port.js";
 
-/** What all calls of one admin share. */
+/** The options that all calls of one admin client share. */
 export interface AdminOptions {
-  /** Of each call with all its retries. Default 60 s. */
+  /** The timeout of each call, including its retries. Default 60 s. */
   readonly timeoutMs?: number | undefined;
 }
 

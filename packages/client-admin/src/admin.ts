@@ -1,4 +1,5 @@
-// What users hold. Every method repeats what may be repeated until `timeoutMs`; one about several things returns a result for each.
+// The public admin client. Every method repeats what may be repeated until `timeoutMs`; one about
+// several things returns a result for each.
 
 import { readArgument, readOptionsAndClient } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";

@@ -1,5 +1,5 @@
-// What the methods of `Admin` take, for the checks where it enters: one table for each set of options, one rule for each
-// other argument.
+// Validation of the arguments of `Admin`'s methods: one table for each set of options, one rule for
+// each other argument.
 
 import {
   abortSignal,

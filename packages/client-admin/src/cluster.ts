@@ -29,7 +29,7 @@ export interface ClusterProblem {
    * once.
    */
   readonly severity: "error" | "warning" | "notice";
-  /** What is wrong, and what to do. */
+  /** The problem and its remedy. */
   readonly message: string;
 }
 
@@ -44,7 +44,7 @@ export interface ClusterDescription {
   readonly softwareVersion: string;
   readonly topicCount: number;
   readonly partitionCount: number;
-  /** What is wrong, the worst first; empty when nothing is. */
+  /** The cluster's problems, worst first. */
   readonly problems: readonly ClusterProblem[];
   /** The members of the controller quorum. */
   readonly voters: readonly { readonly nodeId: NodeId; readonly url: string | null }[];

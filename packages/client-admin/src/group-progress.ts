@@ -9,14 +9,14 @@ import { listOffsets, type OffsetSpec } from "./partition-offsets.js";
 export interface GroupLag {
   readonly topic: string;
   readonly partition: number;
-  /** Of the next record to process; null: the group never read the partition. */
+  /** The offset of the next record to process; null if the group never read the partition. */
   readonly committedOffset: Offset | null;
   readonly endOffset: Offset;
   /** Records between the two that are still there. */
   readonly lag: number;
   /** The member that owns the partition; null if none does. */
   readonly memberId: string | null;
-  /** What the consumer stored beside the offset; null: nothing. */
+  /** The metadata that the consumer committed with the offset; null for none. */
   readonly metadata: string | null;
   /** Set with `allowOffline`: the partition has no leader, so `endOffset` and `lag` are lower bounds. */
   readonly isOffline?: true;

@@ -26,9 +26,9 @@ export interface GroupMember {
   /** Where its last request came from; null: nothing was heard since the coordinator started. */
   readonly clientHost: string | null;
   readonly isConnected: boolean;
-  /** What it reads, what it is giving up included. */
+  /** The member's current partitions, including those that it is releasing. */
   readonly partitions: readonly TopicPartitions[];
-  /** What it shall read. */
+  /** The member's target assignment. */
   readonly target: readonly TopicPartitions[];
 }
 
@@ -44,9 +44,9 @@ export interface GroupDescription extends Omit<GroupListing, "memberCount"> {
 export interface GroupOffset {
   readonly topic: string;
   readonly partition: number;
-  /** Of the next record to process. */
+  /** The offset of the next record to process. */
   readonly offset: Offset;
-  /** What the consumer stored beside it; null: nothing. */
+  /** The metadata that the consumer committed with it; null for none. */
   readonly metadata: string | null;
   readonly committedAtMs: TimestampMs;
 }

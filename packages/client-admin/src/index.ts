@@ -49,7 +49,7 @@ export type {
   PartitionOffset,
   RecordDeletion,
 } from "./partition-offsets.js";
-// Who decides
+// The metadata quorum
 export type { ClusterUpgrade, Quorum, QuorumDescription, Voter } from "./quorum.js";
 // Quotas
 export {

@@ -6,7 +6,7 @@ import { isMillraceError, MillraceError, NAMES_MAX } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";
 
-/** Of every call. */
+/** The options of every call. */
 export interface CallOptions {
   /** For the call with all its retries. Default: the admin's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
@@ -120,7 +120,10 @@ function isErrorOf<Value>(outcome: Outcome<Value> | undefined, error: MillraceEr
   return outcome?.ok === false && outcome.error === error;
 }
 
-/** What an answer says about one item. An unknown topic is told with its name, and with how to create it. */
+/**
+ * Returns the outcome of one item of a response. An unknown topic is told with its name, and with
+ * how to create it.
+ */
 export function outcomeOf<Value>(
   item: { readonly errorCode: number; readonly errorMessage: string | null },
   details: Readonly<Record<string, unknown>>,

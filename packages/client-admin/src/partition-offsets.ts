@@ -35,12 +35,12 @@ export type OffsetSpec =
   | "maxTimestamp"
   | { readonly timestamp: TimestampMs };
 
-/** What `listOffsets` found in one partition. */
+/** The result of `listOffsets` for one partition. */
 export interface PartitionOffset {
   readonly partition: number;
   /** null when no record matches. */
   readonly offset: Offset | null;
-  /** Of the record found; null for the ends of the log. */
+  /** The timestamp of the record found; null for the ends of the log. */
   readonly timestamp: TimestampMs | null;
   readonly leaderEpoch: LeaderEpoch;
 }
@@ -52,7 +52,7 @@ export interface RecordDeletion {
   readonly beforeOffset: Offset | "highWatermark";
 }
 
-/** What is left of a partition after records were deleted. */
+/** The state of a partition after records were deleted. */
 export interface DeletedRecords {
   readonly partition: number;
   /** The partition's first offset from now on. */
@@ -60,7 +60,7 @@ export interface DeletedRecords {
 }
 
 const TO_HIGH_WATERMARK = -1;
-/** Who has read all committed records is at the end. */
+/** A consumer that has read all committed records is at the end. */
 const COMMITTED = 1;
 
 export async function listOffsets(

@@ -1,4 +1,4 @@
-// Who decides the cluster's metadata: what `Admin.quorum` holds.
+// The metadata quorum, behind `Admin.quorum`.
 
 import { readArgument } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
@@ -21,7 +21,7 @@ export interface Voter {
 export interface QuorumDescription {
   /** -1: none at the moment. */
   readonly controllerId: NodeId;
-  /** Of the newest election; grows with each. */
+  /** The Raft term, which grows with each election. */
   readonly term: number;
   /** `metadata.version`: 3 and later may have several voters. */
   readonly metadataVersion: number;
@@ -30,7 +30,7 @@ export interface QuorumDescription {
   readonly voters: readonly Voter[];
 }
 
-/** What became of `metadata.version`. */
+/** The change of `metadata.version`. */
 export interface ClusterUpgrade {
   readonly from: number;
   readonly to: number;

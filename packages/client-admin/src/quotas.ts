@@ -14,7 +14,10 @@ import { callOptions } from "./arguments.js";
 import { readCallOptions, refuseUnknown, warnIn } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
-/** Whom a quota is for: a user, a client id, or a user's clients with that id. `"*"`: each that has no quota of its own. */
+/**
+ * The entity of a quota: a user, a client id, or a user's clients with that id. `"*"`: each that
+ * has no quota of its own.
+ */
 export interface QuotaTarget {
   readonly user?: string | undefined;
   /** The `clientId` that a program gives its client. */

@@ -1,11 +1,11 @@
-// What a node says about itself: traffic now and before, its clients, groups and topics.
+// A node's statistics: current and past traffic, clients, groups and topics.
 
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
 type Answer = ResponseOf<"describeStats">;
 
-/** What to ask a node for. */
+/** Selects the statistics to request from a node. */
 export interface NodeStatsOptions extends CallOptions {
   /** Which node answers for itself. Default: any. */
   readonly nodeId?: NodeId | undefined;
@@ -21,7 +21,10 @@ export interface NodeStatsOptions extends CallOptions {
 export type ClientStats = Answer["clients"][number];
 /** A group that the node coordinates. */
 export type GroupStats = Answer["groups"][number];
-/** What the node has of a topic: sums over the partitions that it leads, counts since its start. */
+/**
+ * A node's statistics of a topic: sums over the partitions that it leads, and counts since its
+ * start.
+ */
 export type TopicStats = Answer["topics"][number];
 
 /** One node's statistics, by its own clock. */

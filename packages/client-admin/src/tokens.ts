@@ -23,7 +23,7 @@ const SALT_BYTES = 16;
 const LIFETIME_MS_DEFAULT = 3_600_000;
 const LIFETIME_MS_MAX = 366 * 86_400_000;
 
-/** Of a new token. */
+/** The options of a new token. */
 export interface TokenOptions extends CallOptions {
   /** The user that the token acts for. Default: the user that this client has logged in as. */
   readonly owner?: string | undefined;
@@ -33,7 +33,7 @@ export interface TokenOptions extends CallOptions {
   readonly rights?: readonly TokenRight[] | undefined;
 }
 
-/** What a cluster shows of a token. */
+/** A token as the cluster lists it. */
 export interface TokenListing {
   /** Names the token and opens nothing. */
   readonly tokenId: string;

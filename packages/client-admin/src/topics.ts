@@ -26,7 +26,7 @@ import {
 /** Travels as text: `604_800_000` and `"604800000"` are the same. */
 export type ConfigValue = string | number | boolean;
 
-/** What a topic is created with; whatever is missing is the broker's default. */
+/** The settings of a new topic; omitted ones get the broker's defaults. */
 export interface TopicSettings {
   /** Default: the broker's `num.partitions`. */
   readonly partitions?: number | undefined;

@@ -16,7 +16,7 @@ import { askCoordinators } from "./coordinators.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 import { named, type TopicPartitions, topicNames } from "./topic-names.js";
 
-/** What a transaction is known by: each has another one. */
+/** The unique name of a transaction. */
 export interface TransactionName {
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
@@ -33,7 +33,7 @@ export interface TransactionListing extends TransactionName {
   readonly owner: string;
   /** The name that the user gave the client; null: none. */
   readonly clientId: string | null;
-  /** Of a client of Kafka; else null. */
+  /** The `transactional.id` of a Kafka client; otherwise null. */
   readonly transactionalId: string | null;
   /** Those that it writes to. */
   readonly partitions: readonly TopicPartitions[];
@@ -91,7 +91,7 @@ export class TransactionAdmin {
    *   there is none, ...
    */
   async abort(transaction: TransactionName, options: CallOptions = {}): Promise<void> {
-    // What `list` returns will do, too.
+    // An item from `list` is accepted too.
     const { producerEpoch, producerId } = transaction ?? {};
     const request = readArgument({ producerEpoch, producerId }, "transaction", transactionName);
     const context = this.#context();

@@ -37,7 +37,9 @@ export interface AssignedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly offset?: Offset | undefined;
-  /** Of the topic that `offset` was kept for, as `positions()` says it: tells a topic that was created again. */
+  /**
+   * The id of the topic that `offset` belongs to, from `positions()`. It detects a recreated topic.
+   */
   readonly topicId?: TopicId | undefined;
 }
 
@@ -136,7 +138,7 @@ const assignedPartition = {
 /** As the protocol says them. */
 export const isolationLevels = { committed: 1, uncommitted: 0 } as const;
 
-/** What each option takes, and its default. */
+/** The rule and the default of each option. */
 export const consumerOptions = {
   ...groupOptions,
   outlet: optional(objectWith<DeadLetterOutlet>("a DeadLetterOutlet", "prepare", "send")),
@@ -204,7 +206,7 @@ export type ConsumerConfig = Omit<
   readonly partitions: readonly AssignedPartition[];
 };
 
-/** What `new Millrace(...).consumer()` adds. */
+/** The dependencies that `new Millrace(...).consumer()` adds. */
 export interface ConsumerSurroundings {
   /** Needed for `run({ deadLetter })`. */
   readonly outlet?: DeadLetterOutlet | undefined;

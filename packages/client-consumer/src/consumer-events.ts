@@ -1,4 +1,4 @@
-// What a consumer tells its user beside records, and who listens.
+// The consumer's events and their listeners.
 
 import { describeError } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
@@ -6,8 +6,8 @@ import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
 import type { ConsumerHealth } from "./partitions/consumer-health.js";
 
 /**
- * The consumer goes on elsewhere than behind the last record it handed out. What lay between was not handed out, and
- * cannot be read, or shall not be.
+ * The consumer goes on elsewhere than behind the last record it handed out. The records in between
+ * were not delivered: they are unreadable, or were skipped.
  */
 export interface Gap extends TopicPartition {
   /**
@@ -16,9 +16,9 @@ export interface Gap extends TopicPartition {
    * with what took their place. `"corrupt"`: a record batch cannot be read, and `onCorrupt` is `"skip"`.
    */
   readonly reason: "deleted" | "recreated" | "beyond-end" | "truncated" | "corrupt";
-  /** What would have come next. */
+  /** The first missing offset. */
   readonly fromOffset: Offset;
-  /** What comes next. */
+  /** The offset at which the consumer continues. */
   readonly toOffset: Offset;
   /** At most this many records were passed over; null: unknown, the topic they were in is gone. */
   readonly lostRecords: number | null;
@@ -33,7 +33,7 @@ export interface RecordFailure extends TopicPartition {
   readonly attempts: number;
   /** It is not tried again: it becomes a dead letter, or ends the run. */
   readonly isFinal: boolean;
-  /** What the handler threw. */
+  /** The error that the handler threw. */
   readonly error: unknown;
 }
 

@@ -1,5 +1,5 @@
-// What users hold: an async iterable of records, and where it stands. Wires the parts together and decides what an
-// error of a partition means for the consumer.
+// The public consumer: an async iterable of records, with its positions. Wires the parts together
+// and decides what an error of a partition means for the consumer.
 
 import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, Offset, TopicPartition } from "@millrace/protocol";

@@ -29,18 +29,19 @@ export interface FailedRecord {
   readonly group: string | null;
   /** How often it was tried; null: unknown. */
   readonly attempts: number | null;
-  /** What the last attempt threw. */
+  /** The error of the last attempt. */
   readonly cause: string;
   /** Milliseconds since 1970. */
   readonly failedAtMs: number;
 }
 
 /**
- * What to send to process it again: the record as it was, to `topic`. It has a new time: with the old one, the retention of a
- * quiet topic would take it at once. Send it with a producer that has `compressToFit`.
+ * Returns the original record, addressed to `topic`, for a replay. It has a new time: with the old
+ * one, the retention of a quiet topic would take it at once. Send it with a producer that has
+ * `compressToFit`.
  *
- * With `options.group`, members of other groups pass over the record. Consumers without a group
- * and Kafka's clients still get it.
+ * With `options.group`, members of other groups pass over the record. Consumers without a group and
+ * Kafka's clients still get it.
  */
 export function originalOf(
   { record }: FailedRecord,
@@ -78,7 +79,9 @@ interface Entry {
   readonly span: Span;
 }
 
-/** What was in a dead-letter topic when it was read, and what is done with. */
+/**
+ * The content of a dead-letter topic at the time of reading, and the marks of its finished letters.
+ */
 export class DeadLetterTopic {
   readonly #marks: DeadLetterMarks;
   /** The letters of each failure. */
@@ -130,8 +133,8 @@ export class DeadLetterTopic {
   }
 
   /**
-   * What was neither sent again nor dropped, oldest first. A record that has two dead letters, since its process was killed in
-   * between, is there once.
+   * The letters that were neither replayed nor dropped, oldest first. A record that has two dead
+   * letters, since its process was killed in between, is there once.
    */
   get open(): readonly FailedRecord[] {
     const isOpen = ({ letter: { record } }: Entry): boolean =>

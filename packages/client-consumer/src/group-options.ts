@@ -1,4 +1,4 @@
-// What a consumer says about its group: options, defaults, and the check of them.
+// The consumer's group options, with their defaults and validation.
 
 import {
   type ConfigOf,
@@ -13,7 +13,10 @@ import {
 } from "@millrace/client-core";
 import type { TopicPartition } from "@millrace/protocol";
 
-/** Called with partitions; what it returns is awaited. What it throws is logged and changes nothing. */
+/**
+ * Called with partitions; what it returns is awaited. An error that it throws is logged and
+ * otherwise ignored.
+ */
 export type AssignmentListener = (partitions: readonly TopicPartition[]) => unknown;
 
 /** For a consumer that shares its topics with others. */

@@ -2,7 +2,10 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { DeadLetterTopic } from "./dead-letter-topic.js";
 
-/** As `DeadLetterTopic.read`. What it takes is loaded at the first call: most pages have no use for it. */
+/**
+ * As `DeadLetterTopic.read`. The code is loaded at the first call, because most pages do not need
+ * it.
+ */
 export async function readDeadLetters(
   client: ClusterClient,
   topic: string,

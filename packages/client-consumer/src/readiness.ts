@@ -71,7 +71,7 @@ export class Readiness {
     this.settle();
   }
 
-  /** What becomes of every partition once nothing is read any more; undefined while it may be. */
+  /** The activity of every partition once the consumer has ended; undefined before. */
   get end(): PartitionActivity | undefined {
     if (this.#isClosed) {
       return paused("closed");

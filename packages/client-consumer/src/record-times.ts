@@ -13,8 +13,9 @@ export interface RecordPlace {
 }
 
 /**
- * Of the record at each place or, if it is gone, the next one; by `topic-partition`, each partition once. What is not there when
- * `signal` aborts is left out.
+ * Returns the timestamp of the record at each place, or of its successor if it was deleted, keyed
+ * by `topic-partition`. Each partition may be named once. Records that have not arrived when
+ * `signal` aborts are omitted.
  */
 export async function recordTimes(
   client: ClusterPort,

@@ -84,7 +84,7 @@ export function onAbort(signal: AbortSignalLike | undefined, listener: () => voi
   };
 }
 
-/** What a wait under an aborted signal throws: `ABORTED` with the signal's reason as its cause. */
+/** Returns the error of an aborted wait: `ABORTED`, with the signal's reason as its cause. */
 export function abortedError(signal: AbortSignalLike): MillraceError {
   return isMillraceError(signal.reason)
     ? signal.reason

@@ -28,9 +28,9 @@ import { nodeHello } from "./credits.js";
 import { PendingRequest, type RawAnswer, type RequestHolder } from "./pending-request.js";
 import { SOFTWARE_NAME, SOFTWARE_VERSION } from "./software.js";
 
-/** Of what a connection asks before it is open; requests of callers have others. */
+/** The correlation id of handshake requests; callers' requests have others. */
 const OWN_CORRELATION_ID = 0;
-/** What the other side knows is only known from its answer. */
+/** The peer's versions are known only from its response. */
 const HELLO_VERSION = 0;
 const CLOSE_NORMAL = 1000;
 const CLOSE_PROTOCOL_ERROR = 1002;
@@ -40,7 +40,7 @@ const CLOSE_GRACE_MS = 1000;
 /** Silence for this long while an answer is due is told to the holder; then again and again. */
 const SILENCE_MS = 1_000;
 const SILENCE_AGAIN_MS = 500;
-/** What the holder of a connection hears from it. */
+/** The events that a connection reports to its owner. */
 export interface BrokerConnectionEvents {
   /** A request of this size was answered, whether or not its caller still waits. */
   onAnswered(sizeBytes: number): void;
@@ -62,7 +62,7 @@ export class BrokerConnection implements RequestHolder {
   readonly #openedAtMs: number;
   #resolveClosed: () => void = () => {};
   #hello: Hello | undefined;
-  /** What to write, by API key. */
+  /** The version to send, by API key. */
   #versions: ReadonlyMap<number, number> = new Map([[apis.hello.key, HELLO_VERSION]]);
   #events: BrokerConnectionEvents | undefined;
   /** Why this side closes it; undefined while it lives or when the peer did. */
@@ -128,7 +128,7 @@ export class BrokerConnection implements RequestHolder {
     }
   }
 
-  /** What the node said about itself. */
+  /** The node's `hello` response. */
   get hello(): Hello {
     if (this.#hello === undefined) {
       throw new MillraceError("CONNECTION_FAILED", `${this.url}: hello is not complete`);

@@ -86,7 +86,7 @@ const token: Rule<TokenAuth["token"]> = (value, name) => {
 };
 const tokenAuth = objectOf<TokenAuth>({ token });
 
-/** What each option takes, and its default. */
+/** The rule and the default of each option. */
 export const clusterClientOptions = {
   runtime: objectWith<ClientRuntime>(
     "a runtime, as createNodeRuntime() makes it",

@@ -239,8 +239,8 @@ export class ClusterClient {
   }
 
   /**
-   * Whom to ask in a cluster of several: anyone, in random order, connected or not. A node that was cut off from the others
-   * still answers, but does not know who leads now.
+   * Returns the other nodes to try, in random order, connected or not. A node that was cut off from
+   * the others still answers, but does not know who leads now.
    */
   #otherNodes(): NodeId[] {
     const { brokers } = this.metadata;

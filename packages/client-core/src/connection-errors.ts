@@ -20,7 +20,7 @@ function peerText(text: string): string {
     : text;
 }
 
-/** Of an answer whose `errorCode` is not 0. */
+/** Returns the error of a response whose `errorCode` is not 0. */
 export function errorFromAnswer(errorNumber: number, body: CborItem): MillraceError {
   const message = errorMessageOf(body);
   return new MillraceError(
@@ -29,7 +29,9 @@ export function errorFromAnswer(errorNumber: number, body: CborItem): MillraceEr
   );
 }
 
-/** Of a code and a message inside a body, as most answers carry one per item. */
+/**
+ * Returns the error for a code and a message inside a body, as most responses carry one per item.
+ */
 export function errorFromItem(
   item: { readonly errorCode: number; readonly errorMessage: string | null },
   details: Readonly<Record<string, unknown>> = {},
@@ -46,7 +48,7 @@ export function errorFromItem(
 export function connectError(
   url: string,
   error: unknown,
-  /** Of dialing and `hello` together. */
+  /** The timeout of dialing and `hello` together. */
   connectTimeoutMs?: number,
 ): MillraceError {
   if (isMillraceError(error)) {

@@ -29,11 +29,11 @@ export class RateLimit {
   }
 }
 
-/** What those who read a log know about one cluster. */
+/** The connection state that has been logged for one cluster. */
 class Told {
   readonly failed = new RateLimit(WARNING_INTERVAL_MS);
   readonly broken = new RateLimit(WARNING_INTERVAL_MS);
-  /** What the last warning was about, until that is over. */
+  /** The subject of the last warning, until it is resolved. */
   trouble: LogFields | undefined;
 }
 

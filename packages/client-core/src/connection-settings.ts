@@ -1,4 +1,4 @@
-// What all connections of a client have in common, and how one proves who it is.
+// The settings that all connections of a client share, including its credentials.
 
 import type { ResponseOf } from "@millrace/protocol";
 import type { ClientRuntime, ConnectionSecurity } from "@millrace/runtime";

@@ -1,6 +1,7 @@
-// What a connection may have outstanding, and who waits for it. The broker names its limits in `hello`; a
-// client that keeps within them never finds its socket stopped. Strictly first come, first served: a small
-// request never overtakes a large one, because order within a channel is a promise. Pure.
+// A connection's flow-control credits, and the requests that wait for them. The broker names its
+// limits in `hello`; a client that keeps within them never finds its socket stopped. Strictly first
+// come, first served: a small request never overtakes a large one, because order within a channel
+// is a promise. Pure.
 
 import { NODE_FRAME_BYTES_MAX } from "@millrace/protocol";
 
@@ -117,7 +118,7 @@ export class CreditQueue<Item extends Costed> {
   }
 }
 
-/** What a node takes from another, once that has proved itself. */
+/** Returns the limits between two authenticated nodes. */
 export function nodeHello<H extends { readonly limits: { readonly maxFrameBytes: number } }>(
   hello: H,
 ): H {

@@ -1,9 +1,9 @@
 /**
- * What every Millrace client shares: connections to the nodes of a cluster, its metadata, routing, retries.
+ * The shared part of every Millrace client: connections, metadata, routing and retries.
  * @packageDocumentation
  */
 
-// What clients build with
+// Building blocks of clients
 export {
   AbortSource,
   abortedError,
@@ -16,7 +16,7 @@ export { Backoff, type BackoffOptions } from "./backoff.js";
 // Logging in
 export { BEARER_MECHANISM } from "./bearer-login.js";
 export { parseBootstrap, parseBrokerUrl } from "./bootstrap.js";
-// What nodes build with: one request, one connection, the pool of connections to nodes
+// Building blocks of nodes: one request, one connection, the pool of connections to nodes
 export { BrokerConnection } from "./broker-connection.js";
 // The client
 export { ClusterClient } from "./cluster-client.js";

@@ -1,7 +1,7 @@
-// What the client knows of the cluster's topics, and how it finds out. At most one metadata request
-// is in flight; callers that arrive meanwhile share the next one. Metadata is fetched when a caller
-// needs a stale, doubtful or unknown topic. Topics in use are also refreshed once per maximum age,
-// so that added partitions are seen. That a topic does not exist is never remembered.
+// The client's cache of topic metadata, and its refresh. At most one metadata request is in flight;
+// callers that arrive meanwhile share the next one. Metadata is fetched when a caller needs a
+// stale, doubtful or unknown topic. Topics in use are also refreshed once per maximum age, so that
+// added partitions are seen. That a topic does not exist is never remembered.
 
 import {
   MillraceError,
@@ -31,7 +31,7 @@ type TopicErrors = ReadonlyMap<string, MillraceError>;
 
 interface Round {
   readonly names: Set<string>;
-  /** Of the directory when the request went out. */
+  /** The directory's version when the request was sent. */
   readonly version: number;
   readonly errors: Promise<TopicErrors>;
 }
@@ -102,7 +102,7 @@ export class MetadataCache {
     return this.#directory.topicById(topicId);
   }
 
-  /** What an answer said about a partition's leader in passing (KIP-951): no question is needed then. */
+  /** Adopts a partition's leader from a response (KIP-951), which saves a metadata request. */
   learnLeader(topicId: TopicId, partition: number, leader: CurrentLeader): void {
     this.#directory.learnLeader(topicId, partition, leader);
   }

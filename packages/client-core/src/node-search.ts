@@ -17,7 +17,7 @@ export interface NodeSearchOptions {
   readonly backoff: Backoff;
   /** Aborts when the client closes. */
   readonly closing: AbortSignalLike;
-  /** What to try. */
+  /** Returns the addresses to try. */
   bootstrapUrls(): readonly string[];
   readonly log: ConnectionLog;
   onFound(connection: BrokerConnection, waiting: readonly PendingRequest[]): void;

@@ -1,4 +1,4 @@
-// What single options take: the rules that option tables are made of.
+// The rules for single options, from which option tables are built.
 
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -15,7 +15,9 @@ export type Rule<in out T, out Missing = never> = (
   warn?: (message: string) => void,
 ) => T | Missing;
 
-/** Of what a user passed. The error is definite, because nothing has been sent. */
+/**
+ * Returns the error for an invalid argument. The error is definite, because nothing has been sent.
+ */
 export function refusal(message: string, cause?: unknown): MillraceError {
   return new MillraceError("INVALID_CONFIG_VALUE", message, { cause, details: { definite: true } });
 }

@@ -89,7 +89,7 @@ function readMembers<Table extends AnyTable>(
 }
 
 /**
- * What the user's object holds now, whatever becomes of it later. A rule, too.
+ * Returns a snapshot of the user's options, which later changes do not affect. A rule, too.
  * @throws MillraceError `INVALID_CONFIG_VALUE` when it is no object, or cannot be read
  */
 export function copyOptions<Options extends object>(options: Options, name = "options"): Options {

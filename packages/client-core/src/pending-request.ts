@@ -19,7 +19,7 @@ export interface RawAnswer {
   readonly records: Uint8Array;
 }
 
-/** Who holds a request: told when its caller no longer waits. */
+/** The holder of a request, which is notified when the caller stops waiting. */
 export interface RequestHolder {
   givenUp(request: PendingRequest, cause: "timeout" | "abort"): void;
 }

@@ -1,4 +1,4 @@
-// What a user hands to a producer, or sends in a transaction.
+// The record that a user passes to a producer or a transaction.
 
 import type { TimestampMs } from "@millrace/protocol";
 

@@ -1,4 +1,4 @@
-// What a caller says about one request, and what it gets back. Types only.
+// The options and the result of one request. Types only.
 
 import type { ApiName, NodeId, ResponseOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";

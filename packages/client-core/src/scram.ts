@@ -22,7 +22,7 @@ export interface Credentials {
   readonly password: string;
 }
 
-/** What a password is mixed with. */
+/** The salt and iteration count of a password. */
 export interface Salting {
   readonly salt: Uint8Array;
   readonly iterations: number;
@@ -90,7 +90,7 @@ export const fromBase64 = (text: string): Uint8Array =>
 export class ScramLogin {
   readonly #credentials: Credentials;
   readonly #runtime: { readonly compute: Compute; readonly random: Random };
-  /** Of the salt and the count that the broker named last. */
+  /** The keys for the salt and the count that the broker named last. */
   #derived: { readonly from: string; readonly keys: Promise<ScramKeys> } | undefined;
 
   constructor(

@@ -1,4 +1,4 @@
-// What this client calls itself in `hello`, for the broker's log.
+// The client's software name in `hello`, for the broker's log.
 
 export const SOFTWARE_NAME = "millrace-js";
 /** Equals the package's version; a test holds the two together. */

@@ -62,7 +62,7 @@ export class TopicDirectory {
     return this.#version;
   }
 
-  /** What is known, however old. */
+  /** Returns the cached topic, however old. */
   topic(name: string): TopicMetadata | undefined {
     const entry = this.#byName.get(name);
     if (entry !== undefined) {
@@ -76,7 +76,7 @@ export class TopicDirectory {
     return name === undefined ? undefined : this.topic(name);
   }
 
-  /** What is known, if it is young and nothing has put it in doubt. */
+  /** Returns the cached topic if it is fresh and not in doubt. */
   freshTopic(name: string, nowMs: number): TopicMetadata | undefined {
     const entry = this.#byName.get(name);
     if (entry?.version !== this.#version || nowMs - entry.fetchedAtMs >= this.#maxAgeMs) {
@@ -152,7 +152,7 @@ export class TopicDirectory {
   ): MillraceError | undefined {
     const error = topicError(name, answer);
     if (error !== undefined || answer.topicId === null) {
-      // Who may not know of a topic any more must not go on with what it knew.
+      // A client that may no longer describe a topic must drop its cached metadata.
       if (
         error?.code === "UNKNOWN_TOPIC_OR_PARTITION" ||
         error?.code === "TOPIC_AUTHORIZATION_FAILED"

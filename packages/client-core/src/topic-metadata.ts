@@ -1,5 +1,5 @@
-// What clients know about topics and brokers: plain values, as the cache hands them out. They are frozen in
-// time: a later refresh makes new objects, it never changes these.
+// The metadata of topics and brokers, as the plain values that the cache returns. They are frozen
+// in time: a later refresh makes new objects, it never changes these.
 
 import type { LeaderEpoch, NodeId, TopicId } from "@millrace/protocol";
 

@@ -1,4 +1,5 @@
-// What the producer needs of a cluster client: `ClusterClient` provides it, tests bring a double.
+// The part of a cluster client that the producer uses. `ClusterClient` provides it; tests use a
+// double.
 
 import type { ClusterClient, MetadataCache } from "@millrace/client-core";
 

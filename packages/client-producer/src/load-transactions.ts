@@ -1,4 +1,4 @@
-// What transactions take is loaded at the first one: most pages have no use for it.
+// The code of transactions is loaded at the first one, because most pages do not need it.
 
 import type { ClusterPort } from "./cluster-port.js";
 import type { GroupReader, GroupResults } from "./transactions/group-results.js";

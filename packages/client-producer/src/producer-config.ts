@@ -88,7 +88,7 @@ const delay = numberFrom(1, DELAY_MS_MAX);
 const MIB = 1024 * 1024;
 const codecNames: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
 
-/** What each option takes, and its default. */
+/** The rule and the default of each option. */
 const producerOptions = {
   lingerMs: withDefault(numberFrom(0, 60_000), 5),
   batchBytes: withDefault(numberFrom(256, 64 * MIB), 64 * 1024),

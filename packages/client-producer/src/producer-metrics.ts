@@ -1,4 +1,4 @@
-// What a producer counted so far. Counters only grow; the shell calls, nothing here decides.
+// The producer's counters. Counters only grow; the shell calls, nothing here decides.
 
 import type { ProducerBatch } from "./batches/producer-batch.js";
 
@@ -27,7 +27,7 @@ export interface ProducerMetrics {
   readonly requestsInFlight: number;
 }
 
-/** What only others know at the moment of asking. */
+/** The gauges that other parts supply at the time of the call. */
 export type ProducerGauges = Pick<
   ProducerMetrics,
   "bufferUsedBytes" | "bufferCapacityBytes" | "waitingSends" | "requestsInFlight"

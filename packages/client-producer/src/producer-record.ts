@@ -1,4 +1,4 @@
-// What comes back for a record that was sent.
+// The result of sending a record.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
 
@@ -18,7 +18,7 @@ export interface RecordMetadata {
   readonly fsynced: boolean;
 }
 
-/** What a broker said about a batch. */
+/** The broker's acknowledgement of a batch. */
 export interface BatchAcknowledgement {
   /** Offset of the batch's first record; -1 when unknown. */
   readonly baseOffset: Offset;

@@ -1,4 +1,5 @@
-// What users hold: `send`, `flush`, `close`, `metrics`. Wires the pure parts to a cluster client.
+// The public producer: `send`, `flush`, `close`, `metrics`. Wires the pure parts to a cluster
+// client.
 
 import {
   abortSignal,

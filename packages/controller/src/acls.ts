@@ -1,4 +1,4 @@
-// The cluster's access rules. Like users they are entries of the cluster's own configuration, which no request shows. Each
+// The cluster's ACLs. Like users they are entries of the cluster's own configuration, which no request shows. Each
 // principal has a resource of its own, so that a change touches only its rules, and readers see by the map's identity that
 // there was one.
 
@@ -20,7 +20,7 @@ export const EVERYONE = "*";
 
 const configs = ["describeConfigs", "alterConfigs"] as const;
 
-/** What can be done with each type of resource, besides "all". */
+/** The operations of each resource type, besides "all". */
 export const operationsOn: { readonly [T in AclResourceType]: readonly AclOperation[] } = {
   topic: ["read", "write", "create", "delete", "alter", "describe", ...configs],
   group: ["read", "delete", "describe", ...configs],

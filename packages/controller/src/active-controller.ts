@@ -9,7 +9,7 @@ import { type FormerController, metadataMachine } from "./metadata-machine.js";
 import type { MetadataStore } from "./metadata-store.js";
 import type { LedLog } from "./quorum/led-log.js";
 
-/** Commands without an answer; further ones are refused. */
+/** Commands without a response; further ones are refused. */
 const COMMANDS_MAX = 1000;
 
 export interface ActiveControllerOptions {
@@ -60,7 +60,7 @@ export class ActiveController {
     return this.#machine.submit({ name, request });
   }
 
-  /** Resolves when the commands already submitted have their answers. */
+  /** Resolves when the commands already submitted have their responses. */
   close(): Promise<void> {
     return this.#shard.close();
   }

@@ -1,6 +1,6 @@
-// What each metadata record does to the image. Total and without checks of policy: a record that was
-// committed takes effect. A record that contradicts the image means that the log is not what this code wrote,
-// and stops the controller.
+// Applies each metadata record to the image. Total and without checks of policy: a record that was
+// committed takes effect. A record that contradicts the image means that the log is not what this
+// code wrote, and stops the controller.
 
 import { ProtocolError } from "@millrace/protocol";
 import {

@@ -1,4 +1,4 @@
-// What is wrong with a cluster and what to do about it, in sentences for people: the worst first. Pure.
+// A cluster's problems and their remedies, as text, worst first. Pure.
 
 import type { NodeId } from "@millrace/protocol";
 import {
@@ -15,7 +15,7 @@ export interface ClusterProblem {
    * once.
    */
   readonly severity: "error" | "warning" | "notice";
-  /** What is wrong, and what to do. */
+  /** The problem and its remedy. */
   readonly message: string;
 }
 
@@ -30,7 +30,7 @@ interface Found {
 export interface ControllerOutage {
   /** The last one; -1: not known. */
   readonly controllerId: NodeId;
-  /** Of whom a majority must work for one of them to decide. */
+  /** The voters, of which a majority must work to elect a controller. */
   readonly voters: readonly NodeId[];
   /** The node that does not hear the controller. */
   readonly nodeId: NodeId;

@@ -13,7 +13,7 @@ export interface ClusterMetadata {
   readonly nodeId: NodeId;
   /** The node that decides; -1 while it is not known. */
   readonly controllerId: NodeId;
-  /** What is committed. Live: it changes between events, never during one. */
+  /** The committed metadata. Live: it changes between events, never during one. */
   readonly image: MetadataImage;
   /** Ids of topics that were deleted: what is left of their logs may go. */
   readonly replayedRemovals: ReadonlySet<string>;
@@ -48,7 +48,7 @@ export interface ClusterMetadata {
 /** How the metadata are decided, as this node knows it. */
 export interface QuorumStatus {
   readonly controllerId: NodeId;
-  /** Of the newest election; grows with each. */
+  /** The Raft term, which grows with each election. */
   readonly term: number;
   readonly voters: readonly Voter[];
   /** Which kinds of records the log may have. */
@@ -69,7 +69,7 @@ export interface QuorumMessage {
   readonly batches: Uint8Array;
 }
 
-/** What other nodes ask of this one. The connections between nodes carry it. */
+/** The requests that this node serves for other nodes. The connections between nodes carry it. */
 export interface ControllerLink {
   /** -1 while it is not known. */
   readonly controllerId: NodeId;
@@ -94,9 +94,9 @@ export interface ControllerLink {
   receive(message: QuorumMessage): void;
 }
 
-/** What this node asks of others. */
+/** The requests that this node sends to others. */
 export interface OtherNodes {
-  /** What another node serves. */
+  /** Returns the link to another node. */
   at(nodeId: NodeId): Omit<ControllerLink, "controllerId" | "receive">;
   /**
    * Asks all nodes that are known who decides, and those at `urls`.

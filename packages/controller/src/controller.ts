@@ -62,7 +62,7 @@ export interface ControllerOptions {
 
 export class Controller implements ClusterMetadata {
   readonly nodeId: NodeId;
-  /** What this node serves to the others. */
+  /** The requests that this node serves for the others. */
   readonly link: ControllerLink;
   readonly #options: ControllerOptions;
   readonly #store: MetadataStore;
@@ -75,7 +75,7 @@ export class Controller implements ClusterMetadata {
   readonly #news: Waiters;
   readonly #listeners = new Set<(controllerId: NodeId) => void>();
   #toldId: NodeId = -1;
-  /** Of this broker's newest incarnation, as its own disk knows it; -1: not at all. */
+  /** The epoch of this broker's newest incarnation, according to its own disk; -1 for none. */
   #brokerEpoch: number;
   /** Until the node is registered: how far its disk had the log when it was opened. */
   #openedOffset: Offset | undefined;
@@ -229,7 +229,7 @@ export class Controller implements ClusterMetadata {
 
   /** Resolves when the image holds everything that was committed when this was called. @throws as `submit` */
   async whenReady(): Promise<void> {
-    // Changes nothing; the answer says how far the controller's metadata is.
+    // Changes nothing; the response says how far the controller's metadata is.
     await this.submit("createTopics", { topics: [], validateOnly: true });
   }
 

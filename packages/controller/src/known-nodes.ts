@@ -1,5 +1,5 @@
-// What this node's metadata log says of the cluster's nodes, committed or not: voters count from the moment when they are in
-// the log, and without an address no node can be asked what is committed.
+// The cluster's nodes according to this node's metadata log, committed or not. Voters count once
+// they are in the log, and without an address no node could be asked what is committed.
 
 import type { NodeId, Offset } from "@millrace/protocol";
 import type { Voter, VotersEntry } from "@millrace/raft";

@@ -37,7 +37,7 @@ export class MetadataFollower {
   readonly #news: Waiters;
   #foundId: NodeId = -1;
   #leaderlessSinceMs: number;
-  /** Of the request that is under way. */
+  /** Aborts the request in flight. */
   #asking: AbortControllerLike | undefined;
   #following: Promise<void> = Promise.resolve();
   #toldReason = "";

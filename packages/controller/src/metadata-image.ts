@@ -59,9 +59,9 @@ export interface PartitionImage {
    * is gone.
    */
   readonly eligibleLeaderReplicas: readonly NodeId[];
-  /** Of a reassignment under way: they are in `replicas`, and were not before. */
+  /** The replicas that a reassignment is adding; they are already in `replicas`. */
   readonly addingReplicas: readonly NodeId[];
-  /** Of a reassignment under way: they leave `replicas` when all new ones are in sync. */
+  /** The replicas that a reassignment removes once all new ones are in sync. */
   readonly removingReplicas: readonly NodeId[];
   /** Their log exists on disk. If it is missing at a start, it was lost. */
   readonly replicasWithLog: readonly NodeId[];
@@ -97,7 +97,7 @@ export interface MutableTopicImage extends TopicImage {
   readonly partitions: PartitionImage[];
 }
 
-/** What apply.ts writes to. */
+/** The image that apply.ts writes to. */
 export interface MutableMetadataImage extends MetadataImage {
   readonly brokers: Map<NodeId, BrokerImage>;
   readonly topicsById: Map<TopicId, MutableTopicImage>;
@@ -187,7 +187,7 @@ export function minInsyncOf(
 
 const noConfig: ReadonlyMap<string, string> = new Map();
 
-/** What was set on a topic, without defaults. */
+/** Returns a topic's own settings, without defaults. */
 export function topicConfig(image: MetadataImage, name: string): ReadonlyMap<string, string> {
   return image.configs.get(configResourceKey("topic", name)) ?? noConfig;
 }

@@ -43,7 +43,7 @@ export class MetadataLeader {
   readonly #options: MetadataLeaderOptions;
   #term: Term | undefined;
   #active: ActiveController | undefined;
-  /** Whom this node last followed. */
+  /** The controller that this node last followed. */
   #formerControllerId: NodeId = -1;
 
   constructor(options: MetadataLeaderOptions) {

@@ -22,7 +22,7 @@ import { withRequiredVersion } from "./required-version.js";
 export interface WorkingState {
   readonly image: MutableMetadataImage;
   readonly store: Store;
-  /** Of the command that was decided last. */
+  /** The configuration changes of the last decided command. */
   readonly newConfigs: NewConfigs;
   /** See `CommandContext`. */
   lastChangeOffset: Offset;
@@ -130,7 +130,7 @@ export function metadataMachine({
 /**
  * Every broker gets a full session, because heartbeats were not counted without a leader. The
  * former controller has what its silence left of one, and at most a half: if it works, it gives a
- * sign of life as soon as it hears of this node.
+ * heartbeat as soon as it hears of this node.
  */
 function leadingTimers(
   image: MetadataImage,

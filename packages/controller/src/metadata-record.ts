@@ -1,6 +1,6 @@
-// The records of the metadata log: what kinds there are, their fields, and their bytes. A record is CBOR
-// `[type, version, body]`, the value of one record in a batch; type numbers are Kafka's where Kafka has the
-// record. What a record changes is in apply.ts.
+// The records of the metadata log: what kinds there are, their fields, and their bytes. A record is
+// CBOR `[type, version, body]`, the value of one record in a batch; type numbers are Kafka's where
+// Kafka has the record. apply.ts defines what a record changes.
 
 import {
   array,
@@ -35,7 +35,7 @@ const kind = <Body>(type: number, body: Schema<Body>): RecordValueKind<Body> => 
 export const configResource = oneOf("topic", "broker", "cluster");
 export type ConfigResourceType = Infer<typeof configResource>;
 
-/** What changes while an incarnation of a broker lives. */
+/** The fields that change during a broker's incarnation. */
 const brokerState = {
   /** It was not heard of for too long: it leads nothing and is in sync nowhere. */
   isFenced: sparse(boolean, false),
@@ -51,13 +51,13 @@ const brokerState = {
   heardMetadataOffset: sparse(integer(), -1),
 } as const;
 
-/** What a partition's records say of its replicas besides leader and ISR; each is the whole new value. */
+/** A partition's replica fields besides leader and ISR; each holds the whole new value. */
 const replicaState = {
   /** KIP-966: out of sync, yet with everything that was committed, because the ISR is below `min.insync.replicas`. */
   eligibleLeaderReplicas: sparse(replicas, []),
-  /** Of a reassignment under way: replicas that are new. */
+  /** The replicas that a reassignment is adding. */
   addingReplicas: sparse(replicas, []),
-  /** Of a reassignment under way: replicas that go when all new ones are in sync. */
+  /** The replicas that a reassignment removes once all new ones are in sync. */
   removingReplicas: sparse(replicas, []),
 } as const;
 
@@ -74,7 +74,7 @@ export const recordKinds = {
       nodeId: int32,
       /** Drawn at every start, so that two incarnations never pass for one. */
       incarnationId: uuid,
-      /** Of the data directory: a wiped disk comes back with another one. */
+      /** The data directory's id; a wiped disk returns with another. */
       directoryId: uuid,
       brokerEpoch: integer(),
       url: nullable(text(2048)),

@@ -24,13 +24,13 @@ export interface MetadataSnapshotsOptions {
   readonly maxRecordBytesBetweenSnapshots: number;
 }
 
-/** What the image contains. */
+/** The log position that the image contains. */
 export interface SnapshotMoment {
   readonly image: MetadataImage;
   /** Exclusive. */
   readonly endOffset: number;
   readonly leaderEpoch: number;
-  /** Of the last record. */
+  /** The timestamp of the last record. */
   readonly timestampMs: number;
 }
 
@@ -40,7 +40,7 @@ export class MetadataSnapshots {
   readonly #snapshots: StateSnapshots;
   /** Oldest first. Their logs are being removed: after a stop the next start must know that they may go. */
   readonly #removedTopics: TopicName[] = [];
-  /** Of the last record in each snapshot, by its end. */
+  /** The epoch of the last record of each snapshot, by its end offset. */
   readonly #epochs = new Map<Offset, LeaderEpoch>();
   #bytesSinceSnapshot = 0;
   #running: Promise<void> | undefined;

@@ -1,4 +1,5 @@
-// What this node serves to the others: the committed part of its metadata log, and, while it decides, their commands.
+// The service for other nodes: the committed part of this node's metadata log and, on the
+// controller, their commands.
 
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";

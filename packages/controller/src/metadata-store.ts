@@ -1,5 +1,6 @@
-// The metadata log on this node with the image of what is committed, and its snapshots. On every node the same: what comes
-// into the log waits here until it is known to be committed, and then takes effect. Who says so is not decided here.
+// The metadata log on this node with the image of what is committed, and its snapshots. On every
+// node the same: what comes into the log waits here until it is known to be committed, and then
+// takes effect. The commit decision is made elsewhere.
 
 import { replay, type StoredRecord, storedRecords } from "@millrace/coordinator";
 import {
@@ -26,7 +27,7 @@ import { readAll } from "./read-log.js";
 
 /** Other work of the node waits at most this long while entries are applied. */
 const SLICE_MS = 5;
-/** Of a snapshot, applied in one turn. */
+/** The number of snapshot records applied per turn of the event loop. */
 const RECORDS_PER_TURN = 1000;
 
 export type StoreRuntime = Pick<ServerRuntime, "clock" | "compute" | "logger" | "fileSystem">;
@@ -87,7 +88,7 @@ export class MetadataStore {
       maxRecordBytesBetweenSnapshots:
         maxRecordBytesBetweenSnapshots ?? SNAPSHOT_INTERVAL_BYTES_DEFAULT,
     });
-    // Who has voted has a log that names the voters.
+    // A node that has voted has a log that names the voters.
     this.nodes = new KnownNodes(self, isFounder && votes.state === undefined);
   }
 
@@ -192,7 +193,8 @@ export class MetadataStore {
   }
 
   /**
-   * Committed batches, from where the view or the log ends. What this log has in their place was never committed, and goes.
+   * Committed batches, from where the view or the log ends. Conflicting records in this log were
+   * never committed, and are truncated.
    * @throws MillraceError as `appendFetched`
    */
   async takeCommitted(bytes: Uint8Array): Promise<void> {
@@ -223,7 +225,7 @@ export class MetadataStore {
     await this.log.truncateTo(offset);
   }
 
-  /** What a full disk took back is forgotten here, too. */
+  /** Records that a full disk rolled back are dropped here too. */
   trim(): void {
     this.#forgetFrom(this.log.logEndOffset);
   }
@@ -304,7 +306,7 @@ export class MetadataStore {
     this.#committedOffset = Math.max(this.#committedOffset, endOffset);
   }
 
-  /** What listens hears of records, and of nothing else. */
+  /** Listeners are notified through records only. */
   async #becomeLike(loaded: MetadataView, endOffset: Offset): Promise<void> {
     const { snapshots, view } = this;
     view.remember(loaded.removals);
@@ -320,7 +322,7 @@ export class MetadataStore {
     snapshots.topicsRemoved(view.followRecords(slice, endOffset));
   }
 
-  /** What came into the log waits until it is committed. */
+  /** Appended records wait until they are committed. */
   #remember(bytes: Uint8Array): void {
     for (const { position, header } of batchHeaders(bytes)) {
       const { baseOffset, lastOffset, leaderEpoch: epoch, maxTimestamp, sizeBytes } = header;

@@ -2,7 +2,10 @@
 // created, deleted or listed.
 
 export const METADATA_TOPIC = "__cluster_metadata";
-/** What consumer groups are and where they stand. The brokers make it when the first group appears. */
+/**
+ * The topic that stores consumer groups and their offsets. The brokers make it when the first group
+ * appears.
+ */
 export const CONSUMER_OFFSETS_TOPIC = "__consumer_offsets";
 /** Kafka's fixed id of the metadata topic. */
 export const METADATA_TOPIC_ID = "00000000-0000-0000-0000-000000000001";

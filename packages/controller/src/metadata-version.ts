@@ -19,11 +19,17 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
 export const NEWEST_KNOWN = 4;
-/** Of a broker that does not say what it knows: releases that knew 3 were the first to say it. */
+/**
+ * The version assumed for a broker that reports none; releases that know 3 are the first to report
+ * it.
+ */
 export const UNSAID_VERSION = 2;
 /** From here on the log names its voters, and each term begins with a record. */
 export const VOTERS_VERSION = 3;
-/** Of new clusters: the release before this one reads it, too. A second node raises it when it joins. */
+/**
+ * The version of new clusters, which the previous release also reads. A second node raises it when
+ * it joins.
+ */
 const WRITTEN = 1;
 
 export const metadataVersion = ({ features }: Pick<MetadataImage, "features">): number =>
@@ -48,7 +54,7 @@ export const firstReleaseBarrier: MetadataRecord = {
   body: { nodeId: -1, brokerEpoch: -1 },
 };
 
-/** What every broker of the cluster understands, and this release. */
+/** Returns the newest version that this release and every broker of the cluster support. */
 export function commonVersion(brokers: Iterable<Pick<BrokerImage, "maxMetadataVersion">>): number {
   return Math.min(NEWEST_KNOWN, ...Array.from(brokers, (broker) => broker.maxMetadataVersion));
 }
@@ -78,8 +84,9 @@ export function assertKnownVersion(level: number): void {
 }
 
 /**
- * What the first controller of a cluster writes before anything else. Producer ids begin at a random multiple of 2^32, so
- * that a log that is copied into another cluster never meets that cluster's own producers.
+ * Returns the records that a cluster's first controller writes first. Producer ids begin at a
+ * random multiple of 2^32, so that a log that is copied into another cluster never meets that
+ * cluster's own producers.
  */
 export function foundingRecords(random: Random): readonly MetadataRecord[] {
   const firstProducerId = (1 + random.below(2 ** 21 - 1)) * 2 ** 32;

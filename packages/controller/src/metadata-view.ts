@@ -15,7 +15,10 @@ export type MetadataListener = (records: readonly MetadataRecord[]) => void;
 /** Removed topics that are remembered: what is left of their logs may go. */
 const REMOVALS_MAX = 10_000;
 
-/** What became of the cluster's partitions while a node followed the log; what it found there at its start does not count. */
+/**
+ * The partition changes since a node began to follow the log; the state at its start does not
+ * count.
+ */
 export interface PartitionChanges {
   /** Leaders that were elected. */
   elections: number;
@@ -34,7 +37,7 @@ export interface WaitOptions {
 
 export class MetadataView {
   readonly #image: MutableMetadataImage = emptyImage();
-  /** Of the records that take effect now. */
+  /** The configuration changes of the records being applied. */
   readonly #newConfigs: NewConfigs = new Set();
   readonly #listeners = new Set<MetadataListener>();
   readonly #removals = new Set<string>();
@@ -70,7 +73,7 @@ export class MetadataView {
     this.#apply(decodeMetadataRecord(value ?? new Uint8Array(0)));
   }
 
-  /** What was replayed is the state at this offset. */
+  /** Marks the replayed records as the state at this offset. */
   replayedTo(endOffset: Offset): void {
     this.#endOffset = endOffset;
   }

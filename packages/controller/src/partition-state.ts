@@ -11,7 +11,10 @@ import {
 } from "./metadata-image.js";
 import type { MetadataRecord } from "./metadata-record.js";
 
-/** What a command wants of a partition. What it leaves out stays, or follows from the rest. */
+/**
+ * The change that a command requests for a partition. An omitted field stays, or follows from the
+ * rest.
+ */
 export interface PartitionWish {
   readonly replicas?: readonly NodeId[];
   readonly addingReplicas?: readonly NodeId[];
@@ -33,7 +36,7 @@ export interface PartitionWish {
   readonly isUnclean?: boolean;
 }
 
-/** What the rules must know besides the partition. */
+/** The context that the rules need besides the partition. */
 export interface ReplicationRules {
   /** Whether a node may be given partitions to lead. */
   readonly mayLead: (nodeId: NodeId) => boolean;

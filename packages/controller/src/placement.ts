@@ -68,7 +68,7 @@ export class Placement {
     return this.#places.length;
   }
 
-  /** What follows is for another topic, which has these replicas by now. */
+  /** Starts the placement for another topic, which already has these replicas. */
   beginTopic(partitions: Iterable<readonly NodeId[]>): void {
     for (const place of this.#places) {
       place.topicReplicas = 0;

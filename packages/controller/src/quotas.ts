@@ -1,4 +1,4 @@
-// The cluster's quotas: how much each user or client may ask of each broker. Like access rules they are entries of the cluster's own
+// The cluster's quotas: how much each user or client may ask of each broker. Like ACLs they are entries of the cluster's own
 // configuration, so every release reads them, and readers see by the map's identity that there was a change.
 
 import type { QuotaKey } from "@millrace/protocol";
@@ -11,7 +11,7 @@ const RESOURCE_KEY = configResourceKey(RESOURCE.resourceType, RESOURCE.resourceN
 /** In a quota's entity: each that has none of its own. */
 export const EACH = "*";
 
-/** Whom a quota is for. */
+/** The entity of a quota. */
 export interface QuotaEntity {
   /** null matches any user. */
   readonly user: string | null;

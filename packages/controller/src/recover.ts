@@ -1,6 +1,6 @@
 // Recovery after a majority of the voters is permanently lost: one survivor becomes the only voter.
-// Works on a data directory whose broker is stopped. What it decides cannot be checked: only an
-// operator knows that the others will not come back.
+// Works on a data directory whose broker is stopped. Its decision cannot be verified: only an
+// operator knows that the others will not return.
 
 import { MillraceError, type NodeId, type Offset, RecordBatchBuilder } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
@@ -25,7 +25,7 @@ export interface RecoveredQuorum {
   /** Survivors are compared by these two, in this order: the higher one knows more. */
   readonly epoch: number;
   readonly endOffset: Offset;
-  /** Of the last change that the node knows, in milliseconds since 1970. */
+  /** The time of the last change that the node knows, in milliseconds since 1970. */
   readonly lastChangeMs: number;
   readonly topicCount: number;
   readonly isApplied: boolean;

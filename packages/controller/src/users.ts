@@ -4,7 +4,9 @@
 import { configResourceKey, type MetadataImage } from "./metadata-image.js";
 import type { MetadataRecord } from "./metadata-record.js";
 
-/** What checks a password and does not give it away (RFC 5802, section 3). All in base64. */
+/**
+ * The verifier that checks a password without revealing it (RFC 5802, section 3). All in base64.
+ */
 export interface PasswordVerifier {
   readonly salt: string;
   readonly iterations: number;
@@ -24,7 +26,7 @@ const SECRET_KEY = "secret";
 const entriesOf = (image: MetadataImage): ReadonlyMap<string, string> | undefined =>
   image.configs.get(configResourceKey(RESOURCE.resourceType, RESOURCE.resourceName));
 
-/** Names that need no quotes anywhere: in SCRAM, in access rules, in a shell. */
+/** Names that need no quotes anywhere: in SCRAM, in ACLs, in a shell. */
 export const isUserName = (name: string): boolean =>
   /^[A-Za-z0-9][A-Za-z0-9._@+-]{0,99}$/.test(name);
 
@@ -37,7 +39,10 @@ export function userNames(image: MetadataImage): readonly string[] {
     .sort();
 }
 
-/** What is kept of a user's password, as a text that changes with it; undefined: no such user. */
+/**
+ * Returns a user's verifier as a string that changes with the password; undefined for an unknown
+ * user.
+ */
 export const storedVerifier = (image: MetadataImage, name: string): string | undefined =>
   entriesOf(image)?.get(USER_PREFIX + name);
 

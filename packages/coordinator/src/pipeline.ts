@@ -1,4 +1,4 @@
-// The way of a command from its decision to its answer. Records are applied at once. At the end of the turn of the event
+// The way of a command from its decision to its response. Records are applied at once. At the end of the turn of the event
 // loop all of them go to the log as one batch. What the log takes back is undone.
 
 import { MillraceError, type Offset } from "@millrace/protocol";
@@ -132,7 +132,7 @@ export class Pipeline {
     this.#tellIdle();
   }
 
-  /** Refuses what waits for a change, and resolves when all others have their answers. */
+  /** Refuses what waits for a change, and resolves when all others have their responses. */
   async drain(): Promise<void> {
     this.#isDraining = true;
     for (const task of this.#woken) {

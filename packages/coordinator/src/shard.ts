@@ -15,7 +15,7 @@ export interface ShardOptions {
   readonly log: ReplicatedLog;
   /** The largest batch that the log takes, in bytes. The records of one command must fit into it. */
   readonly maxBatchBytes: number;
-  /** Commands without an answer; further ones get `THROTTLING_QUOTA_EXCEEDED`. Default 10,000. */
+  /** Commands without a response; further ones get `THROTTLING_QUOTA_EXCEEDED`. Default 10,000. */
   readonly maxWaiting?: number | undefined;
 }
 
@@ -25,16 +25,16 @@ export interface Coordinator<State, Command, Answer> {
   readonly state: State;
   /**
    * Decides the command at once, in the order of the calls. Resolves when the log has committed its records and
-   * everything else that the answer depends on.
+   * everything else that the response depends on.
    * @throws MillraceError the decision's error. `NOT_COORDINATOR` or `NOT_CONTROLLER`: this node does not lead the log,
-   *   or stopped leading it before the answer was safe. `COORDINATOR_LOAD_IN_PROGRESS`: `load` has not ended.
+   *   or stopped leading it before the response was safe. `COORDINATOR_LOAD_IN_PROGRESS`: `load` has not ended.
    *   `THROTTLING_QUOTA_EXCEEDED`: too many commands wait. `POLICY_VIOLATION`: the records do not fit into one batch. The
    *   log's reason, such as `STORAGE_FULL`, when it took the records back. The refusal of the companion.
    */
   submit(command: Command, companion?: Companion): Promise<Answer>;
   /**
    * The command, to be brought along by a command of another machine of the same shard. It is decided if that one writes
-   * records: then the log has the records of both, or none. It cannot wait, and its answer goes nowhere.
+   * records: then the log has the records of both, or none. It cannot wait, and its response goes nowhere.
    */
   companion(command: Command): Companion;
 }
@@ -126,7 +126,7 @@ export class Shard {
 
   /**
    * Refuses new commands and those that wait for a change, with the machine's `notLeader`. Resolves when all others have
-   * their answers. Idempotent.
+   * their responses. Idempotent.
    */
   async close(): Promise<void> {
     if (this.#phase === "leading") {

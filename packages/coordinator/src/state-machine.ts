@@ -14,7 +14,7 @@ import type { Store } from "./store.js";
 /**
  * One kind of replicated state: consumer groups, the cluster's metadata, transactions.
  *
- * The shard calls `decide` for each command, applies the records of the decision at once, and releases the answer when
+ * The shard calls `decide` for each command, applies the records of the decision at once, and releases the response when
  * the log has committed them. What the log takes back, the shard undoes. After a failover the next leader replays the
  * log with the same `apply` and gets the same state.
  */
@@ -36,7 +36,7 @@ export interface StateMachine<State, Command, Answer, Rec> {
   apply(state: State, record: Rec, place: Place): void;
   /**
    * Called once after loading, before the first command: sets the timers that the former leader had, and gives every
-   * member a full session. Its answer is ignored.
+   * member a full session. Its response is ignored.
    */
   lead(state: State, at: Moment): Decision<void, Rec, Command>;
 }
@@ -84,7 +84,7 @@ export interface Place {
 }
 
 /**
- * What becomes of a command: an answer, a wait, or an error. An answer or an error leaves when everything that the
+ * What becomes of a command: a response, a wait, or an error. A response or an error leaves when everything that the
  * decision may have seen is committed.
  *
  * A wait is the only way to wait. The command is decided again when the entry behind `waitFor` changes (see
@@ -114,7 +114,7 @@ export interface Effects<Rec, Command> {
 
 /**
  * Sets the timer of this name, in place of the one that may be there, or stops it. When its time
- * has come, its command is decided like any other; the answer goes nowhere. Commands that arrived
+ * has come, its command is decided like any other; the response goes nowhere. Commands that arrived
  * earlier are decided first, even after the process stalled. When the log takes the timer's records
  * back, the command is decided again half a second later.
  */

@@ -11,7 +11,7 @@ export interface Step {
   readonly endOffset: Offset;
   readonly hasRecords: boolean;
   readonly undos: readonly Undo[];
-  /** Lets the answer go, if the step has one: it may have ended in a wait. */
+  /** Lets the response go, if the step has one: it may have ended in a wait. */
   readonly release: () => void;
 }
 

@@ -1,5 +1,5 @@
-// What members of classic groups ask, in the terms of Kafka's JoinGroup, SyncGroup and Heartbeat. Protocols, metadata and assignments are
-// the clients' own affair.
+// The requests of members of classic groups: Kafka's JoinGroup, SyncGroup and Heartbeat. Protocols,
+// metadata and assignments are the clients' own affair.
 
 import type { ClassicProtocol } from "./state/group-state.js";
 

@@ -1,4 +1,5 @@
-// What a coordinator of groups can be asked, and what it answers. Requests and answers of clients are those of the protocol.
+// The commands of a group coordinator, and their results. Requests and answers of clients are those
+// of the protocol.
 
 import type { Decision } from "@millrace/coordinator";
 import type {
@@ -23,7 +24,7 @@ import type { ClientInfo } from "./state/group-state.js";
 
 type Described = ResponseOf<"consumerGroupDescribe">["groups"][number];
 export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
-  /** Of a classic group; undefined: it is none. */
+  /** The description of a classic group; undefined for others. */
   readonly classic?: ClassicDescription | undefined;
 };
 
@@ -109,8 +110,9 @@ interface Exchanges {
     readonly { readonly groupId: string; readonly change: number }[],
   ];
   /**
-   * What these members shall have from now on. The last piece of an assignment lets partitions move. `change` is that of
-   * `dueAssignments`: if the group has changed since, its partitions have to be assigned again.
+   * Sets the target assignment of these members. The last piece of an assignment lets partitions
+   * move. `change` is that of `dueAssignments`: if the group has changed since, its partitions have
+   * to be assigned again.
    */
   readonly assign: [
     {

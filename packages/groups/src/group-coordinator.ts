@@ -1,4 +1,4 @@
-// The groups of one shard, as the broker uses them: requests of the protocol in, its answers out.
+// The groups of one shard, as the broker uses them: requests of the protocol in, its responses out.
 
 import type { Companion, Coordinator, Shard } from "@millrace/coordinator";
 import {
@@ -54,7 +54,7 @@ export interface GroupCoordinatorOptions {
   /** Not loaded yet. */
   readonly shard: Shard;
   readonly config?: GroupsConfig;
-  /** What the groups of this node's other shards take in memory: all share `stateBytesMax`. */
+  /** Returns the memory of the groups on this node's other shards; all share `stateBytesMax`. */
   readonly filledElsewhere?: () => number;
   /** See `GroupMachineOptions`. */
   readonly isAlone?: () => boolean;
@@ -64,7 +64,7 @@ export interface GroupCoordinatorOptions {
   readonly logger: Logger;
 }
 
-/** Of a client's name, in the ids of its members. */
+/** The maximum length of the client id in a member id. */
 const PREFIX_MAX = 200;
 const MISSING = "there is no such topic, or not this partition of it";
 
@@ -90,7 +90,7 @@ export class GroupCoordinator {
     this.#runner = new AssignmentRunner({ groups, clock, logger, topics: () => topics.all() });
   }
 
-  /** What its groups take in memory, by estimate. */
+  /** The estimated memory of its groups. */
   get stateBytes(): number {
     return this.#groups.state.usage.get("bytes") ?? 0;
   }
@@ -105,7 +105,7 @@ export class GroupCoordinator {
     this.#runner.stop();
   }
 
-  /** The answer may take as long as the request allows. */
+  /** The response may take as long as the request allows. */
   heartbeat(
     request: HeartbeatRequest,
     connection: GroupConnection,
@@ -121,7 +121,7 @@ export class GroupCoordinator {
     return this.#submit({ kind: "leave", request });
   }
 
-  /** Kafka's JoinGroup. The answer waits until the members have met. */
+  /** Kafka's JoinGroup. The response waits until the members have met. */
   joinClassic(request: ClassicJoin, connection: GroupConnection): Promise<ClassicJoined> {
     const isNew = request.memberId === "";
     const { clientPrefix = "member", memberId } = request;
@@ -141,7 +141,7 @@ export class GroupCoordinator {
     return answer;
   }
 
-  /** Kafka's SyncGroup. The answer waits for the leader's. */
+  /** Kafka's SyncGroup. The response waits for the leader's. */
   syncClassic(request: ClassicSync, connection: GroupConnection): Promise<ClassicSynced> {
     this.#hear(request, clientOf(connection));
     const assignments = request.assignments.map((each) => ({

@@ -1,4 +1,4 @@
-// What an operator can set. Kafka's configuration keys are in the comments.
+// The operator's settings for groups. Kafka's configuration keys are in the comments.
 
 export interface GroupsConfig {
   /** `group.consumer.session.timeout.ms`: for members that do not say. */
@@ -21,7 +21,7 @@ export interface GroupsConfig {
   readonly initialRebalanceDelayMs: number;
   /** At least this long between two assignments of one group. */
   readonly assignmentIntervalMs: number;
-  /** What the groups of this node may take in memory, by estimate. It bounds what clients can fill. */
+  /** The maximum estimated memory of this node's groups. It bounds what clients can fill. */
   readonly stateBytesMax: number;
 }
 

@@ -40,7 +40,7 @@ export function countOf(lists: readonly TopicPartitions[]): number {
   return lists.reduce((sum, { partitions }) => sum + partitions.length, 0);
 }
 
-/** What is in `others`, too. */
+/** Returns the partitions that are also in `others`. */
 export function common<List extends TopicPartitions>(
   lists: readonly List[],
   others: readonly TopicPartitions[],
@@ -48,7 +48,7 @@ export function common<List extends TopicPartitions>(
   return split(lists, others, true);
 }
 
-/** What is not in `others`. */
+/** Returns the partitions that are not in `others`. */
 export function without<List extends TopicPartitions>(
   lists: readonly List[],
   others: readonly TopicPartitions[],

@@ -1,7 +1,7 @@
 // Topics by pattern: `*` stands for any characters, `?` for one. Not a regular expression: the cost of a match is bounded by
 // the lengths, whatever a client writes.
 
-/** What is wrong with the pattern; undefined when it is a good one. */
+/** Returns why the pattern is invalid; undefined when it is valid. */
 export function topicPatternProblem(pattern: string): string | undefined {
   const wrong = /[^a-zA-Z0-9._\-*?]/.exec(pattern)?.[0];
   if (wrong !== undefined) {

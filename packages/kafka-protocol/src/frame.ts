@@ -17,10 +17,10 @@ export type RequestOf<N extends ApiName> =
 /** A request as it is written: fields with a default may be left out. */
 export type RequestInput<N extends ApiName> =
   Apis[N] extends Api<infer _, infer In, infer __, infer ___> ? In : never;
-/** An answer as it is read. */
+/** A response as it is read. */
 export type ResponseOf<N extends ApiName> =
   Apis[N] extends Api<infer _, infer __, infer Out, infer ___> ? Out : never;
-/** An answer as it is written: fields with a default may be left out. */
+/** A response as it is written: fields with a default may be left out. */
 export type ResponseInput<N extends ApiName> =
   Apis[N] extends Api<infer _, infer __, infer ___, infer In> ? In : never;
 
@@ -31,11 +31,11 @@ const apiOf = <N extends ApiName>(name: N): ApiOf<N> => apis[name] as unknown as
 export interface RequestHeader {
   readonly apiKey: number;
   readonly apiVersion: number;
-  /** The answer repeats it. */
+  /** The response repeats it. */
   readonly correlationId: number;
 }
 
-/** Whom an answer is for. */
+/** Whom a response is for. */
 export type Addressee = Omit<RequestHeader, "apiKey">;
 
 const HEADER_BYTES = 8;
@@ -72,7 +72,7 @@ export function decodeRequest<N extends ApiName>(
   return { clientId, body };
 }
 
-/** The chunks of an answer. */
+/** The chunks of a response. */
 export function encodeResponse<N extends ApiName>(
   name: N,
   { apiVersion, correlationId }: Addressee,

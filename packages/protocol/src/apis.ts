@@ -27,8 +27,8 @@ export interface ApiDefinition<Request, Response> {
   /** Which of the two carries a byte string of record batches behind its body. */
   readonly records: "request" | "response" | "none";
   /**
-   * Who may call it: a client that has not proved who it is, one that has (where the broker asks for that), or only nodes
-   * of the cluster.
+   * The permitted caller: any client, an authenticated one (where the broker requires that), or
+   * only nodes of the cluster.
    */
   readonly caller: "anyone" | "client" | "node";
 }

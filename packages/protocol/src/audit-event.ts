@@ -1,11 +1,11 @@
-// Who changed what: the records of the topic `__audit`, each with one event as JSON for its value.
+// The audit log: each record of the topic `__audit` has one event as its JSON value.
 
 import type { WireErrorName } from "./errors.js";
 
 /** Only brokers write to it. They make it with the first event. */
 export const AUDIT_TOPIC = "__audit";
 
-/** Who asked for a change, on what, when, and what came of it. */
+/** One requested change, with its user, resources, time and outcome. */
 export interface AuditEvent {
   /** ISO 8601, by the clock of the broker that was asked. */
   readonly time: string;
@@ -19,7 +19,7 @@ export interface AuditEvent {
   readonly nodeId: number;
   /** The API's name, as the protocol has it; empty: `changes` says how many events are missing. */
   readonly request: string;
-  /** What was to change, in words. */
+  /** The requested changes, in words. */
   readonly changes: readonly string[];
   /** "NONE": it took effect. A request whose changes had several outcomes has an event for each, as has one with many changes. */
   readonly error: WireErrorName;

@@ -251,7 +251,7 @@ export interface MillraceErrorOptions {
   readonly retriable?: boolean;
   /** Overrides the default (`!retriable`). */
   readonly fatal?: boolean;
-  /** What the error is about: topic, partition, offset, ... */
+  /** The subject of the error: topic, partition, offset, ... */
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
@@ -301,7 +301,7 @@ export function isMillraceError(value: unknown): value is MillraceError {
 }
 
 /**
- * What a caught `error`, of any kind, says about what happened: for the text of another error. Leaves out the code that
+ * Returns the message of any caught value, for the text of another error. Leaves out the code that
  * a `MillraceError`'s message begins with. Never throws.
  */
 export function reasonOf(error: unknown): string {

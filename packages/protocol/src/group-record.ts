@@ -1,4 +1,5 @@
-// The records by which a coordinator remembers groups, and their bytes. What a record changes is the coordinator's business.
+// The records by which a coordinator remembers groups, and their bytes. The coordinator defines
+// what a record changes.
 
 import {
   decodeInternalRecord,

@@ -98,7 +98,7 @@ export {
   RECORD_BATCH_HEADER_BYTES,
   TOPIC_NAME_LENGTH_MAX,
 } from "./limits.js";
-// Access rules
+// ACLs
 export {
   type AclOperation,
   type AclResourceType,

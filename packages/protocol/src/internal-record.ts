@@ -8,7 +8,7 @@ import { writeWire } from "./cbor/wire-value.js";
 import { ProtocolError } from "./errors.js";
 import type { Infer, Schema } from "./schema.js";
 
-/** Of a record's value. */
+/** The type, version and schema of a record's value. */
 export interface RecordValueKind<Body> {
   readonly type: number;
   /** The version written; older ones are read. */

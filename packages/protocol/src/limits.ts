@@ -27,7 +27,7 @@ export const LOG_OVERHEAD_BYTES = 12;
 export const NAMES_MAX = 10_000;
 /** Look-ups by timestamp in one `listOffsets`: each may read from the disk. Clients with more ask several times. */
 export const OFFSET_LOOKUPS_MAX = 10_000;
-/** Transactions in one answer to `listTransactions`: more would hold others up while they are encoded. */
+/** Transactions in one response to `listTransactions`: more would hold others up while they are encoded. */
 export const LISTED_TRANSACTIONS_MAX = 1_000;
 /**
  * A request between nodes takes at least this, however small the batches of topics are: one change of many partitions is one

@@ -1,4 +1,5 @@
-// What a consumer commits beside an offset: its bytes, which only consumers and tools read.
+// The encoding of the progress that a consumer commits with an offset. Only consumers and tools
+// read it.
 
 import { checkedItem, encodeCbor } from "./cbor/codec.js";
 import { offsetProgress } from "./messages/groups.js";

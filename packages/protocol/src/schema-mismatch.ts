@@ -1,8 +1,8 @@
-// What schemas throw: the value does not fit, and where.
+// The errors that schemas throw, with the path of the mismatch.
 
 import { MillraceError, ProtocolError } from "./errors.js";
 
-/** What came from the wire is not what the schema expects. */
+/** Returns the error for received data that does not match the schema. */
 export function mismatch(path: string, expected: string): ProtocolError {
   return new ProtocolError("INVALID_REQUEST", `${path}: expected ${expected}`, {
     details: { path, expected },
@@ -22,7 +22,7 @@ export function below(error: unknown, path: string): unknown {
   return error instanceof ProtocolError ? mismatch(whole, expected) : unwritable(whole, expected);
 }
 
-/** What shall go to the wire cannot. */
+/** Returns the error for a value that cannot be encoded. */
 export function unwritable(path: string, expected: string): MillraceError {
   return new MillraceError("INVALID_ARGUMENT", `${path}: expected ${expected}`, {
     details: { path, expected },

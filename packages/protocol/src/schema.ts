@@ -10,7 +10,7 @@ import type { TopicId } from "./ids.js";
 import { below, mismatch, unwritable } from "./schema-mismatch.js";
 import { uuidFromBytes, uuidToBytes } from "./uuid.js";
 
-/** What a schema is made of: for printing the CDDL and for walking schemas. */
+/** The structure of a schema, for printing the CDDL and for walking schemas. */
 export type SchemaNode =
   | { readonly kind: "integer"; readonly min: number; readonly max: number }
   | { readonly kind: "text"; readonly maxLength: number }
@@ -40,7 +40,7 @@ export interface Schema<T> extends CborCodec<T> {
   /** The type in CDDL (RFC 8610). */
   readonly cddl: string;
   readonly isOptional: boolean;
-  /** What an absent optional value reads as. */
+  /** The value of an absent optional field. */
   readonly absent?: T | undefined;
   /** Whether a map leaves this value out; by default it writes all. */
   isLeftOut?(value: T): boolean;
@@ -148,7 +148,7 @@ export const boolean: Schema<boolean> = schemaOf(
   }),
 );
 
-/** What is read is a view of the message. */
+/** The decoded value is a view of the message. */
 export function bytes(maxLength: number = usualLengths.bytes): Schema<Uint8Array> {
   const isValid = (value: unknown): value is Uint8Array =>
     value instanceof Uint8Array && value.length <= maxLength;

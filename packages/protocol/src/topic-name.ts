@@ -4,7 +4,10 @@ import { TOPIC_NAME_LENGTH_MAX } from "./limits.js";
 
 const legalCharacters = /^[a-zA-Z0-9._-]*$/;
 
-/** What is wrong with a topic name, as a sentence part ("is empty"); `undefined` when it is legal. */
+/**
+ * Returns why a topic name is illegal, as a sentence part ("is empty"); `undefined` when it is
+ * legal.
+ */
 export function topicNameProblem(name: string): string | undefined {
   if (name.length === 0) {
     return "is empty";

@@ -55,7 +55,7 @@ export class Ballot {
     }
   }
 
-  /** What the disk has to be given: once. */
+  /** Returns the term and vote that must be stored, once. */
   takeUnstored(): TermAndVote | undefined {
     const unstored = this.#isHandedOut ? undefined : this.#now;
     this.#isHandedOut = true;

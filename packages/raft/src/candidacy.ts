@@ -9,8 +9,9 @@ export type VoteQuestion = Extract<Message, { kind: "vote" }>;
 export class Candidacy {
   readonly #self: Voter;
   /**
-   * In this node's term: they count as long as the term lasts, however late they come. Undefined: this process has not asked for
-   * any. What an earlier one was promised was for the log that it had.
+   * In this node's term: they count as long as the term lasts, however late they come. Undefined:
+   * this process has not asked for any. Votes for an earlier candidacy applied to the log of that
+   * time.
    */
   #votes: readonly Voter[] | undefined;
   /** Promises for the next term. */

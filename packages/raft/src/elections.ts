@@ -1,4 +1,4 @@
-// How a leader is found: this node's answers to candidates, and its own candidacy.
+// How a leader is found: this node's responses to candidates, and its own candidacy.
 
 import type { VoteQuestion } from "./candidacy.js";
 import { isSameVoter, isUpToDate, placeAt } from "./log-view.js";

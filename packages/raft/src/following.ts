@@ -54,7 +54,7 @@ export class Following {
   ): LogChange {
     const { fromOffset, previousEpoch } = message;
     const batches = areWhole(received, message) ? received : [];
-    // What a snapshot covers is committed, and equal on all nodes.
+    // Entries that a snapshot covers are committed, and equal on all nodes.
     if (fromOffset >= log.startOffset && epochBefore(log, fromOffset) !== previousEpoch) {
       if (fromOffset <= committedOffset) {
         throw this.#leadsWithout(fromOffset, committedOffset);
@@ -96,12 +96,15 @@ export class Following {
     this.#otherPlace = placeAt(log, committedOffset);
   }
 
-  /** What a full disk may still take back does not count yet. */
+  /** Entries that a full disk may still roll back do not count yet. */
   committedOffset(log: LogState): Offset {
     return Math.min(this.#leaderCommitted, this.#matchedOffset ?? 0, log.writtenOffset);
   }
 
-  /** What the leader has to be told now: once for each of its messages, and whenever the disk has more or less. */
+  /**
+   * Returns the report that is due to the leader: once for each of its messages, and whenever the
+   * flushed offset changes.
+   */
   answer(log: LogState): AppendAnswer | undefined {
     const endOffset = Math.min(this.#matchedOffset ?? 0, log.endOffset);
     const flushedOffset = Math.min(endOffset, log.flushedOffset);

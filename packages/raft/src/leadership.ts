@@ -77,7 +77,7 @@ export class Leadership {
     });
   }
 
-  /** Of those that have everything, the one that was heard last. */
+  /** Returns the most recently heard of the followers that have the whole log. */
   #successor({ endOffset }: LogState): Progress | undefined {
     return this.#followers
       .filter(({ matchedOffset }) => matchedOffset >= endOffset)

@@ -1,4 +1,4 @@
-// What a log says about itself: epochs at offsets, its voters, and how two logs compare.
+// Queries on a log: its epochs at offsets, its voters, and how two logs compare.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import type { LogEnd, LogState, Voter } from "./types.js";

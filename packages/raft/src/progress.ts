@@ -1,4 +1,4 @@
-// What a leader knows of one follower, and what it sends it next.
+// A leader's state of one follower, and the next message for it.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import type { AppendAnswer } from "./following.js";
@@ -46,7 +46,7 @@ export class Progress {
   answered({ isMatching, log: place, flushedOffset, sentAtMs }: AppendAnswer, log: LogState): void {
     this.#lastHeardMs = Math.max(this.#lastHeardMs, sentAtMs);
     this.#matchedOffset = Math.max(this.#matchedOffset, flushedOffset);
-    // What was sent later has arrived, and the entries have not.
+    // A later message has arrived, and the entries have not.
     const isLost = this.#pushedAtMs !== undefined && sentAtMs > this.#pushedAtMs;
     if (!isMatching || place.endOffset !== this.#nextOffset || isLost) {
       this.#pushedAtMs = undefined;
@@ -58,7 +58,7 @@ export class Progress {
     this.#isProbeDue = this.#isProbing;
   }
 
-  /** What the follower has to be sent now, if anything. */
+  /** Returns the message that is due to the follower, if any. */
   next(moment: Moment): Message | undefined {
     const { log, committedOffset, nowMs: sentAtMs, isHeartbeatDue } = moment;
     const fromOffset = this.#nextOffset;

@@ -5,23 +5,23 @@
 // The caller owes:
 //
 // 1. One step at a time, with a clock that never goes back. The first input is `{ time: true }`.
-// 2. What an output wants of the log happens before the next step, and that step is `{ log }`. The
-// core never guesses what the disk did. Every other change of the log, and every move of its marks,
-// is followed by `{ log }`, too.
+// 2. An output's log operations happen before the next step, and that step is `{ log }`. The core
+//    never guesses what the disk did. Every other change of the log, and every move of its marks,
+//    is followed by `{ log }`, too.
 // 3. `store` is written in the order of the outputs, beside everything else. What depends on it is
-// sent by later outputs.
+//    sent by later outputs.
 // 4. Batches of an `append` are read first. Then the message leaves only if this node still leads
-// in its term.
+//    in its term.
 // 5. At `wakeAtMs`, messages that have already arrived are stepped before `{ time }`: a stalled
-// node must not mistake its own pause for its leader's silence. A `{ time }` that comes too early
-// does no harm.
+//    node must not mistake its own pause for its leader's silence. A `{ time }` that comes too
+//    early does no harm.
 // 6. A leader begins its term with a batch of its own. Nothing is committed before that is. While
-// it is resigning it appends nothing more: its successor must have everything.
+//    it is resigning it appends nothing more: its successor must have everything.
 // 7. A node whose term or vote is damaged or gone starts with another directory id. One whose log
-// is damaged may begin with an empty one, if the disk first has a term above all that it knew, with
-// `hasLostLog`.
+//    is damaged may begin with an empty one, if the disk first has a term above all that it knew,
+//    with `hasLostLog`.
 // 8. While `leaderId` is -1, and on nodes that are no voters, no leader sends entries: the caller
-// fetches committed ones, and cuts what conflicts with them.
+//    fetches committed ones, and cuts what conflicts with them.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import { answerVote, askAround, count, hasStored, stand } from "./elections.js";
@@ -80,7 +80,7 @@ export class Raft {
     return this.#state.leadership?.isResigning ?? false;
   }
 
-  /** Of a leader; else empty. */
+  /** The followers of a leader; otherwise empty. */
   get followers(): readonly FollowerProgress[] {
     const followers = this.#state.leadership?.followers ?? [];
     return followers.map(({ voter: { nodeId }, matchedOffset, lastHeardMs }) => ({
@@ -127,7 +127,7 @@ export class Raft {
     return this.#settle();
   }
 
-  /** What follows from the new state, whatever the input was. */
+  /** Derives the consequences of the new state, whatever the input was. */
   #settle(): Output {
     const state = this.#state;
     const { effects, ballot } = state;
@@ -219,7 +219,7 @@ export class Raft {
     }
   }
 
-  /** Its term is over. It hears that from the answer. */
+  /** Its term is over. It hears that from the response. */
   #refuseOldLeader(to: Voter): void {
     const { term } = this.#state;
     const log = { endOffset: 0, epoch: -1 };

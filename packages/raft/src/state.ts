@@ -1,4 +1,4 @@
-// What a node knows and is, and the ways from one role to another. `elections.ts` and `raft.ts` move it.
+// A node's state, and the transitions between its roles. `elections.ts` and `raft.ts` move it.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import { Ballot } from "./ballot.js";
@@ -20,7 +20,7 @@ import type {
 
 export interface RaftOptions extends TimingOptions {
   readonly self: Voter;
-  /** What was stored last; term 0 and no vote on a new disk. */
+  /** The last stored term and vote; term 0 and no vote on a new disk. */
   readonly stored: TermAndVote;
   readonly log: LogState;
   /** Monotonic. */
@@ -42,12 +42,15 @@ export class State {
   isHeartbeatDue = false;
   /** This node is about to stop. */
   isLeaving = false;
-  /** What this node's disk had, and lost. Until it has that again, the node has no say in elections. */
+  /**
+   * The end of the entries that this node's disk had and lost. Until it has that again, the node
+   * has no say in elections.
+   */
   owedOffset: Offset = 0;
   snapshotFrom: NodeId | undefined;
   /** When any leader was last heard. */
   leaderHeardAtMs: number;
-  /** Of the step that goes on. */
+  /** The effects of the current step. */
   effects: Effects = {};
   outgoing: Outgoing[] = [];
   #role: Role = "follower";

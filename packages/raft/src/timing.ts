@@ -17,7 +17,7 @@ export class Timing {
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
   readonly #random: Random;
-  /** Of the election that goes on. */
+  /** The rounds of the current election. */
   #rounds = 0;
 
   constructor(options: TimingOptions) {

@@ -1,4 +1,5 @@
-// What goes into the consensus core and what comes out of it. Types only. What the caller owes is at the top of `raft.ts`.
+// The inputs and outputs of the consensus core. Types only. The caller's obligations are at the top
+// of `raft.ts`.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 
@@ -14,7 +15,7 @@ export interface Voter {
 
 /** The voters from a batch of the log on, committed or not. */
 export interface VotersEntry {
-  /** Of the first record of the batch that names them. */
+  /** The offset of the first record of the batch that names them. */
   readonly offset: Offset;
   readonly voters: readonly Voter[];
 }
@@ -26,7 +27,7 @@ export interface EpochStart {
 
 /** The log of this node as its caller has it. A term of Raft is the leader epoch of a batch; an index is an offset. */
 export interface LogState {
-  /** What lies before is in a snapshot. */
+  /** Earlier records are in a snapshot. */
   readonly startOffset: Offset;
   /** Exclusive, as all ends are. */
   readonly endOffset: Offset;
@@ -34,7 +35,10 @@ export interface LogState {
   readonly writtenOffset: Offset;
   /** Everything before it survives a power cut. */
   readonly flushedOffset: Offset;
-  /** What the caller knows to be committed: its newest snapshot, and what it fetched as an observer. Default `startOffset`. */
+  /**
+   * The offset that the caller knows to be committed, from its newest snapshot or from fetching as
+   * an observer. Default `startOffset`.
+   */
   readonly committedOffset?: Offset | undefined;
   /** Oldest first. The first one covers `startOffset - 1`, unless that is -1. */
   readonly epochs: readonly EpochStart[];
@@ -63,11 +67,11 @@ export interface TermAndVote {
 /** Where a log ends: what candidates are compared by. */
 export interface LogEnd {
   readonly endOffset: Offset;
-  /** Of the last batch; -1: there is none. */
+  /** The epoch of the last batch; -1 if there is none. */
   readonly epoch: LeaderEpoch;
 }
 
-/** All messages travel one way; an answer is a message of its own. They may be lost, repeated, late and out of order. */
+/** All messages travel one way; a response is a message of its own. They may be lost, repeated, late and out of order. */
 export type Message =
   | {
       readonly kind: "vote";
@@ -80,7 +84,7 @@ export type Message =
     }
   | {
       readonly kind: "voteAnswer";
-      /** Of the question when granted, else the voter's own. */
+      /** The request's term when granted, otherwise the voter's own. */
       readonly term: LeaderEpoch;
       readonly isPreVote: boolean;
       readonly isGranted: boolean;
@@ -93,13 +97,16 @@ export type Message =
       readonly kind: "append";
       readonly term: LeaderEpoch;
       readonly fromOffset: Offset;
-      /** Of the batch that ends at `fromOffset`; -1 at offset 0. */
+      /** The epoch of the batch that ends at `fromOffset`; -1 at offset 0. */
       readonly previousEpoch: LeaderEpoch;
       readonly toOffset: Offset;
       readonly committedOffset: Offset;
-      /** What the receiver has said to have flushed in this term. A log that ends before it has lost something. */
+      /**
+       * The offset that the receiver has reported as flushed in this term. A log that ends before
+       * it has lost something.
+       */
       readonly acknowledgedOffset: Offset;
-      /** By the leader's clock. The answer has it back. */
+      /** By the leader's clock. The response has it back. */
       readonly sentAtMs: number;
     }
   | {
@@ -110,7 +117,7 @@ export type Message =
       readonly log: LogEnd;
       /** Everything before it is equal and flushed. */
       readonly flushedOffset: Offset;
-      /** Of the newest message of the leader that had arrived. */
+      /** The send time of the leader's newest received message. */
       readonly sentAtMs: number;
     }
   /** A heartbeat, too. The leader's log begins later than the receiver's ends: the receiver needs a snapshot. */
@@ -153,7 +160,7 @@ export interface RoleChange {
   readonly reason: string;
 }
 
-/** What the caller does now. */
+/** The actions that the caller must perform now. */
 export interface Output {
   /** To be stored durably; `{ stored }` reports it. Messages that depend on it leave by later outputs. */
   readonly store?: TermAndVote | undefined;

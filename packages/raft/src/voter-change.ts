@@ -6,7 +6,7 @@ import type { LogState, Voter } from "./types.js";
 
 interface Moment {
   readonly log: LogState;
-  /** Of this node, which leads. */
+  /** The term of this node, which leads. */
   readonly term: LeaderEpoch;
   readonly committedOffset: Offset;
 }

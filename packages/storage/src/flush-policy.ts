@@ -1,4 +1,4 @@
-// What a topic's flush, flush.ms and flush.messages amount to, in words for people. Pure.
+// Describes the effect of a topic's flush, flush.ms and flush.messages in words. Pure.
 
 import type { LogConfig } from "./log-config.js";
 import { storageConfigDefaults } from "./storage-config.js";

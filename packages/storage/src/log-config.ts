@@ -14,7 +14,9 @@ import { listItems, type ParsedValue, parseValue } from "./topic-config-value.js
 /** `compact,delete` is also written the other way round. */
 export type CleanupPolicy = "delete" | "compact" | "compact,delete";
 
-/** What a log is configured with; one per topic. Times in milliseconds, sizes in bytes, -1: no limit. */
+/**
+ * The configuration of a log; one per topic. Times in milliseconds, sizes in bytes, -1: no limit.
+ */
 export interface LogConfig {
   readonly segmentBytes: number;
   readonly segmentMs: number;
@@ -43,7 +45,10 @@ export interface LogConfig {
   readonly flushMs: number;
   /** With `flush=os`: sync in the background when this many records are unsynced. At least 2 then: 1 is `sync`. */
   readonly flushMessages: number;
-  /** What is appended waits for no other log's turn to write and sync. Default false; no key of a topic sets it. */
+  /**
+   * Its appends do not wait for other logs' turns to write and sync. Default false; no key of a
+   * topic sets it.
+   */
   readonly isUrgent?: boolean;
 }
 
@@ -141,7 +146,7 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
     uncleanLeaderElectionEnable: text("unclean.leader.election.enable") === "true",
     compressionType: "producer",
     fileDeleteDelayMs: number("file.delete.delay.ms"),
-    // Who asks Kafka for a sync after each record expects it before the acknowledgement.
+    // A Kafka user who asks for a sync after each record expects it before the acknowledgement.
     flush: text("flush") === "os" && number("flush.messages") > 1 ? "os" : "sync",
     flushMs: number("flush.ms"),
     flushMessages: number("flush.messages"),

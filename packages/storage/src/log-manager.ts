@@ -1,5 +1,6 @@
-// One data directory with all its logs: opens (locks, recovers), creates, deletes and closes them, and stops
-// everything at the first fault that cannot be survived. What logs need from each other goes through here.
+// One data directory with all its logs: opens (locks, recovers), creates, deletes and closes them,
+// and stops everything at the first fault that cannot be survived. All coordination between logs
+// goes through here.
 
 import { MillraceError } from "@millrace/protocol";
 import { BufferPool, randomUuid } from "@millrace/runtime";
@@ -61,7 +62,7 @@ export class LogManager {
   readonly #creating = new Map<string, Promise<Log>>();
   /** Makes the names of new logs durable: for all at once that are created at the same time. */
   readonly #namesSync: SharedRun;
-  /** What the directories of logs are renamed to whose removal began; it failed for those that stay here. */
+  /** The new directory names of logs whose removal began; it failed for those that stay here. */
   readonly #retired = new Map<Log, string>();
   /** Appended, over all logs, and not written yet. */
   #queuedBytes = 0;
@@ -166,7 +167,7 @@ export class LogManager {
     return this.#reserve.isDiskFull;
   }
 
-  /** What the background verification has done since the start. */
+  /** The totals of the background verification since the start. */
   get scrubTotals(): ScrubTotals {
     return this.#scrubber.totals;
   }

@@ -63,8 +63,9 @@ export interface ReadOptions {
   /** Return the first batch even when it is larger than `maxBytes`. */
   readonly minOneBatch: boolean;
   /**
-   * What the reader sees. `"batches"`: all that the log holds, as it is. `"records"`: no markers of transactions.
-   * `"committed"`: nothing either of transactions that were rolled back. Default `"batches"`.
+   * The reader's view of the log. `"batches"`: all that the log holds, as it is. `"records"`: no
+   * markers of transactions. `"committed"`: nothing either of transactions that were rolled back.
+   * Default `"batches"`.
    */
   readonly view?: "batches" | "records" | "committed" | undefined;
 }
@@ -76,8 +77,8 @@ export interface LogSlice {
   /** Where the next read goes on; the requested offset when nothing was read. */
   readonly nextOffset: number;
   /**
-   * Returns the memory of the chunks to the pool. Call it when they are no longer read. Who does
-   * not call it leaves them to the garbage collector. Undefined when they are the log's own.
+   * Returns the memory of the chunks to the pool. Call it when they are no longer read. Without
+   * this call the garbage collector frees them. Undefined when they are the log's own.
    */
   readonly release?: (() => void) | undefined;
 }
@@ -94,7 +95,7 @@ export interface StorageFailure {
   readonly cause: unknown;
 }
 
-/** What recovery did to one log. */
+/** The report of one log's recovery. */
 export interface RecoveryReport {
   readonly topic: string;
   readonly partition: number;

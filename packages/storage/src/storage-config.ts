@@ -1,5 +1,5 @@
-// What one data directory is configured with, and the runtime it needs. Values that all its logs share;
-// what a topic decides for itself is in log-config.ts.
+// The configuration of one data directory, and the runtime that it needs. Values that all its logs
+// share; what a topic decides for itself is in log-config.ts.
 
 import type { ClientRuntime, ServerRuntime } from "@millrace/runtime";
 import type { EndedRound } from "./append/commit-scheduler.js";
@@ -34,8 +34,9 @@ export interface StorageConfig {
   /** @deprecated It has no effect: the operating system reads ahead. */
   readonly readAheadBytes?: number;
   /**
-   * What the commit journal may take on the disk: two files of half of it, each emptied in turn. It is used while more
-   * logs wait than may sync at once. 0: none, each log syncs for itself. Default 128 MiB.
+   * The maximum disk space of the commit journal: two files of half this size, emptied in turn. It
+   * is used while more logs wait than may sync at once. 0: none, each log syncs for itself. Default
+   * 128 MiB.
    */
   readonly journalBytes: number;
   /** Rounds up to this size may go through the journal, which writes them twice. Default 64 KiB. */
@@ -101,7 +102,7 @@ export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   recoveriesAtOnceMax: 4,
 });
 
-/** What a `LogManager` is opened with. */
+/** The options of a `LogManager`. */
 export interface LogManagerOptions {
   readonly runtime: StorageRuntime;
   readonly path: string;

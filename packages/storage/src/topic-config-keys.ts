@@ -3,17 +3,19 @@
 
 import { MAX_MESSAGE_BYTES_DEFAULT } from "@millrace/protocol";
 
-/** What a value counts. A key without a unit is a plain number or a word. */
+/** The unit of a value. A key without a unit is a plain number or a word. */
 export type ConfigUnit = "ms" | "bytes" | "bytes/s";
 
-/** What people are told about a configuration key, of a topic or of a broker. */
+/** The documentation of a configuration key, of a topic or of a broker. */
 export interface ConfigKeyMeaning {
-  /** What the key does, in a sentence or two. */
+  /** The key's effect, in a sentence or two. */
   readonly documentation: string;
   readonly unit?: ConfigUnit | undefined;
   /** A value that makes sense and is not the default, as it is written in a configuration. */
   readonly example: string;
-  /** What "no limit" means here, for people: "never", "for ever". A value of -1 or the largest number says it. */
+  /**
+   * The wording for "no limit": "never", "for ever". A value of -1 or the largest number says it.
+   */
   readonly unlimited?: string | undefined;
 }
 

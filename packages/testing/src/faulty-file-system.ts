@@ -106,7 +106,7 @@ export class FaultyFileSystem implements FileSystem {
     );
   }
 
-  /** An answer that comes after the end is no answer: nobody is left to hear it. */
+  /** A response that comes after the end is no response: nobody is left to hear it. */
   async #run<Value>(path: string, work: () => Promise<Value>): Promise<Value> {
     this.check(path);
     const value = await work();

@@ -44,7 +44,7 @@ interface Owned {
 }
 
 interface Exchanges {
-  /** `producerId` is an unused id. The answer is the name of its first transaction. */
+  /** `producerId` is an unused id. The response is the name of its first transaction. */
   readonly register: [
     {
       readonly producerId: ProducerId;
@@ -56,7 +56,7 @@ interface Exchanges {
   ];
   /**
    * For a starting Kafka client: fences the previous owner of its transactional id, and aborts that
-   * owner's open transaction. The answer is the name of its first transaction.
+   * owner's open transaction. The response is the name of its first transaction.
    */
   readonly takeOver: [
     {
@@ -73,7 +73,7 @@ interface Exchanges {
     } & Owned,
     TransactionName,
   ];
-  /** Partitions that are about to store records of the transaction. They may do so once the answer is there. */
+  /** Partitions that are about to store records of the transaction. They may do so once the response is there. */
   readonly join: [
     TransactionName &
       Owned & {
@@ -84,7 +84,7 @@ interface Exchanges {
     undefined,
   ];
   /**
-   * Commits or rolls back. The same call may be repeated until its answer arrives. `nextEpoch`: of the producer's next
+   * Commits or rolls back. The same call may be repeated until its response arrives. `nextEpoch`: of the producer's next
    * transaction; null: it needs a new id.
    */
   readonly end: [

@@ -70,7 +70,7 @@ export function takeOver(
   return withNewId(state, { ...settings, producerId: newId, formerId }, at);
 }
 
-/** The same client asked before, and the answer was lost. */
+/** The same client asked before, and the response was lost. */
 function isAnsweredAgain(
   { config, transactions }: TransactionState,
   former: TransactionName,

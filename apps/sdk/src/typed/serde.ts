@@ -24,7 +24,7 @@ export interface Serde<In, Out = In> {
   deserialize(bytes: Uint8Array | null): Out;
 }
 
-/** What a topic's key or value is made with: a serde, or a Standard Schema validator for JSON. */
+/** The codec of a topic's key or value: a serde, or a Standard Schema validator for JSON. */
 export type SerdeLike<In, Out = In> = Serde<In, Out> | StandardSchema<In, Out>;
 
 // Bytes that are not UTF-8 are refused: U+FFFD in their place would be a different text.
@@ -45,7 +45,10 @@ export function present(bytes: Uint8Array | null): Uint8Array {
   return bytes;
 }
 
-/** What plain JavaScript gives may be anything: with a null key, no reader of the topic could decode the record. */
+/**
+ * Plain JavaScript can pass anything, and with a null key no consumer of the topic could decode the
+ * record.
+ */
 function checked<T>(data: T, expected: string, fits: boolean): T {
   if (!fits) {
     throw new InvalidDataError([{ message: `expected ${expected}, got ${kindOf(data)}` }]);

@@ -19,7 +19,7 @@ import {
 import { TypedProducer } from "./typed-producer.js";
 import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-record.js";
 
-/** What makes producers and consumers: the client. */
+/** The client that creates a typed topic's producers and consumers. */
 export interface TopicClient {
   producer(options?: ProducerOptions): Producer;
   consumer(options: ConsumerOptions): Consumer;

@@ -87,7 +87,10 @@ export function deserialize<KeyOut, ValueOut>(
   };
 }
 
-/** What is wrong with a record that `deserialize` refused; undefined for any other error. */
+/**
+ * Returns the validation issues of a record that `deserialize` refused; undefined for any other
+ * error.
+ */
 export function issuesOf(error: unknown): readonly Issue[] | undefined {
   const cause = isMillraceError(error) ? error.cause : undefined;
   return cause instanceof InvalidDataError ? cause.issues : undefined;

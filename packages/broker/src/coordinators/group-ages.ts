@@ -1,4 +1,5 @@
-// How long ago the oldest record was written that a group has not processed. Who asks again and again has each record looked at once.
+// How long ago the oldest record was written that a group has not processed. Repeated calls read
+// each record only once.
 
 import { batchHeaders } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";

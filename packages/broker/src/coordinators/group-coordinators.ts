@@ -313,7 +313,7 @@ export class GroupCoordinators {
     return led;
   }
 
-  /** What all groups take in memory. */
+  /** Returns the memory that all groups take. */
   #stateBytes(): number {
     return [...this.#led.values()].reduce((sum, { groups }) => sum + groups.stateBytes, 0);
   }

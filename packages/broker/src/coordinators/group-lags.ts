@@ -13,7 +13,10 @@ export interface GroupLag
 
 export type FindPartition = (topicId: string, partition: number) => Partition | undefined;
 
-/** What of a partition is open to a group that has committed `offset`. Records that retention has deleted count no more. */
+/**
+ * Returns the range of a partition that a group at `offset` has not processed. Records that
+ * retention has deleted count no more.
+ */
 export function openRecords(
   { lastStableOffset, log, logStartOffset }: Partition,
   offset: number,

@@ -43,7 +43,7 @@ export class PartitionLog implements ReplicatedLog {
   async whenFlushed(): Promise<void> {
     const { log } = this.#partition;
     while (log.flushedOffset < log.logEndOffset && log.state === "online") {
-      // What a full disk takes back was never here.
+      // A write that a full disk rolls back never counted.
       await log.whenFlushed(log.logEndOffset - 1).catch(() => undefined);
     }
     this.#endOffset = this.endOffset;

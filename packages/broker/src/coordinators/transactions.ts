@@ -26,7 +26,7 @@ type Asked = Extract<
   "register" | "takeOver" | "join" | "end" | "abort" | "disconnected"
 >;
 
-/** What one node asks of the coordinator. */
+/** A node's request to the coordinator. */
 interface Order<K extends Asked> {
   readonly producerId: ProducerId;
   readonly command: CommandOf<K>;
@@ -123,7 +123,7 @@ export class Transactions {
   async #markAtLeader({ partition, topicId }: Place, marker: CoordinatorMarker): Promise<void> {
     const { controller, nodes } = this.#options;
     if (!controller.image.topicsById.has(topicId)) {
-      // Changes nothing; its answer comes when the image here is as new as the controller's.
+      // Changes nothing; its response comes when the image here is as new as the controller's.
       await controller.submit("createTopics", { topics: [], validateOnly: true });
     }
     const topic = controller.image.topicsById.get(topicId);

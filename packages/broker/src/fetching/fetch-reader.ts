@@ -1,4 +1,4 @@
-// One reading pass of a fetch: partition after partition within the byte bounds, each with its answer or why it cannot
+// One reading pass of a fetch: partition after partition within the byte bounds, each with its response or why it cannot
 // be read. Waits for nothing but the disk. When there is something to read is the fetch handler's.
 
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
@@ -85,9 +85,9 @@ export const NO_RECORDS = -1;
 const STEP_PARTITIONS = 256;
 
 /**
- * Reads one partition after the other while bytes are left; the first batch of all comes however large. In one step as
- * long as all is in memory and the partitions are few. What it reads counts as waiting answers until it ends; from then on its connection counts
- * what it sends.
+ * Reads one partition after the other while bytes are left; the first batch of all comes however
+ * large. In one step as long as all is in memory and the partitions are few. The bytes that it
+ * reads count as pending responses until it ends; then its connection counts what it sends.
  */
 export class FetchReader<Slice extends LogSlice> {
   readonly #broker: BrokerServices;
@@ -111,7 +111,7 @@ export class FetchReader<Slice extends LogSlice> {
       readonly access: Access;
       readonly isolation: Isolation;
       readonly read: ReadPartition<Slice>;
-      /** What the reader's kind of connections may hold of answers. */
+      /** The response budget of the reader's kind of connection. */
       readonly responses: BrokerServices["responses"];
     },
     nextStep: () => Promise<void> | undefined,
@@ -154,7 +154,7 @@ export class FetchReader<Slice extends LogSlice> {
     return { answers: this.#answers, slices: this.#slices };
   }
 
-  /** One partition's answer; a promise only when its bytes have to be waited for. Never rejects. */
+  /** One partition's response; a promise only when its bytes have to be waited for. Never rejects. */
   #one(entry: FetchPartition): Promise<void> | undefined {
     const target = resolveTarget(this.#broker, entry, this.#access);
     if (!target.ok && "forbidden" in target) {
@@ -225,7 +225,10 @@ export class FetchReader<Slice extends LogSlice> {
     this.#answers.push(this.#refuse(entry, name, message));
   }
 
-  /** With who leads now, so that the reader need not ask (KIP-951). What another replica has whole, it gets there. */
+  /**
+   * With who leads now, so that the reader need not ask (KIP-951). The reader can get the records
+   * from an intact replica.
+   */
   #refuse(entry: FetchPartition, error: WireErrorName, message: string): FetchedPartition {
     const { topicId, partition } = entry;
     const { partitions } = this.#broker;

@@ -19,7 +19,7 @@ const SESSION_EPOCH_MAX = 0x7fffffff;
 
 interface SessionPartition {
   request: FetchPartition;
-  /** What the last answer said; -1: nothing yet. */
+  /** The value in the last response; -1 before the first. */
   highWatermark: number;
   logStartOffset: number;
 }
@@ -30,7 +30,7 @@ const keyOf = (entry: { topicId: string; partition: number }): string =>
 export class FetchSession {
   readonly id: number;
   readonly owner: object;
-  /** What the next request must name. */
+  /** The epoch that the next request must name. */
   epoch = 1;
   lastUsedMs: number;
   /** Ends the wait of the fetch that is parked in this session; a newer one supersedes it. */
@@ -75,7 +75,7 @@ export class FetchSession {
     return [...this.#partitions.values()].map((entry) => entry.request);
   }
 
-  /** The part of an answer that is news: records, an error, or moved marks. */
+  /** The part of a response that is news: records, an error, or moved marks. */
   changed(answers: readonly FetchedPartition[]): FetchedPartition[] {
     return answers.filter((answer) => {
       const key = keyOf(answer);
@@ -91,7 +91,7 @@ export class FetchSession {
       known.highWatermark = answer.highWatermark;
       known.logStartOffset = answer.logStartOffset;
       if (answer.errorCode !== 0) {
-        // The first answer without the error is news, whatever it says.
+        // The first response without the error is news, whatever it says.
         known.highWatermark = -1;
       }
       if (answer.recordsLength > 0) {
@@ -110,7 +110,7 @@ export type SessionOutcome =
 
 export interface FetchSessionLimits {
   readonly maxSessions: number;
-  /** Of all sessions together; beyond it readers are answered without a session. */
+  /** The limit for all sessions together; beyond it, fetches are served without a session. */
   readonly maxPartitions: number;
   /** A session unused for so long may lose its slot. */
   readonly evictionMs: number;
@@ -139,8 +139,8 @@ export class FetchSessions {
   }
 
   /**
-   * What a request means. `owner` is the connection: a session is its own and ends with it. `newId` yields a
-   * random id, 1 to 2^31-1.
+   * Resolves a request against its session. `owner` is the connection: a session is its own and
+   * ends with it. `newId` yields a random id, 1 to 2^31-1.
    */
   resolve(
     request: FetchRequest,

@@ -1,7 +1,7 @@
 // Fetches that wait for data (Kafka's fetch purgatory). A parked fetch watches its partitions and ends its wait
 // as soon as they hold enough, when its time is up, when something about them changed, when its connection
 // closes, or when the broker stops. It does not read; its handler does, a turn of the event loop later: so the producer whose
-// record woke it has its answer first, however many consumers wait for the same.
+// record woke it has its response first, however many consumers wait for the same.
 
 import type { Clock } from "@millrace/runtime";
 import type { Isolation, Partition } from "../partitions/partition.js";
@@ -44,7 +44,7 @@ export class ParkedFetches {
 
   /**
    * Resolves when the wait is over, for whatever reason. Where all together would watch too many partitions, the fetch
-   * that has waited longest is over: its client gets an answer without records, and asks again.
+   * that has waited longest is over: its client gets a response without records, and asks again.
    */
   park(options: ParkOptions): Promise<void> {
     if (this.#isClosed || options.maxWaitMs === 0) {
@@ -93,7 +93,7 @@ export class ParkedFetches {
 function watchAll({ isolation, watched, minBytes }: ParkOptions, end: () => void): (() => void)[] {
   let total = 0;
   return watched.map(({ partition, offset, leaderEpoch }) => {
-    /** What lies before it is counted. */
+    /** The records before this offset are counted. */
     let countedTo = offset;
     const countNew = (): void => {
       total += partition.availableBytes(countedTo, isolation);

@@ -1,5 +1,6 @@
-// What a follower fetches on one connection: the leader's side of `ReplicaFetcher`. The session watches each partition once,
-// and looks only at those that changed: what it costs depends on the records, not on the partitions.
+// A follower's fetch session on one connection: the leader's side of `ReplicaFetcher`. The session
+// watches each partition once, and looks only at those that changed: what it costs depends on the
+// records, not on the partitions.
 
 import {
   errorCode,
@@ -57,7 +58,7 @@ export class ReplicaSession implements FollowerSession {
   readonly #followed = new Map<string, Followed>();
   /** There are records for them, or something that the follower has to hear. */
   readonly #due = new Set<string>();
-  /** Their high watermark moved: the next answer says so. */
+  /** Their high watermark moved: the next response says so. */
   readonly #stale = new Set<string>();
   #epoch = 0;
   #endWait: (() => void) | undefined;

@@ -1,4 +1,4 @@
-// The cluster's access rules, and what they mean for one user.
+// The cluster's ACLs, and what they mean for one user.
 
 import { allAcls, areAclsEnforced } from "@millrace/controller";
 import { type AclRule, rightText } from "@millrace/protocol";

@@ -1,4 +1,4 @@
-// Adding partitions. The answer comes when the new partitions' leaders have the logs.
+// Adding partitions. The response comes when the new partitions' leaders have the logs.
 
 import type { CreatePartitionsRequest, ExtendedTopic } from "@millrace/controller";
 import type { BrokerServices } from "../broker-services.js";

@@ -1,4 +1,4 @@
-// Creating topics. The answer comes when the topics are committed and their leaders have the logs, so that a produce
+// Creating topics. The response comes when the topics are committed and their leaders have the logs, so that a produce
 // that follows finds them; or when half of the client's time is over.
 
 import type { CreatedTopic, NewTopic } from "@millrace/controller";

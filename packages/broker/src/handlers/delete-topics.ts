@@ -1,4 +1,4 @@
-// Deleting topics. The answer comes when the deletion is committed and the logs are gone from their names;
+// Deleting topics. The response comes when the deletion is committed and the logs are gone from their names;
 // from the commit on the topic's id is unknown to every request.
 
 import type { BrokerServices } from "../broker-services.js";

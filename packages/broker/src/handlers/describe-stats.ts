@@ -1,4 +1,4 @@
-// What people ask about this node: `millrace top` and the dashboard look at the same answer.
+// This node's statistics, which `millrace top` and the dashboard share.
 
 import type { TopicImage } from "@millrace/controller";
 import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrace/protocol";

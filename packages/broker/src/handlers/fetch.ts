@@ -20,7 +20,7 @@ import { fetchMetadata, isMetadataFetch } from "./nodes.js";
 import { refuseRepeats } from "./repeats.js";
 
 const SESSION_ID_BOUND = 0x7fffffff;
-/** What an entry of a request without a session holds in memory, roughly. */
+/** The approximate memory of one entry of a sessionless request. */
 const WANTED_PARTITION_BYTES = 256;
 
 /** With data at hand all of it is one step, and so is what follows a wait. */

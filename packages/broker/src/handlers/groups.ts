@@ -67,7 +67,7 @@ interface Place {
   readonly partition: number;
 }
 
-/** What of a list the caller may touch, and the answers for the rest. */
+/** Splits a list into the entries that the caller may access, and the responses for the rest. */
 function byAccess<Entry extends Place>(entries: readonly Entry[], { access }: Call) {
   const allowed: Entry[] = [];
   const refused: (Place & ReturnType<typeof itemError>)[] = [];

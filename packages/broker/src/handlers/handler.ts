@@ -1,5 +1,6 @@
-// What every API handler is given and gives back. A handler decodes nothing and sends nothing: it gets a typed
-// request, decides, and answers with a typed body; a thrown MillraceError becomes the answer's error.
+// The input and output of every API handler. A handler decodes nothing and sends nothing: it gets a
+// typed request, decides, and answers with a typed body; a thrown MillraceError becomes the
+// answer's error.
 
 import {
   type ApiName,
@@ -24,7 +25,7 @@ export interface Steps {
   next(mustWait?: boolean): Promise<void> | undefined;
 }
 
-/** What a connection knows about who is at its other end. */
+/** The authentication state of a connection. */
 export interface Credentials {
   /** The page that a browser opened it for; undefined: no browser. */
   readonly origin: string | undefined;
@@ -32,10 +33,10 @@ export interface Credentials {
   readonly listenerName?: string | undefined;
   /** It may do nothing else yet. */
   readonly mustAuthenticate: boolean;
-  /** What `authenticate` keeps between its steps: of a node, and of a user. */
+  /** The state of `authenticate` between its steps, for a node and for a user. */
   proof: AcceptingProof | undefined;
   login: Login | undefined;
-  /** Who has logged in. */
+  /** The authenticated user. */
   readonly user: User | undefined;
   /** The other side has proved it. */
   becomeNode(): void;
@@ -64,7 +65,7 @@ export interface CallConnection {
   /** Its group members outlive it until their sessions end: it is a Kafka client's. */
   readonly keepsSessions?: boolean;
   readonly credentials: Credentials;
-  /** What all connections of its kind may hold of answers. */
+  /** The response budget of all connections of its kind. */
   readonly responses: BrokerServices["responses"];
   /**
    * Runs work that makes a large answer: one at a time, and only while the client takes what it was sent; at once if
@@ -81,7 +82,7 @@ export interface CallConnection {
 
 export interface Call {
   readonly connection: CallConnection;
-  /** What the caller may do with what this request names. */
+  /** The caller's permissions on the resources of this request. */
   readonly access: Access;
   /**
    * When the request came, by the monotonic clock. A handler resets it after a wait that is not the
@@ -94,8 +95,8 @@ export interface Call {
   readonly records: Uint8Array;
   /**
    * The function is present when `records` lie in pooled memory. That memory is reused once the
-   * request is served, or after this call, once no reference is left. What shall stay is copied
-   * before.
+   * request is served, or after this call, once no reference is left. Bytes that must stay are
+   * copied before.
    */
   readonly releaseRecords: (() => void) | undefined;
   /**

@@ -45,7 +45,7 @@ const encodeTopic = (topic: TopicAnswer): Uint8Array => encodeCbor(topic, topicM
 export const metadata: Handler<"metadata"> = (broker, request, call) => {
   const { topicsById, topicsByName } = broker.controller.image;
   const { access } = call;
-  // Who may not know of a topic cannot tell by the time either whether it is there.
+  // The response time must not reveal whether a hidden topic exists.
   const areKnown =
     (request.topics ?? []).every((name) => topicsByName.has(name) && access.shows("topic", name)) &&
     request.topicIds.every((topicId) => topicsById.has(topicId));
@@ -89,7 +89,7 @@ function* itemsOf(
       }
     }
   }
-  // Each once, however often it is named: the answer is as large as the cluster, not as the question.
+  // Each once, however often it is named: the response is as large as the cluster, not as the question.
   for (const name of new Set(topics)) {
     const topic = image.topicsByName.get(name);
     const forbidden = access.problem("topic", name);

@@ -1,6 +1,6 @@
-// What only nodes of the cluster may ask: the metadata, which is fetched like any log; commands for the controller; the sign of
-// life of a broker; and what the voters say to each other. All of it is served while the broker still starts, since a cluster
-// whose nodes all start has no controller before they talk.
+// The requests that only nodes may send: metadata fetches, controller commands, broker heartbeats
+// and Raft messages. All of it is served while the broker still starts, since a cluster whose nodes
+// all start has no controller before they talk.
 
 import {
   type CommandRequest,
@@ -22,7 +22,7 @@ import { decodePlain } from "../nodes/command-codec.js";
 import { raftMessage } from "../nodes/raft-codec.js";
 import type { Answer, Call, CallConnection } from "./handler.js";
 
-/** What a node is before its broker serves. */
+/** The services of a node before its broker serves. */
 export type NodeServices = Pick<
   BrokerServices,
   "nodeId" | "controller" | "controllerLink" | "brokerWatch"

@@ -1,4 +1,4 @@
-// Who decides the cluster's metadata: to look at, and to change.
+// Describes and changes the metadata quorum.
 
 import { MillraceError } from "@millrace/protocol";
 import { within } from "../within.js";

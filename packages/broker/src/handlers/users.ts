@@ -1,4 +1,4 @@
-// The cluster's users. What is kept of passwords leaves the broker in no answer.
+// The cluster's users. No response contains a password verifier.
 
 import { toBase64 } from "@millrace/client-core";
 import { type PasswordVerifier, userNames } from "@millrace/controller";

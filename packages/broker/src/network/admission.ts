@@ -1,5 +1,6 @@
-// Whether a request may be served, as far as its envelope tells: who calls, which API and version, and whether there is
-// room. The one place where that is decided. Who may call which API stands in the table of APIs.
+// Whether a request may be served, as far as its envelope tells: who calls, which API and version,
+// and whether there is room. The one place where that is decided. The table of APIs defines who may
+// call each.
 
 import {
   type ApiDefinition,
@@ -19,7 +20,7 @@ export interface Caller {
   readonly refusal?: MillraceError | undefined;
   /** The broker begins no more work for others. */
   readonly isStopping: boolean;
-  /** There is room for the request among those that wait for an answer. */
+  /** There is room for the request among those that wait for a response. */
   readonly fits: boolean;
 }
 
@@ -64,7 +65,7 @@ export function refusalOf(
       message: `${api} has versions ${minVersion} to ${maxVersion}, not ${apiVersion}`,
     };
   }
-  // What is still being answered may wait for news of the metadata.
+  // A request in progress may still wait for new metadata.
   if (caller.isStopping && api !== "raft") {
     return { error: "BROKER_NOT_AVAILABLE", message: "the broker is stopping" };
   }

@@ -1,4 +1,4 @@
-// How many bytes all connections together may hold: of requests without an answer (`queued.max.request.bytes`), and of
+// How many bytes all connections together may hold: of requests without a response (`queued.max.request.bytes`), and of
 // answers that clients have not taken (`queued.max.response.bytes`). Pure bookkeeping: what happens near the bound is
 // decided by those who ask.
 
@@ -40,7 +40,7 @@ export class ByteBudget {
     return this.#usedBytes > this.#maxBytes * TIGHT_SHARE;
   }
 
-  /** Whether an answer of this size may be sent. */
+  /** Whether a response of this size may be sent. */
   hasRoomFor(answerBytes: number): boolean {
     return answerBytes <= SMALL_ANSWER_BYTES || !this.isTight;
   }
@@ -74,8 +74,8 @@ export class ByteBudget {
 
 /** How much all connections of a kind may hold. */
 export interface ConnectionBudgets {
-  /** Of requests without an answer. */
+  /** The budget of requests in flight. */
   readonly requests: ByteBudget;
-  /** Of answers that were not taken. */
+  /** The budget of responses that clients have not read. */
   readonly responses: ByteBudget;
 }

@@ -1,4 +1,4 @@
-// Who a client is, and what it sent and took: for people who ask which one it is.
+// A client's identity and traffic, for operators.
 
 import { printable } from "@millrace/runtime";
 import type { BrokerFigures } from "../operations/broker-figures.js";

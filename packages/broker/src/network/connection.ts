@@ -49,7 +49,7 @@ export interface ClientConnectionOptions {
   readonly connection: AcceptedConnection;
   readonly broker: BrokerServices;
   readonly budgets: ConnectionBudgets;
-  /** Of nodes of the cluster: however much clients send or leave unread, it keeps none of them waiting. */
+  /** The budgets of the cluster's nodes, separate so that clients cannot delay them. */
   readonly nodeBudgets: ConnectionBudgets;
   readonly turns: FairScheduler;
   readonly logger: Logger;
@@ -76,7 +76,7 @@ export class ClientConnection implements ConnectionEvents, CallConnection, Worke
   #lastActivityMs: number;
   readonly credentials: Peer;
   workMs = 0;
-  /** Requests that wait for their turn, or for the client to take its answers. */
+  /** Requests that wait for their turn, or for the client to take its responses. */
   readonly #queue: Received[] = [];
   readonly #closeCallbacks = new Set<() => void>();
   readonly waits = new Set<() => void>();
@@ -261,7 +261,7 @@ export class ClientConnection implements ConnectionEvents, CallConnection, Worke
     return this.#queue.length > 0 && this.#canServe;
   }
 
-  /** Whether the client takes its answers. */
+  /** Whether the client takes its responses. */
   get #canServe(): boolean {
     return this.#state !== "closed" && !this.#output.isFull && !this.#output.isCrowded;
   }
@@ -376,7 +376,7 @@ export class ClientConnection implements ConnectionEvents, CallConnection, Worke
     this.#outstanding.free(freedBytes);
   }
 
-  /** Ends the connection because of what the client did. What was answered still leaves. */
+  /** Ends the connection because of what the client did. Completed responses are still sent. */
   #refuse(code: number, reason: string): void {
     if (this.#state === "closing" || this.#state === "closed") {
       return;

@@ -20,7 +20,7 @@ import { FairScheduler } from "./turns.js";
 export const UNAUTHENTICATED_MAX = 1_000;
 const UNPROVEN_NODES_MAX = 64;
 
-/** Who changes the own password gets the answer first. */
+/** A user who changes their own password gets the response first. */
 const LAST_ANSWER_MS = 100;
 
 export interface ConnectionsOptions {
@@ -76,7 +76,7 @@ export class Connections {
     return this.#connections.size;
   }
 
-  /** Bytes of clients' requests without an answer. */
+  /** Bytes of clients' requests without a response. */
   get queuedBytes(): number {
     return this.#budgets.requests.usedBytes;
   }
@@ -104,7 +104,7 @@ export class Connections {
       !hasSeat || refusal !== undefined || (broker.logins.isRequired && certified === undefined);
     // That protocol cannot say why a connection is closed, so its clients come again and again.
     const speaksKafka = Client !== ClientConnection;
-    // Without a seat only a node may come, and none speaks Kafka's protocol; which has no answer to a bad certificate, either.
+    // Without a seat only a node may come, and none speaks Kafka's protocol; which has no response to a bad certificate, either.
     if (speaksKafka && (!hasSeat || refusal !== undefined)) {
       if (refusal !== undefined) {
         const { remoteAddress } = connection;
@@ -182,13 +182,13 @@ export class Connections {
     }
   }
 
-  /** Resolves when no request is without an answer. From now on none waits for a quota. */
+  /** Resolves when no request is without a response. From now on none waits for a quota. */
   async whenIdle(): Promise<void> {
     this.#options.broker.quotas.close();
     await Promise.all([...this.#connections].map((connection) => connection.whenIdle()));
   }
 
-  /** Whom the client's certificate stands for, or why it keeps the client out. */
+  /** Returns the user of the client's certificate, or why the certificate is refused. */
   #certified(connection: AcceptedConnection): { certified?: User; refusal?: MillraceError } {
     try {
       const certified = this.#options.broker.logins.byCertificate(connection);

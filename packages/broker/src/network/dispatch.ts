@@ -138,7 +138,7 @@ export interface Reply {
 }
 
 /**
- * Runs the handler up to its first wait, synchronously, and returns the answer's frame when it is there.
+ * Runs the handler up to its first wait, synchronously, and returns the response's frame when it is there.
  * @throws MillraceError (also as a rejection) the error to answer with
  */
 export function dispatch(
@@ -208,7 +208,7 @@ function run<N extends ApiName>(
   return answer instanceof Promise ? answer.then(encode) : encode(answer);
 }
 
-/** The answer to a request that failed. The log has it, too. */
+/** The response to a request that failed. The log has it, too. */
 export function errorReply(
   broker: BrokerServices,
   request: Pick<Dispatched, "api" | "correlationId"> & { readonly logger: Logger },

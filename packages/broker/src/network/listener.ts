@@ -46,7 +46,7 @@ export interface BrokerListenerOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** What metadata reports instead of the address a client used; `ws://host:port`. */
+  /** The address that metadata reports instead of the one that a client used; `ws://host:port`. */
   readonly advertisedUrl: string | undefined;
   /** Further ports on the same host, which serve the same as the main one. Default none. */
   readonly listeners?: readonly NamedListener[] | undefined;
@@ -67,21 +67,21 @@ export interface BrokerListenerOptions {
   readonly page?: ((request: HttpRequest) => HttpResponse | undefined) | undefined;
 }
 
-/** What the listener is for, once the broker is ready. */
+/** The receiver of the listener's connections, once the broker is ready. */
 export interface ConnectionAcceptor {
   onConnection(connection: AcceptedConnection, listenerName?: string): ConnectionEvents;
   /** A client that speaks Kafka's protocol. */
   onKafkaConnection(connection: AcceptedConnection, listenerName?: string): ConnectionEvents;
   /** Whether one more client may come; nodes may all the same. */
   hasSeat(): boolean;
-  /** Bytes of requests without an answer. */
+  /** Bytes of requests without a response. */
   queuedBytes(): number;
   health(): Health;
   /** As `GET /metrics` answers it. */
   metrics(withPartitions: boolean): Promise<string>;
   /** Where clients reach the cluster's other brokers. */
   otherUrls(listenerName?: string): readonly string[];
-  /** Who may see what is answered to plain HTTP. */
+  /** The access checks for plain HTTP requests. */
   readonly guards: HttpGuards;
 }
 

@@ -1,5 +1,6 @@
-// What a node answers before its broker runs, and only to nodes that prove the secret. Before it belongs to a cluster: who it
-// is, and that it has none. Later: its part in deciding the metadata, without which no broker of the cluster can start.
+// The bootstrap listener: serves nodes that prove the secret, before this node's broker runs.
+// Before it belongs to a cluster: who it is, and that it has none. Later: its part in deciding the
+// metadata, without which no broker of the cluster can start.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import {

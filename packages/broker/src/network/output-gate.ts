@@ -22,7 +22,7 @@ export interface OutputGateOptions {
   readonly budget: ByteBudget;
   readonly maxBytes: number;
   readonly timeoutMs: number;
-  /** Hears of each answer that is sent. */
+  /** Hears of each response that is sent. */
   readonly onSent: (bytes: number) => void;
   /** There is room again. */
   readonly onRoom: () => void;
@@ -33,7 +33,7 @@ export interface OutputGateOptions {
 export class OutputGate {
   readonly #options: OutputGateOptions;
   #budget: ByteBudget;
-  /** What the budget counts for this connection. */
+  /** The bytes that the budget counts for this connection. */
   #countedBytes = 0;
   #sentBytes = 0;
   #takenBytes = 0;
@@ -68,7 +68,7 @@ export class OutputGate {
     return !this.#isClosed && this.#lineLength >= LINE_LENGTH_MAX;
   }
 
-  /** Whether the broker has room for this answer. */
+  /** Whether the broker has room for this response. */
   mayTake({ chunks, isBounded }: Pick<Reply, "chunks" | "isBounded">): boolean {
     const bytes = (): number => chunks.reduce((sum, { length }) => sum + length, 0);
     return isBounded || !this.#budget.isTight || this.#budget.hasRoomFor(bytes());

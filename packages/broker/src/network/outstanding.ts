@@ -1,4 +1,4 @@
-// What one connection has outstanding: requests without an answer, and their bytes. Counts them against the connection's
+// The requests in flight on one connection, and their bytes. Counts them against the connection's
 // credits and the broker's budget, and stops reading from the socket while one of them is exceeded.
 
 import type { AcceptedConnection } from "@millrace/runtime";
@@ -11,7 +11,7 @@ export interface OutstandingOptions {
   readonly budget: ByteBudget;
   readonly maxRequests: number;
   readonly maxBytes: number;
-  /** What came waits, and so shall what has not come yet. */
+  /** Returns whether received requests are waiting, so that reading must pause too. */
   readonly isStuck: () => boolean;
 }
 
@@ -39,7 +39,7 @@ export class Outstanding {
     this.#requests += 1;
     this.#bytes += bytes;
     const { maxRequests, waits } = this.#options;
-    // Nothing is read from the client until some have their answers, not even that it has gone.
+    // Nothing is read from the client until some have their responses, not even that it has gone.
     for (const end of this.#requests > maxRequests ? [...waits] : []) {
       end();
     }

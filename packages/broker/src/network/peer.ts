@@ -1,4 +1,4 @@
-// Who is at the other end of a connection, as far as it has proved it.
+// The authenticated identity of a connection's peer.
 
 import { MillraceError } from "@millrace/protocol";
 import type { Credentials } from "../handlers/handler.js";
@@ -12,7 +12,7 @@ export interface PeerOptions {
   readonly mustAuthenticate: boolean;
   /** The user that the client certificate names, unless the client logs in as another. */
   readonly certified?: User | undefined;
-  /** Why its certificate keeps it out: the answer to whatever it asks. */
+  /** Why its certificate keeps it out: the response to whatever it asks. */
   readonly refusal?: MillraceError | undefined;
   /** Whether one more client may come. */
   readonly hasSeat: () => boolean;

@@ -2,7 +2,7 @@
 
 export interface Received {
   message: Uint8Array;
-  /** What it counts against the budgets, in bytes. */
+  /** The bytes that it counts against the budgets. */
   countedBytes: number;
   /** As in `ConnectionEvents.onMessage`. */
   letGo: (() => void) | undefined;

@@ -1,5 +1,6 @@
-// Requests of clients with a quota, in both protocols. Only answers wait, and what would read records: so a client that has asked for
-// too much soon has as many requests under way as it may, and sends no more. Who writes far beyond its quota waits before that, too.
+// Requests of clients with a quota, in both protocols. Only answers wait, and what would read
+// records: so a client that has asked for too much soon has as many requests under way as it may,
+// and sends no more. A producer far beyond its quota also waits before the write.
 
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
@@ -24,19 +25,19 @@ const unhurried: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Kafka's clients get their answers in the order of their requests. A heartbeat behind one that waits would come too late for the
+ * Kafka's clients get their responses in the order of their requests. A heartbeat behind one that waits would come too late for the
  * shortest sessions, of 6 seconds.
  */
 const IN_ORDER_WAIT_MAX_MS = 1_000;
 
 export interface ThrottledRequest<Reply> {
-  /** Of either protocol. */
+  /** The API's name, in either protocol. */
   readonly api: string;
   readonly allowance: Allowance;
   readonly call: Pick<Call, "connection" | "letGo" | "mayRead" | "startedAtMs">;
   /** Later requests of the connection are answered after this one. */
   readonly isInOrder: boolean;
-  /** What a produce request brings. */
+  /** The bytes of a produce request. */
   readonly bytes: number;
   /** The log has its records when the request is answered. */
   readonly isWritten: boolean;
@@ -105,7 +106,7 @@ export async function throttled<
   return reply;
 }
 
-/** Who has hung up gets nothing read or written any more. */
+/** Nothing is read or written for a client that has disconnected. */
 function assertOpen({ connection }: Pick<Call, "connection">): void {
   if (!connection.isOpen) {
     throw new MillraceError("NETWORK_EXCEPTION", "the client is gone");

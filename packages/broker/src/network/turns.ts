@@ -46,9 +46,12 @@ class Step implements Worker {
 export class FairScheduler {
   readonly #clock: Pick<Clock, "monotonicMs" | "defer">;
   readonly #waiting = new Set<Worker>();
-  /** What was done in this round of the event loop. */
+  /** The time used in this iteration of the event loop. */
   #usedMs = 0;
-  /** What the one had that was served last. Who joins counts as having had no less. */
+  /**
+   * The work time of the connection that was served last. A connection that joins starts with at
+   * least this time.
+   */
   #leastMs = 0;
   #isRoundAhead = false;
 

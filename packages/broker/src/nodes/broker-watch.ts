@@ -24,7 +24,7 @@ interface Incarnation {
 export class BrokerWatch {
   readonly #options: BrokerWatchOptions;
   readonly #logger: Logger;
-  /** By the connection over which each broker gives its signs of life. */
+  /** By the connection over which each broker gives its heartbeats. */
   readonly #heard = new WeakMap<object, number>();
 
   constructor(options: BrokerWatchOptions) {
@@ -47,7 +47,7 @@ export class BrokerWatch {
     }
   }
 
-  /** A sign of life came over this connection. */
+  /** A heartbeat came over this connection. */
   heard(
     connection: { whenClosed(callback: () => void): () => void },
     { nodeId, brokerEpoch }: Incarnation,

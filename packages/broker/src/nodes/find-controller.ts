@@ -1,4 +1,5 @@
-// Who decides the metadata, and who has most of them: asked of all nodes that are known, of which one must answer.
+// Finds the controller and the node with the newest metadata. It asks all known nodes, of which one
+// must respond.
 
 import {
   type LeaderEpoch,

@@ -5,7 +5,7 @@ import type { ClusterMetadata } from "@millrace/controller";
 import type { Clock } from "@millrace/runtime";
 import { within } from "../within.js";
 
-/** Without the controller the answer is what this node knows. */
+/** Without the controller the response is what this node knows. */
 const WAIT_MS_MAX = 1_000;
 
 export class FreshMetadata {
@@ -33,7 +33,7 @@ export class FreshMetadata {
   }
 
   #ask(): Promise<void> {
-    // Changes nothing. Its answer comes when the image here is as far as the controller's.
+    // Changes nothing. Its response comes when the image here is as far as the controller's.
     const asked = this.#controller.submit("createTopics", { topics: [], validateOnly: true });
     const running = within(this.#clock, WAIT_MS_MAX, asked).then(
       () => this.#answered(),

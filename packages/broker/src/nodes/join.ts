@@ -34,7 +34,7 @@ export interface JoinOptions {
   /** Where this node is reached by others; undefined: it is one of `urls`, or where it listens. */
   readonly nodeUrl: string | undefined;
   readonly listenUrl: string | undefined;
-  /** What others hear of this node meanwhile. */
+  /** The state that this node reports to others meanwhile. */
   readonly lobby: { isFounding: boolean };
   readonly registration: CommandRequest<"registerBroker">;
   readonly signal: AbortSignalLike;

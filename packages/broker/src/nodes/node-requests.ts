@@ -12,9 +12,9 @@ export type NodeChannelName = "raft" | "control" | "replica" | "catch-up";
 
 export interface NodeRequestOptions {
   readonly channel: NodeChannelName;
-  /** Record batches that travel behind the body; not copied, so they must not change until the answer. */
+  /** Record batches that travel behind the body; not copied, so they must not change until the response. */
   readonly records?: Uint8Array | undefined;
-  /** From the call to the answer, connecting included. Default 30 s. */
+  /** From the call to the response, connecting included. Default 30 s. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -38,7 +38,7 @@ export interface NodeRequests {
   onLost(listener: (nodeId: NodeId) => void): () => void;
 }
 
-/** Of a node without the cluster's secret: there are no others. */
+/** The requests of a node without the cluster's secret, which has no other nodes. */
 export const noNodes: NodeRequests = {
   request: (nodeId) =>
     Promise.reject(

@@ -1,6 +1,7 @@
-// Who changed what, as records of an internal topic. A change never waits for its record, nor is it refused when there is no
-// room for one: who repairs a cluster whose disks are full, or whose audit topic has no leader, must be able to. Events wait in
-// memory meanwhile, and a broker that is killed takes them with it.
+// The audit log, as records of an internal topic. A change never waits for its record, nor is it
+// refused when there is no room for one: who repairs a cluster whose disks are full, or whose audit
+// topic has no leader, must be able to. Events wait in memory meanwhile, and a broker that is
+// killed takes them with it.
 
 import { areAclsEnforced, type ClusterMetadata, type TopicImage } from "@millrace/controller";
 import {
@@ -53,7 +54,7 @@ const RETRY_MS = 2_000;
 const WRITE_TIMEOUT_MS = 10_000;
 const WRITING = { operation: "writing the audit log" };
 
-/** Who asked. */
+/** The origin of a request. */
 interface Asking {
   readonly isNode: boolean;
   readonly remoteAddress: string;
@@ -97,7 +98,7 @@ export class Audit implements LoginWatch {
   /**
    * Runs the work of a request, and notes its outcome.
    * @param changes asked before the work: afterwards a deleted topic has no name
-   * @param bodyOf the answer's body, where errors stand
+   * @param bodyOf the response's body, where errors stand
    */
   watch<T>(
     work: () => T | Promise<T>,
@@ -177,7 +178,7 @@ export class Audit implements LoginWatch {
   }: Outcome & {
     readonly name: string;
     readonly asking: Asking;
-    /** Of refused ones. */
+    /** The rate limit for refused requests. */
     readonly limit?: MinuteLimit;
   }): void {
     const { nodeId, runtime } = this.#options;

@@ -9,7 +9,7 @@ const MINUTE_MS = 60_000;
 /** Beyond it the oldest are forgotten, and noted once more. */
 const KNOWN_MAX = 10_000;
 
-/** Of one user and one address the first login of a day. `nowMs`: the monotonic clock. */
+/** Selects the first login of a day for each user and address. `nowMs`: the monotonic clock. */
 export class DailyLogins {
   readonly #sinceMs = new Map<string, number>();
 

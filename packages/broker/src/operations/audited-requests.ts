@@ -1,5 +1,6 @@
-// What requests change, in words, for the audit: a row for each API that changes more than records and offsets. Nothing secret:
-// of a setting only a value that belongs to a known key of topics, since people also send keys and passwords where none belong.
+// Describes each request's changes for the audit log: one row for each API that changes more than
+// records and offsets. Nothing secret: of a setting only a value that belongs to a known key of
+// topics, since people also send keys and passwords where none belong.
 
 import type { MetadataImage } from "@millrace/controller";
 import { type AclRule, type ApiName, type RequestOf, rightText } from "@millrace/protocol";

@@ -1,5 +1,5 @@
-// What a node counts about itself since its start. The parts that know a figure raise it where the thing happens; `GET
-// /metrics` and the history of statistics read them.
+// The metrics that a node counts since its start. The parts that know a figure raise it where the
+// thing happens; `GET /metrics` and the history of statistics read them.
 
 import { type ApiName, apis, type WireErrorName } from "@millrace/protocol";
 import type { EndedRound } from "@millrace/storage";
@@ -7,7 +7,7 @@ import { DurationHistogram } from "./duration-histogram.js";
 
 export type RefusalCause = "origin" | "limit" | "starting" | "protocol";
 
-/** What the platform says about this process. */
+/** The platform's metrics of this process. */
 export interface ProcessFigures {
   /** `20.19.0`; empty: not Node. */
   readonly nodeVersion: string;
@@ -25,7 +25,7 @@ export interface ProcessFigures {
   readonly gcSeconds: number;
   /** Files and sockets; -1: not known. */
   readonly openFiles: number;
-  /** Of the disk with the data; -1: not known yet. */
+  /** The free space of the data disk; -1 while unknown. */
   readonly diskFreeBytes: number;
   readonly diskCapacityBytes: number;
 }
@@ -67,7 +67,7 @@ export class BrokerFigures {
     fetch: new DurationHistogram(),
     other: new DurationHistogram(),
   };
-  /** Of records for fetches: from memory, or from files. */
+  /** The bytes of records read for fetches, from memory and from files. */
   readonly readBytes = { tail: 0, disk: 0 };
   receivedBytes = 0;
   sentBytes = 0;

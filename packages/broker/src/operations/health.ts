@@ -1,4 +1,4 @@
-// The answer to `GET /health`: what a load balancer or a person wants to know first. No names, no payload.
+// The response to `GET /health`: what a load balancer or a person wants to know first. No names, no payload.
 
 import type { CleanerTotals, ScrubTotals } from "@millrace/storage";
 
@@ -23,8 +23,8 @@ export interface Health {
   /** Replicas here that have not caught up since the start. Absent while the broker starts. */
   readonly replicasBehind?: number;
   readonly connections: number;
-  /** What the log cleaner has done since the start. */
+  /** The log cleaner's totals since the start. */
   readonly cleaner: CleanerTotals;
-  /** What the background verification of sealed segments has done since the start. */
+  /** The totals of the background verification since the start. */
   readonly scrub: ScrubTotals;
 }

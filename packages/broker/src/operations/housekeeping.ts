@@ -1,5 +1,5 @@
-// What a broker does from time to time: retention, closing idle connections, another try for logs that could
-// not be created. One timer each; a round that is still running is not started again.
+// The broker's periodic work: retention, closing idle connections, and retrying logs that could not
+// be created. One timer each; a round that is still running is not started again.
 
 import type { ServerRuntime, Timer } from "@millrace/runtime";
 

@@ -1,5 +1,6 @@
-// Plain HTTP where clients have to log in. Metrics name topics and groups: they are for users, who say who they are by HTTP's own
-// means (RFC 7617), as Prometheus can. What tells whether the broker lives stays open, without names.
+// Plain HTTP where clients have to log in. Metrics name topics and groups: they are for users, who
+// say who they are by HTTP's own means (RFC 7617), as Prometheus can. The health probes stay open,
+// without names.
 
 import { fromBase64 } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";

@@ -1,5 +1,5 @@
-// What the broker's port answers to plain HTTP. All of it reads; every change goes over the WebSocket, where a foreign page
-// is refused by its origin.
+// The broker's responses to plain HTTP. All of it reads; every change goes over the WebSocket,
+// where a foreign page is refused by its origin.
 
 import type { HttpRequest, HttpResponse } from "@millrace/runtime";
 import type { Health } from "./health.js";

@@ -1,4 +1,4 @@
-// The answer to `GET /metrics`: every known series is there with 0 from the start, so that nothing begins with a jump.
+// The response to `GET /metrics`: every known series is there with 0 from the start, so that nothing begins with a jump.
 
 import { type ClusterMetadata, minInsyncReplicas, type PartitionImage } from "@millrace/controller";
 import { apis } from "@millrace/protocol";
@@ -23,7 +23,7 @@ export interface GroupFigures {
   readonly topics: readonly {
     readonly topic: string;
     readonly records: number;
-    /** Of the oldest of them; undefined: not known. */
+    /** The age of the oldest of them; undefined if unknown. */
     readonly ageMs: number | undefined;
   }[];
 }

@@ -135,7 +135,7 @@ export class NodeStats {
     };
   }
 
-  /** Of what was recorded since the call before. */
+  /** Returns the percentiles of the values recorded since the previous call. */
   #percentiles(histogram: DurationHistogram): Percentiles {
     const earlier = this.#earlierCounts.get(histogram) ?? new Float64Array(histogram.counts.length);
     const inUs = (percentile: number): number =>

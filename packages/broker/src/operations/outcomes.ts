@@ -1,4 +1,5 @@
-// What became of each change of a request, for the audit: one that worked must not look refused because another one was.
+// The outcome of each change of a request, for the audit log. A successful change must not look
+// refused because another one was.
 
 import { errorName, type WireErrorName } from "@millrace/protocol";
 
@@ -9,7 +10,10 @@ export interface Outcome {
   readonly isRefused: boolean;
 }
 
-/** Of each entry in an answer's lists, in their order; one alone when it is for the whole request. */
+/**
+ * Returns the outcome of each entry in a response's lists, in order, or a single one for the whole
+ * request.
+ */
 export function outcomesIn(body: unknown): readonly WireErrorName[] {
   if (typeof body !== "object" || body === null) {
     return [];

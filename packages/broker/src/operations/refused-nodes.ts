@@ -8,7 +8,10 @@ import { setNewest } from "../set-newest.js";
 const REMEMBERED_MS = 300_000;
 /** Anybody may try. */
 const REMEMBERED_MAX = 10;
-/** What waiting does not mend. undefined: the error itself says what to do. */
+/**
+ * The refusals that waiting does not resolve, with their remedies; undefined when the error has
+ * one.
+ */
 const refusals: ReadonlyMap<string, string | undefined> = new Map([
   ["DUPLICATE_BROKER_REGISTRATION", undefined],
   [

@@ -1,5 +1,5 @@
 // A broker's word to the controller that it is there: at every start a record in the metadata log, then, while another node is
-// the controller, a sign of life several times a session. On a disk without room for even the record, the broker serves
+// the controller, a heartbeat several times a session. On a disk without room for even the record, the broker serves
 // reads and deletions under the leadership it had, takes no records (its partitions have no epoch of this start yet), and
 // says it again until it is written.
 
@@ -28,7 +28,7 @@ export interface RegistrationOptions {
   readonly logger: Logger;
   readonly stalls: StallMonitor;
   readonly sessionTimeoutMs: number;
-  /** What to say, as things are now. */
+  /** Builds the request from the current state. */
   readonly createRequest: () => CommandRequest<"registerBroker">;
 }
 
@@ -61,7 +61,7 @@ export class Registration {
     return isAnotherNode && clock.monotonicMs() - this.#answeredMs > sessionTimeoutMs;
   }
 
-  /** Tries until the controller has it, while it cannot be reached. Begins with the signs of life. */
+  /** Tries until the controller has it, while it cannot be reached. Begins with the heartbeats. */
   async begin(): Promise<void> {
     const { clock, controller } = this.#options;
     while (!this.#isStopped) {
@@ -84,7 +84,7 @@ export class Registration {
     }
     if (this.#options.nodes !== noNodes) {
       this.#stopListening = controller.onController(() => {
-        // What the former one leaves unanswered counts no more.
+        // Heartbeats that the former controller left unanswered no longer count.
         this.#unanswered = new Set();
         this.#speak();
       });
@@ -169,7 +169,7 @@ export class Registration {
     }
   }
 
-  /** The first sign of life comes at once: over its connection the controller hears when the process ends. */
+  /** The first heartbeat comes at once: over its connection the controller hears when the process ends. */
   #speak(): void {
     const { clock, controller } = this.#options;
     const isAlone = controller.image.brokers.size < 2;
@@ -200,7 +200,7 @@ export class Registration {
     try {
       const body = { nodeId, brokerEpoch, metadataOffset: controller.storedOffset };
       if (controller.controllerId === controller.nodeId) {
-        // Who decides next must know how far this disk was.
+        // The next controller must know how far this disk was.
         await controller.submit("brokerHeartbeat", body);
       } else {
         await nodes.request(controller.controllerId, "brokerHeartbeat", body, options);
@@ -232,7 +232,7 @@ export class Registration {
   }
 }
 
-/** Of partitions that the controller counts this node for, those whose logs are gone. */
+/** Returns the partitions that the controller assigns to this node and whose logs are missing. */
 export function missingLogs(
   { image, nodeId }: ClusterMetadata,
   logs: Pick<LogManager, "getLog">,

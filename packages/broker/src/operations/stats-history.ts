@@ -1,7 +1,7 @@
 // The last minutes, hours and day of a node, in memory that is taken once: half a megabyte. Each second brings one number
 // for each series; tens of seconds and minutes are made of them. Nothing is written to disk: an idle broker stays idle.
 
-/** What is kept: this many points, this many seconds apart. */
+/** The retained history: for each level, the number of points and their distance in seconds. */
 const levels = [
   { seconds: 1, points: 300 },
   { seconds: 10, points: 360 },

@@ -30,7 +30,7 @@ export interface Look {
   readonly limits: RecordLimits;
   /** The topic's `max.decompressed.message.bytes`. */
   readonly maxBytes: number | undefined;
-  /** Whose batches wait for each other. */
+  /** The client whose batches are queued together. */
   readonly client: string;
   /** Whether its client has hung up meanwhile: it sends the batch again, if it likes. */
   readonly isUnwanted: () => boolean;

@@ -23,7 +23,8 @@ export class ConfirmedLogs {
     this.#controller = controller;
     this.#stalls = stalls;
     this.#hosted = hosted;
-    // New topics wait for that. What the former controller left unanswered may never have been written.
+    // New topics wait for that. A command that the former controller left unanswered may never have
+    // been written.
     this.#stopListening = controller.onController(() => this.confirm());
   }
 

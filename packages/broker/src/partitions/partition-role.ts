@@ -1,5 +1,5 @@
-// The part that this node has in a partition, as the metadata says it: it leads the others, follows one of them, or has the
-// only replica. What was committed so far is handed from one part to the next.
+// The part that this node has in a partition, as the metadata says it: it leads the others, follows
+// one of them, or has the only replica. The committed offset is handed from one role to the next.
 
 import type { PartitionImage } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";
@@ -47,7 +47,9 @@ export class PartitionRole {
     return this.#current === undefined || this.#current instanceof ReplicaLeader;
   }
 
-  /** Of other replicas; undefined when there are none, and when this node does not lead. */
+  /**
+   * The leader's state of the other replicas; undefined without other replicas, and on a follower.
+   */
   get leader(): ReplicaLeader | undefined {
     return this.#current instanceof ReplicaLeader ? this.#current : undefined;
   }

@@ -40,7 +40,7 @@ export type Lookup =
   | {
       readonly ok: true;
       readonly partition: Partition;
-      /** Of a topic that only the cluster itself writes to. */
+      /** True for a topic that only brokers write to. */
       readonly isInternal: boolean;
     }
   | { readonly ok: false; readonly error: WireErrorName };
@@ -69,7 +69,7 @@ interface HostedTopic {
 const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 
 export class PartitionSet {
-  /** Of all topics, those that were deleted included. */
+  /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
@@ -172,7 +172,7 @@ export class PartitionSet {
     return await this.#removals.whenDone(topicId);
   }
 
-  /** What applies to a topic: its own entries over the node's defaults. */
+  /** Returns a topic's effective settings: its own entries over the node's defaults. */
   configEntries(topic: string): Record<string, string> {
     const own = Object.fromEntries(topicConfig(this.#options.controller.image, topic));
     return { ...this.#options.topicDefaults, ...own };

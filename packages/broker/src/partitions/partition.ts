@@ -39,7 +39,7 @@ export type Acks = 0 | 1 | -1;
 export type Isolation = number;
 export const COMMITTED: Isolation = 1;
 
-/** What stands when an acknowledgement is sent. */
+/** The durability of a record at its acknowledgement. */
 export interface Durability {
   readonly replicas: number;
   readonly fsynced: boolean;
@@ -72,7 +72,7 @@ export interface PartitionOptions {
   readonly changes?: DiagnosticsChannel | undefined;
 }
 
-/** What a partition needs to judge a batch. */
+/** The dependencies that a partition needs to validate a batch. */
 export interface BatchChecks {
   readonly compute: Compute;
   readonly contents: CompressedContents;
@@ -143,7 +143,9 @@ export class Partition {
     return this.#role.isLeading;
   }
 
-  /** Of other replicas; undefined when there are none, and when this node does not lead. */
+  /**
+   * The leader's state of the other replicas; undefined without other replicas, and on a follower.
+   */
   get leader(): ReplicaLeader | undefined {
     return this.#role.leader;
   }
@@ -311,7 +313,7 @@ export class Partition {
     }
   }
 
-  /** What an acknowledgement promises. */
+  /** Returns the durability that an acknowledgement reports. */
   durability(isSynced: boolean, acks: Acks): Durability {
     return this.leader !== undefined && acks === -1
       ? { replicas: this.#image.isr.length, fsynced: isSynced }
@@ -320,7 +322,7 @@ export class Partition {
         : written;
   }
 
-  /** What becomes of a batch that will never be durable because of `error`. */
+  /** Returns the client's error for a batch that will never be durable because of `error`. */
   durabilityError(error: Error): Error {
     return this.#wasRemoved
       ? new MillraceError("UNKNOWN_TOPIC_ID", "the topic was deleted")

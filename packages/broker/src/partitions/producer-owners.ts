@@ -1,5 +1,6 @@
-// Whose producer ids are. A log takes a sequence number that it has seen for a repetition: who wrote under another's id could
-// make that one's next records vanish, acknowledged. So the first who writes under an id here keeps it.
+// The owners of producer ids. A log takes a sequence number that it has seen for a repetition: who
+// wrote under another's id could make that one's next records vanish, acknowledged. So the first
+// who writes under an id here keeps it.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import type { ProducerId } from "@millrace/protocol";

@@ -3,7 +3,7 @@
 
 import { hostOf } from "../security/host.js";
 
-/** What the appends come by. */
+/** The connection on which the appends arrive. */
 export interface SendingConnection {
   readonly isOpen: boolean;
   readonly remoteAddress: string;

@@ -1,5 +1,5 @@
-// What went into and out of a topic, or of all topics of this node, since the start: plain numbers, raised once for each
-// batch or answer.
+// The traffic of a topic, or of all topics of this node, since the start: plain numbers, raised
+// once per batch or response.
 
 export class Traffic {
   appendedRecords = 0;

@@ -1,4 +1,5 @@
-// What the leader of a partition does for transactions: it knows which have joined, and writes how they ended.
+// The transaction work of a partition's leader: it tracks which transactions have joined, and
+// writes their markers.
 
 import { type BatchHeader, MillraceError, transactionMarker } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";

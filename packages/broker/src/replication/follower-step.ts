@@ -1,4 +1,4 @@
-// Where a follower's log leaves its leader's, and what the follower does with each answer of its leader. Leader epochs decide
+// Where a follower's log leaves its leader's, and what the follower does with each response of its leader. Leader epochs decide
 // what is cut, never a high watermark (KIP-101, KIP-595). Pure.
 
 import { errorCode, type LeaderEpoch, type Offset } from "@millrace/protocol";
@@ -6,7 +6,7 @@ import type { EpochEnd } from "@millrace/storage";
 
 const outOfRange = errorCode("OFFSET_OUT_OF_RANGE");
 
-/** What of a leader's log is compared with a follower's. */
+/** The part of a leader's log that is compared with a follower's. */
 export interface ComparedLog {
   readonly logEndOffset: Offset;
   /** -1: nothing was written in any epoch. */
@@ -34,7 +34,7 @@ export function divergence(leader: ComparedLog, follower: FollowerEnd): EpochEnd
   return end.epoch < lastFetchedEpoch || end.endOffset < fetchOffset ? end : undefined;
 }
 
-/** Of a leader's answer about one partition. */
+/** A leader's response for one partition. */
 export interface LeaderAnswer {
   readonly errorCode: number;
   readonly logStartOffset: Offset;
@@ -45,12 +45,15 @@ export interface LeaderAnswer {
 }
 
 export type FollowerStep =
-  /** Of another leader, or for another log end than there is now. */
+  /** The response is from another leader, or for an outdated log end. */
   | { readonly kind: "ignore" }
   /** The leader cannot say yet, or leads no more: ask again after a while, or when the metadata has changed. */
   | { readonly kind: "wait" }
   | { readonly kind: "truncate"; readonly leaderEnd: EpochEnd }
-  /** What comes next here is gone there: forget all, and go on where the leader's log begins. */
+  /**
+   * The leader has deleted the follower's next records: drop the log, and continue at the leader's
+   * log start.
+   */
   | { readonly kind: "start again"; readonly offset: Offset }
   | { readonly kind: "append" }
   /** The logs are equal as far as the leader's goes. */

@@ -1,5 +1,5 @@
-// What the leaders of this node ask of the controller: other in-sync replicas, for many partitions in one command, one command
-// at a time.
+// Sends this node's ISR changes to the controller: many partitions per command, one command at a
+// time.
 
 import {
   type ClusterMetadata,
@@ -12,9 +12,12 @@ import type { StallMonitor, Work } from "@millrace/runtime/internal";
 import { within } from "../within.js";
 import type { ReplicaLeader } from "./replica-leader.js";
 
-/** A refusal, or an answer that did not come: the metadata may have changed meanwhile. */
+/** A refusal, or a response that did not come: the metadata may have changed meanwhile. */
 const RETRY_MS = 200;
-/** A controller that is cut off may never answer. What became of the question then makes no difference: see `Leadership`. */
+/**
+ * A controller that is cut off may never answer. The request's outcome makes no difference after
+ * this time: see `Leadership`.
+ */
 const ANSWER_TIMEOUT_MS = 3_000;
 
 export interface IsrChangesOptions {
@@ -102,7 +105,7 @@ export class IsrChanges {
     logger.trace({}, "all replicas in sync are known to the controller");
   }
 
-  /** Whether the controller took all of it. What it did not take is due again. */
+  /** Whether the controller took all of it. Changes that it did not accept are due again. */
   async #submit(asked: ReadonlyMap<ReplicaLeader, WireProposal>): Promise<boolean> {
     const { controller, logger, stalls } = this.#options;
     const leaders = [...asked.keys()];

@@ -1,13 +1,13 @@
-// What a leader knows of its partition's replicas, and what follows from it: the high watermark, and which replicas are in
-// sync. Pure: the time and all offsets come from outside. One object is one leader epoch.
+// A leader's view of its partition's replicas, from which the high watermark and the ISR follow.
+// Pure: the time and all offsets come from outside. One object is one leader epoch.
 //
-// Two rules keep acknowledged records. The high watermark counts each replica that the controller may have in the ISR by
-// now, not only those that it is known to have. And a replica joins the ISR only when it holds all that this leader began
-// with: an earlier leader may have acknowledged it.
+// Two rules keep acknowledged records. The high watermark counts each replica that the controller
+// may have in the ISR by now, not only those that it is known to have. And a replica joins the ISR
+// only when it holds all that this leader began with: an earlier leader may have acknowledged it.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 
-/** What the metadata says of a partition. */
+/** A partition's state in the metadata. */
 export interface ReplicatedPartition {
   readonly replicas: readonly NodeId[];
   readonly isr: readonly NodeId[];
@@ -23,21 +23,21 @@ export interface FollowerSession {
   readonly brokerEpoch: number;
   readonly number: number;
   /**
-   * What is said later has a higher order, or the same. A connection that was accepted later comes first, unless the follower
-   * is known to have used the earlier one since.
+   * A later report has the same or a higher order. A connection that was accepted later comes
+   * first, unless the follower is known to have used the earlier one since.
    */
   readonly order: number;
 }
 
 export interface IsrMember {
   readonly nodeId: NodeId;
-  /** Of a replica that joins; -1 for those that stay. */
+  /** The broker epoch of a joining replica; -1 for those that stay. */
   readonly brokerEpoch: number;
 }
 
-/** What the leader asks of the controller. */
+/** An ISR change that the leader proposes to the controller. */
 export interface IsrProposal {
-  /** Of the metadata that it was decided by. */
+  /** The partition epoch that the proposal is based on. */
   readonly partitionEpoch: number;
   readonly isr: readonly IsrMember[];
   /** Replicas whose logs are corrupt and will be rebuilt. They may not lead. */
@@ -53,7 +53,7 @@ interface Follower {
   isDamaged: boolean;
 }
 
-/** What a replica has to reach to prove that it keeps up. */
+/** The offset that a replica must reach to prove that it keeps up. */
 interface Target {
   readonly offset: Offset;
   readonly sinceMs: number;
@@ -148,7 +148,7 @@ export class Leadership {
       return;
     }
     this.#partition = partition;
-    // What was asked for by an older entry is refused from now on.
+    // Proposals that are based on an older entry are refused from now on.
     this.#proposed.clear();
     for (const nodeId of this.#followers.keys()) {
       if (!partition.replicas.includes(nodeId)) {

@@ -1,5 +1,6 @@
-// Fetches from one leader node, on one connection, for all partitions that it leads and this node follows: one fetch at a
-// time, which waits at the leader until there is something. What is flushed here meanwhile is reported beside it.
+// Fetches from one leader node, on one connection, for all partitions that it leads and this node
+// follows: one fetch at a time, which waits at the leader until there is something. Offsets that
+// are flushed meanwhile are reported separately.
 
 import { Backoff } from "@millrace/client-core";
 import {

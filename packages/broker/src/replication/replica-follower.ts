@@ -1,4 +1,4 @@
-// A partition's replica on a node that follows: asks for what comes next, and does with each answer of the leader what
+// A partition's replica on a node that follows: asks for what comes next, and does with each response of the leader what
 // follower-step.ts says.
 
 import {
@@ -16,7 +16,7 @@ import {
 import type { Log } from "@millrace/storage";
 import { followerStep } from "./follower-step.js";
 
-/** Of one partition in one answer. */
+/** The maximum bytes of one partition in one response. */
 const FETCH_BYTES_MAX = 1024 * 1024;
 
 export interface ReplicaFollowerOptions {
@@ -138,7 +138,7 @@ export class ReplicaFollower {
     if (!outcome.ok) {
       return { refusal: new MillraceError(outcome.error, outcome.message) };
     }
-    // With more to come the leader would have filled the answer.
+    // With more to come the leader would have filled the response.
     this.isKeepingUp ||= records.length < FETCH_BYTES_MAX / 2;
     return "ask";
   }
@@ -172,7 +172,7 @@ export class ReplicaFollower {
     await this.#cut(() => this.log.truncateFullyAndStartAt(0));
   }
 
-  /** What comes in place of the rest is not committed before the leader says so. */
+  /** Records that replace the truncated ones are not committed until the leader reports it. */
   async #cut(work: () => Promise<unknown>): Promise<Next> {
     await work();
     this.#leaderHighWatermark = Math.min(this.#leaderHighWatermark, this.log.logEndOffset);
@@ -193,7 +193,7 @@ export class ReplicaFollower {
       this.log
         .deleteRecordsBefore(start)
         .catch((error: unknown) => {
-          // A full disk, say: the next answer tries again.
+          // A full disk, say: the next response tries again.
           if (!isMillraceError(error)) {
             throw error;
           }

@@ -32,7 +32,7 @@ export class ReplicaLeader {
   );
   readonly #options: ReplicaLeaderOptions;
   readonly #leadership: Leadership;
-  /** What they wait for is flushed here, and not yet everywhere. */
+  /** These waiters' records are flushed here, but not yet on all replicas. */
   readonly #waiters = new FlushWaiters();
   readonly #followers = new Set<() => void>();
   readonly #unsubscribe: () => void;

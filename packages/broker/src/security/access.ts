@@ -1,4 +1,5 @@
-// What the caller of one request may do. All requests of both protocols pass here: what each needs stands in rights.ts.
+// The permissions of one request's caller. All requests of both protocols pass here: what each
+// needs stands in rights.ts.
 
 import {
   ANONYMOUS,
@@ -35,7 +36,7 @@ export type Resource =
   | { readonly type: ResourceType; readonly name: string }
   | { readonly topicId: TopicId };
 
-/** What takes `alter cluster` besides, on internal topics. */
+/** The operations that also need `alter cluster` on internal topics. */
 const changesTopics: ReadonlySet<AclOperation> = new Set(["alter", "alterConfigs", "delete"]);
 
 const errors: { readonly [T in ResourceType]: WireErrorName } = {
@@ -82,8 +83,8 @@ export class Access {
   }
 
   /**
-   * Whose records one producer may write. Tokens of one owner are different writers unless they may do the same: a web page goes
-   * on under its next token.
+   * The principal that owns the caller's producer ids. Tokens of one owner are different writers
+   * unless they may do the same: a web page goes on under its next token.
    */
   get writer(): string {
     const { principal, rights } = this.#caller;
@@ -93,7 +94,7 @@ export class Access {
   /** As `problem`, for another operation than the request's own. */
   problemOf(operation: AclOperation, type: ResourceType, name: string): MillraceError | undefined {
     if (type === "topic" && changesTopics.has(operation) && this.#isInternal(name)) {
-      // What the cluster remembers is no user's topic, whatever rule there is for topics of every name.
+      // Internal topics are not covered by an ACL for all topic names.
       const problem = this.problemOf("alter", "cluster", "");
       if (problem !== undefined) {
         return problem;
@@ -133,7 +134,9 @@ export class Access {
       : new MillraceError("UNKNOWN_TOPIC_ID");
   }
 
-  /** What keys that the caller writes there must begin with: with one of these; undefined: with anything. */
+  /**
+   * Returns the prefixes of which each written key needs one; undefined when any key is allowed.
+   */
   keyPrefixes(topicId: TopicId): readonly Uint8Array[] | undefined {
     const { rights } = this.#caller;
     return rights && writtenKeys(rights, this.#image.topicsById.get(topicId)?.name ?? "");
@@ -177,7 +180,7 @@ interface Wish {
   readonly name: string;
 }
 
-/** What is missing, and the command that gives it. */
+/** Describes the missing permission, and the command that grants it. */
 function lackOf({ lacking, name, operation, principal, type }: Wish): string {
   const user = principal === ANONYMOUS ? "a client that has not logged in" : printable(principal);
   const who = lacking === "owner" ? `${user}, who owns this token,` : user;
@@ -189,7 +192,8 @@ function lackOf({ lacking, name, operation, principal, type }: Wish): string {
     return `this token of ${who} lacks the right "${right}" on ${where}; rights of tokens do not change: create another one`;
   }
   if (operation === "idempotentWrite") {
-    // What only producers need, and who may write to some topic has. Our producers put in their topic's name.
+    // Only producers need this permission, and write access to any topic implies it. Our producers
+    // put in their topic's name.
     const command = `millrace acls add ${quoted(principal)} write topic:NAME`;
     return `${who} may write to no topic. An administrator can change that: ${command}`;
   }
@@ -218,7 +222,7 @@ interface Known extends Caller {
 /** Principals that are remembered. */
 const KNOWN_MAX = 10_000;
 
-/** Who is at the other end of a connection. */
+/** The identity of a connection's peer. */
 export interface Identity {
   readonly isNode: boolean;
   /** `user` undefined: it has not logged in. */

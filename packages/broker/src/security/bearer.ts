@@ -1,10 +1,11 @@
-// Logging in with the token of an identity provider: SASL's OAUTHBEARER (RFC 7628), in both protocols. The token itself travels, so
-// it may do so only where others cannot read it. Who checks tokens is given to the broker.
+// Logging in with the token of an identity provider: SASL's OAUTHBEARER (RFC 7628), in both
+// protocols. The token itself travels, so it may do so only where others cannot read it. The token
+// verifier is injected into the broker.
 
 import { MillraceError } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 
-/** Whom a provider vouches for, and how long. */
+/** The identity that a provider asserts, and its expiry. */
 export interface Identity {
   readonly name: string;
   /** By the wall clock. */
@@ -16,7 +17,7 @@ export interface TokenChecker {
   check(token: string): Promise<Identity>;
 }
 
-/** Names from outside: nothing that stands for something else in access rules, logs or SASL. */
+/** Names from outside: nothing that stands for something else in ACLs, logs or SASL. */
 export const isPrincipalName = (name: string): boolean =>
   /^[\x21-\x7e]{1,249}$/.test(name) && !/[*,=]/.test(name) && name !== "ANONYMOUS";
 
@@ -24,7 +25,7 @@ const decoder = createTextDecoder();
 
 export interface BearerMessage {
   readonly token: string;
-  /** Whom the client wants to act for; empty: itself. */
+  /** The identity that the client wants to act for; empty for its own. */
   readonly authorizationId: string;
 }
 

@@ -1,6 +1,6 @@
-// Whom a client's certificate stands for: a text with the certificate's names in braces, `{cn}`
-// unless the operator says another. Kafka uses regular expressions for this, where a missing anchor
-// admits unintended users. Pure.
+// Maps a client certificate to a user name, by a template with the certificate's fields in braces.
+// The default is `{cn}`. Kafka uses regular expressions for this, where a missing anchor admits
+// unintended users. Pure.
 
 import { MillraceError } from "@millrace/protocol";
 import { type ClientCertificate, printable } from "@millrace/runtime";

@@ -24,13 +24,16 @@ type Side = "dialing" | "accepting";
 type MacOf = (side: Side, dialing: Uint8Array, accepting: Uint8Array) => Uint8Array;
 type Secured = { readonly security?: ConnectionSecurity | undefined };
 
-/** What a node offers on a connection that it accepted: never the weaker one where the stronger one is possible. */
+/**
+ * Returns the mechanism that a node offers on an accepted connection: never the weaker one where
+ * the stronger one is possible.
+ */
 export const mechanismFor = ({ security }: Secured): string =>
   security?.channelBinding === undefined ? CLUSTER_SECRET_MECHANISM : BOUND_SECRET_MECHANISM;
 
 /**
- * What a node answers with on a connection that it dialed. A proxy may terminate TLS in front of
- * the other node, which then cannot know this connection's channel binding; only a trusted
+ * Selects the mechanism for a connection that this node dialed. A proxy may terminate TLS in front
+ * of the other node, which then cannot know this connection's channel binding; only a trusted
  * certificate identifies that peer.
  * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when it may be one
  */
@@ -54,7 +57,7 @@ const textBytes = (text: string): Uint8Array =>
 export class ClusterSecret {
   readonly #key: Uint8Array;
   readonly #runtime: { readonly compute: ServerCompute; readonly random: Random };
-  /** Of this node's own dials that are under way. */
+  /** This node's own dials in progress. */
   readonly #dials = new Set<DialingProof>();
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` for a secret that is too short or not of ASCII characters */

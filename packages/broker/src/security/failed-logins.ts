@@ -5,7 +5,10 @@
 import { setNewest } from "../set-newest.js";
 
 const WINDOW_MS = 60_000;
-/** Of one user from one address in a minute; and of all users from it, who may be many behind one proxy. */
+/**
+ * The failures allowed per minute for one user from one address, and for all users from it, who may
+ * be many behind one proxy.
+ */
 const PER_USER_MAX = 10;
 const PER_ADDRESS_MAX = 100;
 /** This long a user who has logged in from an address is known there. */

@@ -1,5 +1,6 @@
-// Whose plain HTTP requests are answered. A page that rebinds its own name to 127.0.0.1 could read what a browser's GET
-// returns, because such a request carries no `Origin`. Its `Host` header gives it away: it is the page's name. Pure.
+// The host names for which plain HTTP requests are served. A page that rebinds its own name to
+// 127.0.0.1 could read what a browser's GET returns, because such a request carries no `Origin`.
+// Its `Host` header gives it away: it is the page's name. Pure.
 
 import { isLoopbackHost } from "./origin.js";
 

@@ -13,11 +13,14 @@ export interface User {
   readonly name: string;
   /** The name that was given: the user's, or a token's that acts for it. */
   readonly loginName: string;
-  /** What was kept of the password or token: it changes with them. Empty: an identity provider vouches for the user. */
+  /**
+   * The stored verifier of the password or token, which changes with them. Empty: an identity
+   * provider vouches for the user.
+   */
   readonly stored: string;
   /** When the login ends, by the wall clock; `Infinity`: it does not. */
   readonly expiresAtMs: number;
-  /** Of a token: the most that it may do; null: all that the user may. */
+  /** A token's maximum permissions; null for all of its user's. */
   readonly rights: readonly TokenRight[] | null;
 }
 

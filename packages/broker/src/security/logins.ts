@@ -40,7 +40,7 @@ import { ScramExchange, type Verifier } from "./scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM } from "./scram-hashes.js";
 import { credentialFor } from "./user-credentials.js";
 
-/** What `millrace users` gives to new passwords; users that do not exist seem to have it. */
+/** The iteration count of `millrace users`, which is also reported for unknown users. */
 const USUAL_ITERATIONS = 10_000;
 const NONCE_BYTES = 24;
 const decoder = createTextDecoder();
@@ -49,19 +49,19 @@ const decoder = createTextDecoder();
 export interface Visitor {
   readonly remoteAddress: string;
   readonly security?: ConnectionSecurity | undefined;
-  /** Who has logged in on the same connection before. */
+  /** The earlier login on the same connection. */
   readonly credentials?: { readonly user: User | undefined } | undefined;
 }
 
 /** How certificates of clients log them in. */
 export interface CertificateLogins {
-  /** Whom a certificate stands for, as certificate-user.ts says. */
+  /** The template that maps a certificate to a user; see certificate-user.ts. */
   readonly user: string;
   /** No client is served without one, whatever password it has. */
   readonly isRequired: boolean;
 }
 
-/** What operators decide about them. */
+/** The operator's login settings. */
 export interface LoginSettings {
   /** Checks tokens of others than this cluster. Default: none are taken. */
   readonly identityProvider?: TokenChecker | undefined;
@@ -89,7 +89,7 @@ export interface LoginsOptions extends LoginSettings {
   readonly watch?: LoginWatch | undefined;
 }
 
-/** What a name that logs in stands for. */
+/** The account behind a login name. */
 interface Account {
   readonly user: string;
   readonly verifier: PasswordVerifier;
@@ -170,7 +170,8 @@ export class Logins {
   }
 
   /**
-   * Whom the client's certificate stands for; undefined: it has shown none, or they do not count here.
+   * Returns the user of the client's certificate; undefined without one, or when certificates are
+   * not accepted.
    * @throws MillraceError `SASL_AUTHENTICATION_FAILED`
    */
   byCertificate(visitor: Pick<Visitor, "remoteAddress" | "security">): User | undefined {
@@ -236,7 +237,8 @@ export class Logins {
   async #byProvider(message: Uint8Array, visitor: Visitor): Promise<User> {
     const { identityProvider, runtime } = this.#options;
     const { authorizationId, token } = readBearerMessage(message);
-    // Of one token, as of one user: others behind the same address may have better ones.
+    // Failures count per token, as per user, because others behind the same address may have valid
+    // ones.
     const guess = token.slice(-16);
     this.#assertMayTry(guess, visitor, true);
     try {
@@ -355,7 +357,9 @@ export class Logins {
         };
   }
 
-  /** Of an unknown user one that no password fits, and that stays the same on all nodes. */
+  /**
+   * An unknown user gets a verifier that no password matches, and that is the same on all nodes.
+   */
   #verifierOf(name: string, mechanism: string = SCRAM_MECHANISM): Verifier {
     const { image } = this.#options.controller;
     const secret = textBytes(securitySecret(image) ?? this.#ownSecret);

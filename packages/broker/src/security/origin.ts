@@ -86,7 +86,7 @@ export function originProblem(
     : "web pages of this origin may not connect; the broker's allowed origins can be extended";
 }
 
-/** What is wrong with an entry of the allow-list, or undefined. */
+/** Returns why an entry of the allow-list is invalid, or undefined. */
 export function allowedOriginProblem(entry: string): string | undefined {
   return parseOrigin(entry.toLowerCase()) === undefined
     ? 'expected scheme://host[:port], like "https://console.example.com"'

@@ -1,5 +1,6 @@
-// What one principal may do, by its access rules: Kafka's model. Denied by default, and a rule that denies wins over all that
-// allow. Sets of operations are bits, numbered as Kafka numbers them. Pure.
+// A principal's permissions, from its ACLs, in Kafka's model. Denied by default, and a rule that
+// denies wins over all that allow. Sets of operations are bits, numbered as Kafka numbers them.
+// Pure.
 
 import { textBytes } from "@millrace/client-core";
 import { isForEverything, operationsOn } from "@millrace/controller";
@@ -31,7 +32,7 @@ const expanded = (type: AclResourceType, operation: AclOperation): number =>
 const CREATE = bitOf("create");
 const WRITE = bitOf("write");
 const IDEMPOTENT_WRITE = bitOf("idempotentWrite");
-/** Who may do one of these may also look, and who may look sees the configuration, too. */
+/** Each of these operations implies describing the resource and its configuration. */
 const showing = bitsOf("describe", "read", "write", "delete", "alter");
 
 const withImplied = (allowed: number): number =>
@@ -39,7 +40,7 @@ const withImplied = (allowed: number): number =>
   ((allowed & showing) === 0 ? 0 : bitsOf("describe", "describeConfigs")) |
   ((allowed & bitOf("alterConfigs")) === 0 ? 0 : bitOf("describeConfigs"));
 
-/** What one rule allows or denies there. */
+/** Returns the operations that one ACL allows or denies there. */
 function effectOf(rule: AclRule, type: AclResourceType, name: string): number {
   const { effect, operation, patternType, resourceType } = rule;
   const isAllowing = effect === "allow";
@@ -66,9 +67,9 @@ interface Effects {
 class RulesByName {
   readonly #literal = new Map<string, Effects>();
   readonly #prefixed = new Map<string, Effects>();
-  /** Of prefixes: only these have to be looked for. */
+  /** The lengths of the prefixes, so that only these are looked up. */
   readonly #lengths = new Set<number>();
-  /** What some rule allows somewhere. */
+  /** The operations that some ACL allows on some resource. */
   allowedSomewhere = 0;
 
   add({ effect, name, patternType, operation, resourceType }: AclRule): void {
@@ -154,7 +155,10 @@ export class Permissions {
     return withImplied(allow | this.#fromOthers(type)) & ~deny;
   }
 
-  /** Who may create topics in the cluster may create each; who writes to some topic may have a producer's id. */
+  /**
+   * Permission to create topics in the cluster covers each topic; permission to write to any topic
+   * covers producer ids.
+   */
   #fromOthers(type: AclResourceType): number {
     if (type === "topic") {
       return this.on("cluster", "") & CREATE;
@@ -171,7 +175,10 @@ const ruleOf = ({ keyPrefix: _, operation, ...resource }: TokenRight): AclRule =
   ...resource,
 });
 
-/** What keys that a token writes to the topic must begin with: with one of these; undefined: with anything. */
+/**
+ * Returns the prefixes of which each key that a token writes needs one; undefined when any key is
+ * allowed.
+ */
 export function writtenKeys(
   rights: readonly TokenRight[],
   topic: string,
@@ -184,14 +191,17 @@ export function writtenKeys(
 
 const ofTokens = new WeakMap<readonly TokenRight[], Permissions>();
 
-/** What the token names, whether or not its owner may do it. */
+/** Returns the permissions that the token names, whether or not its owner has them. */
 export function permissionsOfToken(rights: readonly TokenRight[]): Permissions {
   const own = ofTokens.get(rights) ?? new Permissions(rights.map(ruleOf));
   ofTokens.set(rights, own);
   return own;
 }
 
-/** What a token may do: nothing that its owner may not. @param owner undefined: it may do everything */
+/**
+ * Returns a token's effective permissions, which never exceed its owner's. @param owner undefined:
+ * it may do everything
+ */
 export function narrowed(
   owner: Pick<Permissions, "may" | "on"> | undefined,
   rights: readonly TokenRight[],

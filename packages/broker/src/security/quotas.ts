@@ -1,5 +1,6 @@
-// How much each client may ask of this broker. What it uses is counted afterwards; who has used more than allowed waits until the
-// average is right again (KIP-13), and loses nothing. While the cluster has no quotas, nothing is counted.
+// How much each client may ask of this broker. Usage is counted afterwards; a client over its quota
+// waits until its average is within it (KIP-13), and loses nothing. While the cluster has no
+// quotas, nothing is counted.
 
 import {
   ANONYMOUS,
@@ -19,11 +20,11 @@ const BURST_MS = 1_000;
 const WAIT_MAX_MS = 10_000;
 /** How long records wait at most before they are written. */
 const HELD_MAX_MS = 15_000;
-/** What a client has used beyond its quota is forgotten, when paying for it would take longer. */
+/** The maximum throttle time; usage beyond it is forgotten. */
 const OWED_MAX_MS = 60_000;
-/** What all clients that are far beyond their quotas may have in memory before it is written. */
+/** The maximum unwritten bytes of all clients that are far beyond their quotas. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
-/** An answer to a throttled consumer has at most what it may read in this time, so that many of its clients can take turns. */
+/** A response to a throttled consumer has at most what it may read in this time, so that many of its clients can take turns. */
 const ANSWER_MS = 100;
 /** With more clients than this it is worth looking for those that are gone. */
 const CLIENTS_KEPT = 1_000;
@@ -34,7 +35,7 @@ const OTHERS = "";
 /** Limits that all connections of a user or client share. */
 type Rate = "producer_byte_rate" | "consumer_byte_rate" | "request_percentage";
 
-/** Who shares a limit: empty texts stand for any. */
+/** The clients that share a quota; an empty string matches any. */
 interface QuotaScope {
   readonly user: string;
   readonly clientId: string;
@@ -78,9 +79,9 @@ export interface WaitLimit {
   readonly onCancel?: (end: () => void) => () => void;
 }
 
-/** What limits one client; undefined: nothing. */
+/** The quotas that apply to one client; undefined for none. */
 export type Allowance = { readonly [R in Rate]: Meter | undefined } & {
-  /** What each of its connections may write and read in a second. */
+  /** The bytes per second that each of its connections may write and read. */
   readonly each: (QuotaScope & { readonly limit: number }) | undefined;
 };
 
@@ -91,7 +92,7 @@ const unlimited: Allowance = {
   each: undefined,
 };
 
-/** Who is at the other end of a connection. */
+/** The client at the other end of a connection. */
 export interface QuotaClient {
   readonly isNode: boolean;
   readonly clientId: string | null;
@@ -222,7 +223,7 @@ export class Quotas {
     return table.allowance(user, client.clientId ?? "", this.#clock.monotonicMs());
   }
 
-  /** What the connection shares with no other. */
+  /** Returns the meter of the connection's own quota. */
   ofConnection(client: QuotaClient): Meter | undefined {
     const each = this.of(client)?.each;
     const known = this.#ofConnections.get(client);
@@ -281,11 +282,12 @@ export class Quotas {
   }
 
   /**
-   * Before records are written: counts them. Who is so far beyond the quota that the answer cannot wait for long enough waits here
-   * already, so that it does not help to hang up. Resolves in the order of a connection's requests. Undefined: they may be written at
-   * once.
-   * @throws MillraceError (also as a rejection) `THROTTLING_QUOTA_EXCEEDED`: nothing was written, because too much is held back
-   * already, or those who share the quota have sent more than it pays for in time
+   * Before records are written: counts them. A client whose throttle time exceeds the response's
+   * maximum delay waits here first, so that disconnecting does not evade the quota. Resolves in the
+   * order of a connection's requests. Undefined: they may be written at once.
+   * @throws MillraceError (also as a rejection) `THROTTLING_QUOTA_EXCEEDED`: nothing was written,
+   *   because too much is held back already, or those who share the quota have sent more than it
+   *   pays for in time
    */
   holdBack(
     client: QuotaClient,
@@ -300,7 +302,7 @@ export class Quotas {
     if (mustWait && this.#heldBytes > 0 && this.#heldBytes + bytes > HELD_BYTES_MAX) {
       throw tooMuch();
     }
-    // Who is refused is told late: otherwise it would send the same again at once.
+    // A refusal is delayed, or the client would retry immediately.
     const maxMs = isTooMuch ? WAIT_MAX_MS : HELD_MAX_MS;
     const paid = this.wait(meters, { mayOweMs: WAIT_MAX_MS, maxMs });
     if (!isTooMuch) {

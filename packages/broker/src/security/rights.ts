@@ -1,5 +1,6 @@
-// What each API needs: the one table, for both protocols. An API that is not in it does not compile, and a test asks each of them
-// without rights, with them, and with a rule that takes them away.
+// The permissions that each API needs, in one table for both protocols. An API that is not in it
+// does not compile, and a test asks each of them without rights, with them, and with a rule that
+// takes them away.
 
 import type {
   ApiName as KafkaApiName,
@@ -11,8 +12,8 @@ import type { Operations, Resource } from "./access.js";
 
 export interface Right<Request> extends Operations {
   /**
-   * What the whole request needs, checked before anything is done. Absent: the handler asks for each topic or group alone, or
-   * leaves out of a list what the caller may not know of.
+   * The permission for the whole request, checked before any work. Absent: the handler asks for
+   * each topic or group alone, or leaves out of a list what the caller may not know of.
    */
   readonly whole?: (request: Request) => readonly Resource[];
 }
@@ -136,7 +137,7 @@ export const rights: { readonly [N in ApiName]: Right<RequestOf<N>> } = {
   writeTxnMarkers: forNodes,
 };
 
-/** Entries of a request that are refused each alone, and the list of the answer where they then stand. */
+/** Entries of a request that are refused each alone, and the list of the response where they then stand. */
 export interface Entries<N extends KafkaApiName> {
   readonly list: keyof KafkaRequestOf<N> & string;
   readonly answers: keyof KafkaResponse<N> & string;
@@ -156,7 +157,7 @@ const kafkaConfigured = (entry: {
 
 const writesTransactions = { cluster: "idempotentWrite", transactionalId: "write" } as const;
 
-/** Of APIs that both protocols have the needs are the same. */
+/** APIs that both protocols have need the same permissions. */
 export const kafkaRights: { readonly [N in KafkaApiName]: KafkaRight<N> } = {
   apiVersions: open,
   saslHandshake: open,

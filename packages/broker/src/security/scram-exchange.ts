@@ -13,7 +13,7 @@ import { MillraceError } from "@millrace/protocol";
 import { createTextDecoder, type ServerCompute } from "@millrace/runtime";
 import { scramHash } from "./scram-hashes.js";
 
-/** What the cluster keeps of a password. All in base64. */
+/** The stored verifier of a password. All in base64. */
 export interface Verifier {
   readonly salt: string;
   readonly iterations: number;
@@ -27,7 +27,7 @@ export interface ScramExchangeOptions {
   readonly mechanism?: string;
   /** Printable, no comma. */
   readonly nonce: string;
-  /** Of an unknown user a made-up one, always the same: then the challenge does not tell. */
+  /** An unknown user gets a constant made-up verifier, so that the challenge does not reveal it. */
   readonly verifierOf: (username: string) => Verifier;
 }
 

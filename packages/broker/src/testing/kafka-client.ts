@@ -21,7 +21,7 @@ interface Expected {
 
 export class KafkaClient {
   readonly connection: Connection;
-  /** Requests without an answer, in their order: Kafka answers in the same. */
+  /** Requests without a response, in their order: Kafka answers in the same. */
   readonly #expected: Expected[] = [];
   #correlationId = 0;
   clientId = "test";
@@ -75,7 +75,7 @@ export class KafkaClient {
     });
   }
 
-  /** Sends a request that gets no answer. */
+  /** Sends a request that gets no response. */
   tell<N extends ApiName>(
     name: N,
     body: RequestInput<N>,

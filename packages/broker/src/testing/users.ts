@@ -10,7 +10,7 @@ import type { WireClient } from "./wire-client.js";
 export const PASSWORD = "correct-horse-battery";
 const MECHANISM = "SCRAM-SHA-256";
 
-/** @param areFirst they may do everything, and access rules are enforced from now on */
+/** @param areFirst they may do everything, and ACLs are enforced from now on */
 export async function createUsers(
   { clientRuntime: { compute } }: World,
   { controller }: RunningBroker,

@@ -24,7 +24,7 @@ export interface WireAnswer<N extends ApiName> {
 export class WireClient {
   readonly connection: Connection;
   readonly closed: Promise<CloseReason>;
-  /** Correlation ids of answers, in the order they came. */
+  /** Correlation ids of responses, in the order they came. */
   readonly answered: number[] = [];
   #nextCorrelationId = 1;
   readonly #waiting = new Map<number, (message: Uint8Array) => void>();
@@ -92,7 +92,7 @@ export class WireClient {
     return this.exchange(api, correlationId, chunks);
   }
 
-  /** Sends raw bytes and resolves with the answer to `correlationId`. */
+  /** Sends raw bytes and resolves with the response to `correlationId`. */
   exchange<N extends ApiName>(
     api: N,
     correlationId: number,

@@ -1,4 +1,4 @@
-// Who is connected: a program has a connection to each node, often several, and is one line.
+// The connected clients. A program has one or more connections to each node, and is listed once.
 
 import type { ClientStats, NodeStats } from "../stats.js";
 

@@ -30,8 +30,8 @@ export class AnswerSize {
   }
 
   /**
-   * What each of `partitionCount` partitions may have of it: an equal share, but at least 1 MiB, because often a few of
-   * them have all there is. All together have a bound of their own.
+   * Returns the share of each of `partitionCount` partitions. It is at least 1 MiB, because a few
+   * partitions often hold all the data. All together have a bound of their own.
    */
   shareOf(partitionCount: number): number {
     return Math.max(this.#leastBytes, Math.floor(this.#bytes / partitionCount));

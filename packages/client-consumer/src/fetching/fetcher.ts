@@ -64,7 +64,7 @@ export class Fetcher {
     state.restsUntilMs = this.#nowMs() + this.#backoff.delayMs(failureCount);
   }
 
-  /** What becomes of a partition whose start and leader are known. */
+  /** Returns the activity of a partition whose start and leader are known. */
   activity(state: PartitionState): PartitionActivity {
     if (state.isPaused) {
       return paused(pauseReason(state));

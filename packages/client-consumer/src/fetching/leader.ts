@@ -42,7 +42,7 @@ export interface LeaderOptions {
   wakeAt(atMs: number): void;
 }
 
-/** What one request asked for. */
+/** The content of one fetch request. */
 interface Asked {
   readonly state: PartitionState;
   readonly generation: number;

@@ -1,5 +1,5 @@
-// What has been fetched and not used up: bounded by bytes, read batch by batch, each partition in turn. Pure accounting;
-// reading the bytes is the batch reader's.
+// The prefetched batches: bounded in bytes, and read one batch per partition in turn. Pure
+// accounting; reading the bytes is the batch reader's.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { FetchedChunk, PartitionState } from "../partitions/partition-state.js";

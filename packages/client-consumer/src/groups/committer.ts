@@ -1,4 +1,4 @@
-// What a member has committed, and how more of it gets to the coordinator: one request at a time, so that no commit
+// Tracks a member's committed offsets and sends new ones, one request at a time, so that no commit
 // overtakes another.
 
 import { errorFromItem } from "@millrace/client-core";
@@ -19,7 +19,7 @@ type CommitEntry = RequestOf<"offsetCommit">["partitions"][number];
 
 /** Where a group is in a partition. */
 export interface CommittedPosition {
-  /** Of the next record to process. */
+  /** The offset of the next record to process. */
   readonly offset: Offset;
   /** Anything that helps you, up to `offset.metadata.max.bytes`. */
   readonly metadata?: string | null | undefined;
@@ -28,30 +28,36 @@ export interface CommittedPosition {
 /** A position to commit. */
 export interface Commit {
   readonly owned: OwnedPartition;
-  /** Of the next record to process. */
+  /** The offset of the next record to process. */
   readonly offset: Offset;
-  /** Of the record before; it tells a log that lost that record. Default -1: not known. */
+  /**
+   * The leader epoch of the previous record; it detects a log that lost that record. Default -1:
+   * not known.
+   */
   readonly leaderEpoch?: LeaderEpoch | undefined;
   /** The user's own words. Default null. */
   readonly metadata?: string | null | undefined;
-  /** What is known beyond the offset, as `encodeOffsetProgress` writes it. Default null. */
+  /** The progress beyond the offset, as `encodeOffsetProgress` writes it. Default null. */
   readonly progress?: Uint8Array | null | undefined;
-  /** What was made of the records before `offset`, and of those that `progress` says are done. */
+  /** The output of the records before `offset`, and of those that `progress` marks as done. */
   readonly results?: readonly Result[] | undefined;
   /** All of that is stored, too. */
   readonly onStored?: (() => void) | undefined;
 }
 
-/** What `commit` throws without a group. */
+/** Throws the error of `commit` without a group. */
 export function noGroup(): never {
   throw new MillraceError("INVALID_ARGUMENT", 'the consumer is in no group; give it group: "..."', {
     fatal: false,
   });
 }
 
-/** Of one request, in bytes: its records have to fit into one batch of the group's log, which takes 1 MiB. */
+/**
+ * The maximum bytes of one request. Its records must fit into one batch of the group's log, which
+ * takes 1 MiB.
+ */
 const REQUEST_BYTES = 256 * 1024;
-/** Of an entry without metadata and progress, at most. */
+/** The maximum bytes of an entry without metadata and progress. */
 const ENTRY_BYTES = 200;
 
 export interface CommitterOptions {
@@ -75,7 +81,7 @@ export class Committer {
     this.#options = options;
   }
 
-  /** What the group has for certain; undefined: nothing. */
+  /** Returns the offset that the group has certainly committed; undefined for none. */
   offsetOf(owned: OwnedPartition): Offset | undefined {
     return this.#known(owned)?.offset;
   }

@@ -1,5 +1,6 @@
-// A consumer's group: takes over the partitions that the coordinator gives, from where the group is, hands them on when they
-// go elsewhere, and commits what was processed. Who owns what is member.ts's to know.
+// A consumer's group: takes over the partitions that the coordinator gives, from where the group
+// is, hands them on when they go elsewhere, and commits what was processed. Partition ownership is
+// tracked in member.ts.
 
 import { AbortSource, Backoff, type TopicMetadata } from "@millrace/client-core";
 import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
@@ -252,7 +253,7 @@ export class Group implements PartitionSource {
     this.#takingCount++;
     try {
       await this.#persist(() => this.#topics.learn(gained.map(({ topicId }) => topicId)));
-      // Of a topic that is gone, or that this user may not know of, there is nothing to look up.
+      // A topic that was deleted, or that this user may not describe, has no offsets to look up.
       const partitions = gained
         .filter(({ topicId }) => this.#topics.nameOf(topicId) !== undefined)
         .map(({ topicId, partition }) => ({ topicId, partition }));
@@ -302,7 +303,10 @@ export class Group implements PartitionSource {
     });
   }
 
-  /** Any client can have committed it. What cannot be read is as good as nothing: some records come again. */
+  /**
+   * Any client can have committed it. Unreadable progress counts as none, so some records are
+   * delivered again.
+   */
   #read(
     progress: Uint8Array,
     place: { readonly topic: string; readonly partition: number; readonly offset: number },

@@ -16,7 +16,7 @@ export interface OwnedPartition {
   readonly epoch: number;
 }
 
-/** What an answer changed, in the order in which to act on it. */
+/** The changes that a response made, in the order in which to apply them. */
 export interface AssignmentChange {
   /** Another member may have them already: nothing more can be committed. */
   readonly lost: readonly OwnedPartition[];

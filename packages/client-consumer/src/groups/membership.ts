@@ -70,7 +70,7 @@ export class Membership {
   #isClosed = false;
   #isRetired = false;
   #restTimer: Timer | undefined;
-  /** What the member reads when it does not rest. undefined: it does not. */
+  /** The subscription to resume after a rest; undefined while the member is not resting. */
   #readsAgain: Pick<MemberSettings, "topics" | "pattern"> | undefined;
   #run: Promise<void> | undefined;
 

@@ -138,7 +138,7 @@ export class Positions implements GroupJournal {
     await this.#persist(() => commits);
     for (const state of states()) {
       const own = commits.find(({ owned }) => owned === taken.of(state)?.owned);
-      // What the user commits counts as processed: the next commit in the background must not take it back.
+      // A manual commit counts as processed, so that the next background commit does not undo it.
       state.processed(own?.offset ?? -1);
     }
   }
@@ -236,7 +236,7 @@ export class Positions implements GroupJournal {
     }
   }
 
-  /** What the group does not know yet. */
+  /** Returns the positions that are not committed yet. */
   #news(states: Iterable<PartitionState>): Commit[] {
     return [...states].flatMap((state) => {
       const owned = this.#options.taken.of(state)?.owned;

@@ -10,7 +10,7 @@ export interface TakenPartition {
   readonly owned: OwnedPartition;
   readonly topic: string;
   readonly start: StartPosition;
-  /** What the member before knew beyond its offset; undefined: nothing. */
+  /** The previous owner's progress beyond its offset; undefined for none. */
   found: FoundProgress | undefined;
 }
 

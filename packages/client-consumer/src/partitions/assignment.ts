@@ -1,5 +1,5 @@
-// Who reads which partitions of a topic, and from where: the user says it, by topics or by partitions, or a consumer
-// group does (groups/group.ts).
+// Selects the partitions to read and their start: from the options `topics` or `partitions`, or
+// from a consumer group (groups/group.ts).
 
 import type { TopicMetadata } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
@@ -29,7 +29,7 @@ export interface PartitionSource {
   assign(topic: TopicMetadata, isFirstLook: boolean): readonly Assignment[];
 }
 
-/** What the options `topics` and `partitions` say. */
+/** The partitions that the options `topics` and `partitions` select. */
 export class ChosenPartitions implements PartitionSource {
   readonly topics: readonly string[];
   readonly isKnown = true;

@@ -1,5 +1,5 @@
-// What a consumer says about itself: each partition is being fetched, or paused or stalled for a stated reason. Plain
-// data, ready for JSON.
+// The consumer's health: each partition is being fetched, or is paused or stalled for a stated
+// reason. Plain data, ready for JSON.
 
 import type { ErrorName } from "@millrace/protocol";
 import type { Trouble } from "./contact.js";
@@ -21,13 +21,13 @@ export type PartitionHealth = {
 } & PartitionActivity &
   Work;
 
-/** What `run` does with its records. */
+/** The state of the records in `run`. */
 export interface Work {
   /** For how many milliseconds a handler has been at work on one of them; absent: none is. */
   readonly busyMs?: number;
 }
 
-/** What the consumer does with a partition: it reads it, was told to pause, or cannot read it and says why. */
+/** The state of a partition: fetching, paused, or stalled with a reason. */
 export type PartitionActivity = FetchingPartition | PausedPartition | StalledPartition;
 
 /** Its leader was asked for what comes next. */
@@ -39,9 +39,10 @@ export interface FetchingPartition {
 export interface PausedPartition {
   readonly state: "paused";
   /**
-   * `"user"`: `pause()` was called. `"no-loop"`: no loop or `run` asks for records. `"starting"`: where to begin is
-   * being looked up. `"read-ahead"`: enough was fetched, the loop is busy with it. `"closed"`: the consumer is.
-   * Of a group: `"joining"`: it has not said yet what to read. `"revoked"`: the partition goes to another member.
+   * `"user"`: `pause()` was called. `"no-loop"`: no loop or `run` asks for records. `"starting"`:
+   * where to begin is being looked up. `"read-ahead"`: enough was fetched, the loop is busy with
+   * it. `"closed"`: the consumer is. In a group, `"joining"` means that no assignment has arrived
+   * yet. `"revoked"`: the partition goes to another member.
    */
   readonly reason:
     | "user"

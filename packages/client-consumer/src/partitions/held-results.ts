@@ -1,6 +1,7 @@
-// What was made of a partition's records and is not committed yet. It waits for the next commit of the partition's position.
+// The uncommitted output of a partition's records. It waits for the next commit of the partition's
+// position.
 
-/** What one handler sent. Only who stores it can look inside. */
+/** The output of one handler call. Only who stores it can look inside. */
 export interface Result {
   /** In memory, by estimate. */
   readonly bytes: number;

@@ -1,4 +1,5 @@
-// What a partition's error means for the consumer, and its text: with the place, and how the user goes on. Pure.
+// Maps a partition's error to the consumer's reaction, and to a message with the position and the
+// remedy. Pure.
 
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 import type { PartitionState } from "./partition-state.js";
@@ -9,7 +10,7 @@ const ways: Partial<Record<ErrorName, string>> = {
     "seek() behind the damage to go on, or repair the log on the broker's machine: millrace log repair",
 };
 
-/** What ends the loop at the position that was to be read next. */
+/** Returns the error that ends the loop at the next position. */
 export function errorAt(state: PartitionState, offset: number, error: unknown): MillraceError {
   const { topic, partition } = state;
   const { code, reason } = asMillraceError(error);

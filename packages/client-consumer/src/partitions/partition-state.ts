@@ -35,7 +35,7 @@ export class PartitionState {
   readonly topic: string;
   topicId: TopicId;
   readonly partition: number;
-  /** Of topic id and partition. */
+  /** The topic id and partition, as a map key. */
   key: string;
   leaderId = -1;
   leaderEpoch = -1;
@@ -55,19 +55,19 @@ export class PartitionState {
   position: Offset = -1;
   processedPosition: Offset = -1;
   fetchOffset: Offset = -1;
-  /** Of what was fetched since the consumer was last sent elsewhere. */
+  /** The leader epochs fetched since the last seek. */
   readonly epochs = new ReadEpochs();
   /** The leader's log is another one from here on: it lost records that were fetched. undefined: it did not. */
   truncatedTo: Offset | undefined;
   readonly chunks: FetchedChunk[] = [];
   bufferedBytes = 0;
-  /** What was fetched last cannot be told apart into batches: no more until a seek. */
+  /** True when the last response cannot be split into batches. Fetching stops until a seek. */
   isUnreadable = false;
   /** With its leader, about this partition alone. */
   readonly contact = new Contact();
   /** With the dead-letter topic: while it cannot be written, the partition waits. */
   readonly deadLetters = new Contact();
-  /** Of a transactional run. */
+  /** The uncommitted output of a transactional run. */
   readonly results = new HeldResults();
   restsUntilMs = 0;
 
@@ -148,7 +148,10 @@ export class PartitionState {
     this.lookup = new StartLookup({ lostOffset, isOfEarlierTopic: false, truncatedTo });
   }
 
-  /** The topic was deleted and created again. What was fetched is of the old one, and so is the position. */
+  /**
+   * The topic was deleted and created again. The fetched records and the position belong to the old
+   * topic.
+   */
   recreated(topicId: TopicId): void {
     const { lookup, position } = this;
     this.#drop();

@@ -5,19 +5,19 @@ import type { LeaderEpoch, Offset } from "@millrace/protocol";
 
 interface EpochStart {
   readonly epoch: LeaderEpoch;
-  /** Of the first batch fetched under it. */
+  /** The offset of the first batch fetched in this epoch. */
   readonly startOffset: Offset;
 }
 
 export class ReadEpochs {
   readonly #starts: EpochStart[] = [];
 
-  /** Of the last batch fetched; -1: none was. */
+  /** The epoch of the last fetched batch; -1 for none. */
   get last(): LeaderEpoch {
     return this.#starts.at(-1)?.epoch ?? -1;
   }
 
-  /** Of the last record before `offset`; -1: not known. */
+  /** Returns the epoch of the last record before `offset`; -1 if unknown. */
   before(offset: Offset): LeaderEpoch {
     return this.#starts.findLast(({ startOffset }) => startOffset < offset)?.epoch ?? -1;
   }

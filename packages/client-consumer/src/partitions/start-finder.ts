@@ -1,4 +1,5 @@
-// Who starts at which offset: asks the leaders of partitions whose position is not known, or not in their log.
+// Finds start offsets: asks the leaders of partitions whose position is unknown or outside their
+// log.
 
 import { errorFromItem } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
@@ -30,8 +31,10 @@ export class StartFinder {
   }
 
   /**
-   * Asks for every start that is open and has a leader. What a leader could not say now stays open.
-   * @throws MillraceError what a request throws; `OFFSET_OUT_OF_RANGE` when the user has to say where to go on
+   * Asks for every start that is open and has a leader. A lookup that a leader cannot serve now
+   * stays open.
+   * @throws MillraceError what a request throws; `OFFSET_OUT_OF_RANGE` when the user has to say
+   *   where to go on
    */
   async find(states: readonly PartitionState[]): Promise<void> {
     const { client, config } = this.#options;

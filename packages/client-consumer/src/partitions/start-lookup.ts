@@ -61,7 +61,10 @@ export class StartLookup {
     this.#answers.push(offset);
   }
 
-  /** What the log has; complete once there is no question left, and only if two were asked. */
+  /**
+   * The log's offset range. It is complete once no lookup is left, and only if both ends were
+   * requested.
+   */
   get range(): LogRange {
     const [endOffset = -1, startOffset = -1] = this.#answers;
     return { startOffset, endOffset };

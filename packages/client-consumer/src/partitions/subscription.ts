@@ -24,13 +24,13 @@ import { PartitionState } from "./partition-state.js";
 import { StartFinder, type StartFinderOptions } from "./start-finder.js";
 
 export interface SubscriptionOptions extends StartFinderOptions {
-  /** Who says which partitions are read. */
+  /** The source of the assignment. */
   readonly source: PartitionSource;
   /** The user has paused this partition, perhaps before the consumer got it. */
   isPaused(partition: TopicPartition): boolean;
   /** Positions or leaders are known that were not. */
   onChanged(): void;
-  /** What was fetched of a partition is of no use any more. */
+  /** Drops the prefetched records of a partition. */
   discard(state: PartitionState): void;
   /** The consumer cannot go on. */
   onFatal(error: MillraceError): void;
@@ -48,7 +48,7 @@ export class Subscription {
   readonly #starts: StartFinder;
   /** Topics of a group that were deleted or are hidden now, and whose end the log tells. */
   readonly #goneTopics = new Set<string>();
-  /** Of topics that were deleted and created again. */
+  /** The former ids of recreated topics. */
   readonly #formerTopicIds = new Set<TopicId>();
   /** With the brokers that know leaders and starts. */
   readonly #contact = new Contact();
@@ -100,7 +100,10 @@ export class Subscription {
     }
   }
 
-  /** Of each partition; a topic whose partitions are not known yet has one entry. `activityOf` those that can be read. */
+  /**
+   * Returns the health of each partition; a topic with unknown partitions has one entry.
+   * `activityOf` those that can be read.
+   */
   health(activityOf: (state: PartitionState) => PartitionActivity & Work): PartitionHealth[] {
     const states = [...this.#states.values()];
     const known = states.map((state) => {

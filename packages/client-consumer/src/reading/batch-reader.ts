@@ -33,7 +33,10 @@ export interface BatchReaderOptions {
 /** A batch that is being handed out. It comes again until the partition's position has passed it. */
 export interface OpenBatch {
   readonly state: PartitionState;
-  /** Of the state: once that is another, the consumer was sent elsewhere, and the batch counts no more. */
+  /**
+   * The state's generation. A different one means that the consumer has moved, and the batch is
+   * obsolete.
+   */
   readonly generation: number;
   readonly batch: ConsumerBatch;
   readonly sizeBytes: number;

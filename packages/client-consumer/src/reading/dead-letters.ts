@@ -8,7 +8,7 @@ import type { ConsumerRecord } from "../consumer-record.js";
 import { REPLAY_TARGET_HEADER } from "../replay-target.js";
 import type { ResultsOutlet, TransactionalReader } from "./results-outlet.js";
 
-/** What is sent to a dead-letter topic. */
+/** A record for a dead-letter topic. */
 export interface DeadLetter {
   readonly topic: string;
   readonly key: Uint8Array | null;
@@ -47,7 +47,7 @@ export const deadLetterHeaders = {
   group: "__dlq.errors.group",
   /** How often the record was tried. */
   attempts: "__dlq.errors.delivery.count",
-  /** What the last attempt threw. */
+  /** The error of the last attempt. */
   message: "__dlq.errors.message",
   /** Milliseconds since 1970. */
   failedAt: "__dlq.errors.timestamp",
@@ -99,7 +99,7 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
   };
 }
 
-/** What calls a handler, as V8 writes it into a stack. */
+/** The stack frame of the handler's caller, in V8's format. */
 const callerFrame =
   /^\s+at (async )?(\S+\.)?(callHandler|callHandlerInTime|#call|#countBefore|#handleRecord)\b/;
 

@@ -27,8 +27,8 @@ const iterationOptions = {
 } satisfies OptionTable<IterationOptions>;
 
 /**
- * Handed out before timers and sockets get a turn. What is at hand is handed out by promises alone, and a loop over all
- * that is buffered would keep the process, and the next answer, waiting.
+ * Handed out before timers and sockets get a turn. Buffered records are delivered in microtasks, so
+ * a loop over all of them would block the event loop and the next response.
  */
 const TURN_BYTES = 1024 * 1024;
 
@@ -36,7 +36,7 @@ const TURN_BYTES = 1024 * 1024;
 export interface LoopOwner {
   /** Whether it is at work on a record of this partition. */
   holds(state: PartitionState): boolean;
-  /** What is at hand counts as processed. Absent: only the owner knows that. */
+  /** Marks the current record as processed. Absent: only the owner knows that. */
   settle?(): void;
 }
 
@@ -155,7 +155,7 @@ export class Delivery {
     this.notify();
   }
 
-  /** What the consumer failed with has been dealt with. */
+  /** Clears the consumer's failure once it has been handled. */
   recover(): void {
     this.#error = undefined;
   }

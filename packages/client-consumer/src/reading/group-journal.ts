@@ -3,11 +3,11 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { ResultsOutlet } from "./results-outlet.js";
 import type { FoundProgress } from "./run-progress.js";
 
-/** What a group asks the run that is under way. */
+/** The interface of the current run that a group uses. */
 export interface RunUnderWay {
   /** Records are counted that may have ended a process. */
   readonly countsAttempts: boolean;
-  /** What is known of the partition beyond its processed position. */
+  /** Returns the partition's progress beyond its processed position. */
   progress(state: PartitionState): Pick<OffsetProgress, "done" | "attempts">;
   /** Results were committed: there is room for more. */
   wake(): void;
@@ -15,10 +15,10 @@ export interface RunUnderWay {
   fail(error: unknown): void;
 }
 
-/** What a group remembers of a partition beyond its committed offset. */
+/** The progress that a group stores for a partition beyond its committed offset. */
 export interface GroupJournal {
   readonly groupId: string;
-  /** What the member before committed; undefined: nothing. */
+  /** Returns the progress that the previous owner committed; undefined for none. */
   found(state: PartitionState): FoundProgress | undefined;
   /** Commits what is known of the partition now. Never rejects. */
   store(state: PartitionState): Promise<void>;

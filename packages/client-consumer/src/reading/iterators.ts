@@ -1,6 +1,6 @@
-// The two ways to read in a loop: record by record, and batch by batch. What was handed out counts as processed when the
-// next is asked for; leaving the loop leaves the last one unprocessed. While a batch is at hand, a record costs a resolved
-// promise and no more.
+// The two ways to read in a loop: record by record, and batch by batch. A delivered record counts
+// as processed when the next is requested; leaving the loop leaves the last one unprocessed. While
+// a batch is at hand, a record costs a resolved promise and no more.
 
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ConsumerBatch } from "../consumer-batch.js";

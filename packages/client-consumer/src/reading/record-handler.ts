@@ -1,4 +1,4 @@
-// What `run` calls for each record, and what it tells beside the record.
+// The handler that `run` calls for each record, and its context.
 
 import { onAbort, type ProducerRecord } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
@@ -11,7 +11,7 @@ import {
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { RunTask } from "./run-task.js";
 
-/** What a handler may know beside its record. */
+/** The second argument of a handler. */
 export interface RecordContext {
   /**
    * Aborts when the record's partition is taken away, because it goes to another member of the group: finish soon, or stop.
@@ -29,7 +29,7 @@ export type PlatformAbortSignal = typeof globalThis extends {
   ? Signal
   : AbortSignalLike;
 
-/** What the handler of a transactional run gets beside its record. */
+/** The second argument of a handler in a transactional run. */
 export interface RecordTransaction extends RecordContext {
   /**
    * Adds a record, which is committed together with the position of the handler's own. A handler that throws has sent nothing.
@@ -63,7 +63,7 @@ const noTransaction = (): never => {
   });
 };
 
-/** What a handler is given beside its record. Its signal is made when the handler asks for it. */
+/** The context of one attempt. Its signal is made when the handler asks for it. */
 export class Attempt implements RecordTransaction {
   readonly attempt: number;
   readonly send: Send;

@@ -1,10 +1,11 @@
-// Who stores what the handlers of a transactional run send. Types only: the client that makes the consumer provides it.
+// The interface that stores the output of a transactional run. Types only: the client that makes
+// the consumer provides it.
 
 import type { RequestOf } from "@millrace/protocol";
 import type { Result } from "../partitions/held-results.js";
 import type { Send } from "./record-handler.js";
 
-/** Who asks. The outlet says if its runs cannot be transactional. */
+/** The consumer that requests a commit. The outlet says if its runs cannot be transactional. */
 export interface TransactionalReader {
   /** Undefined: the consumer is in no group. */
   readonly groupId: string | undefined;
@@ -14,7 +15,10 @@ export interface TransactionalReader {
 
 /** Stores what handlers send together with the positions of their records. */
 export interface ResultsOutlet {
-  /** What `work` sent, if it returned. @throws what `work` throws; MillraceError why that can never be stored */
+  /**
+   * Runs `work`, and returns its output unless it threw. @throws what `work` throws; MillraceError
+   * why that can never be stored
+   */
   collect(work: (send: Send) => unknown): Promise<Result>;
   /**
    * Stores all of it with the offsets, or nothing. @throws MillraceError; its detail `definite` is

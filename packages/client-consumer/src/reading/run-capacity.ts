@@ -13,7 +13,10 @@ export interface RunRoomOptions {
 
 /** Slow lanes may hold this many times as much as the others. Then their partitions wait. */
 const SLOW_SHARE = 16;
-/** Open records of one partition. What is done between them takes up to 44,000 bytes of a commit. */
+/**
+ * Open records of one partition. The finished ranges between them take up to 44,000 bytes of a
+ * commit.
+ */
 const OPEN_RECORDS_MAX = 4_000;
 
 export class RunCapacity {
@@ -27,7 +30,8 @@ export class RunCapacity {
   }
 
   /**
-   * For another record. What a paused partition holds back does not count, nor do records of a place that the consumer has left.
+   * For another record. Records of a paused partition do not count, nor do those from before a
+   * seek.
    */
   get isThere(): boolean {
     let records = 0;

@@ -1,5 +1,5 @@
-// What a run knows of a partition beyond its processed position, so that the next member of the group does nothing twice and
-// counts on. Pure.
+// A run's progress beyond a partition's processed position. It lets the next owner skip finished
+// records and continue the attempt counts. Pure.
 
 import type { Offset, OffsetProgress } from "@millrace/protocol";
 
@@ -9,7 +9,7 @@ import type { Offset, OffsetProgress } from "@millrace/protocol";
  */
 const PROGRESS_BYTES_MAX = 65_000;
 
-/** Of a pair of numbers as CBOR. */
+/** Returns the size of a pair of numbers in CBOR. */
 const pairBytes = (one: number, other: number): number => 1 + numberBytes(one) + numberBytes(other);
 
 function numberBytes(value: number): number {
@@ -30,7 +30,7 @@ interface Task {
   readonly state: string;
 }
 
-/** What the member before knew. */
+/** The previous owner's progress. */
 export class FoundProgress {
   readonly #facts: readonly Fact[];
   readonly #endOffset: Offset;
@@ -72,7 +72,7 @@ export class FoundProgress {
     return found !== undefined && "attempts" in found ? found.attempts : 0;
   }
 
-  /** What concerns `offset` and later records; of a range that begins before, the rest. */
+  /** Returns the progress from `offset` on, clipping a range that begins earlier. */
   from(offset: Offset): readonly Fact[] {
     return offset < this.#endOffset
       ? this.#facts.flatMap((fact): Fact[] => {
@@ -96,8 +96,9 @@ export function markOf(
 }
 
 /**
- * What to commit beside `start`, the processed position. `tasks`: what was taken in and is not done, or done out of turn, in the
- * order of the offsets. `found` says more about records that were not taken in yet. `onCut` is called when attempt counts are left out.
+ * Returns the progress to commit with `start`, the processed position. `tasks`: what was taken in
+ * and is not done, or done out of turn, in the order of the offsets. `found` says more about
+ * records that were not taken in yet. `onCut` is called when attempt counts are left out.
  */
 export function progressOf(
   start: Offset,

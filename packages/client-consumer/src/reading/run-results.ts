@@ -1,4 +1,5 @@
-// What the handlers of a transactional run send. It is held beside their partition until a commit takes it along with the position.
+// The output of the handlers of a transactional run. It is held beside their partition until a
+// commit takes it along with the position.
 
 import { isMillraceError } from "@millrace/protocol";
 import type { ConsumerConfig } from "../consumer-config.js";

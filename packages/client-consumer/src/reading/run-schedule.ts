@@ -1,10 +1,11 @@
-// Which record a free handler gets next, and how far the partitions are done. Pure: the shell adds records in the
-// order of their offsets, starts what `next` gives, and says what became of it.
+// Which record a free handler gets next, and how far the partitions are done. Pure: the shell adds
+// records in the order of their offsets, starts what `next` gives, and says what became of it.
 //
-// Records of one lane run one after the other: a lane is a partition, or one key of a partition (records without a
-// key have no order to keep among themselves). A record that is to be tried again rests, and its lane with it; other lanes
-// go on. A partition is processed up to its oldest record that is not done. What is done behind that has to fit beside a committed
-// offset, so the open records of a partition are bounded: at the bound it waits, and others go on.
+// Records of one lane run one after the other: a lane is a partition, or one key of a partition
+// (records without a key have no order to keep among themselves). A record that is to be tried
+// again rests, and its lane with it; other lanes go on. A partition is processed up to its oldest
+// record that is not done. The finished ranges beyond it must fit into a commit, so a partition's
+// open records are bounded. At the bound it waits, and others continue.
 
 import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -181,13 +182,13 @@ export class RunSchedule {
     this.#slowDown(task.lane);
   }
 
-  /** What `next` gave will not be tried again: its partition is processed up to this record and no further. */
+  /** Gives up a task: its partition is processed up to this record and no further. */
   fail(task: RunTask): void {
     this.#stop(task);
     this.#shift(task);
   }
 
-  /** What `next` gave is to be tried again, not before `untilMs` by the monotonic clock. */
+  /** Schedules a task's retry, not before `untilMs` on the monotonic clock. */
   rest(task: RunTask, untilMs: number): void {
     this.#stop(task);
     task.state = "resting";

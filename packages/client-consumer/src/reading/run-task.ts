@@ -1,4 +1,4 @@
-// What the schedule of a run keeps of each record, each lane and each partition.
+// The state that a run's schedule keeps for each record, lane and partition.
 
 import type { Offset } from "@millrace/protocol";
 import type { ConsumerRecord } from "../consumer-record.js";
@@ -28,7 +28,7 @@ export interface Lane {
   isSlow: boolean;
 }
 
-/** What is taken in of one partition and not done. */
+/** The unfinished records of one partition. */
 export interface PartitionProgress {
   /** In the order of their offsets; the first is not done. */
   readonly tasks: RunTask[];

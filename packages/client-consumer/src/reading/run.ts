@@ -63,7 +63,7 @@ export class Run implements LoopOwner {
   readonly #stop = new AbortSource();
   readonly #watch: RunWatch;
   readonly #deadLetters: DeadLetterWriter;
-  /** Of a transactional run. */
+  /** The output of a transactional run. */
   readonly #results: RunResults | undefined;
   #failure: { readonly error: unknown } | undefined;
   #notify: (() => void) | undefined;

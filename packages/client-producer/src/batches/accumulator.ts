@@ -31,7 +31,7 @@ export interface AccumulatorOptions {
   onDone(batch: ProducerBatch): void;
 }
 
-/** What the accumulator asks about the cluster while it drains. */
+/** The cluster information that the accumulator needs while it drains. */
 export interface Leaders {
   /** undefined: none, or not known. */
   leaderOf(topic: string, partition: number): number | undefined;
@@ -49,7 +49,7 @@ export interface RecordPlace {
   readonly maxMessageBytes: number;
 }
 
-/** What goes to one node next. */
+/** The next request to one node. */
 export interface NodeRequest {
   readonly batches: readonly ProducerBatch[];
 }

@@ -83,7 +83,10 @@ export function deliveryError(failure: DeliveryFailure): MillraceError {
   });
 }
 
-/** What `send` was given does not fit. `cause` is what a getter of the caller's threw. */
+/**
+ * Returns the error for an invalid argument of `send`. `cause` is what a getter of the caller's
+ * threw.
+ */
 export function argumentError(message: string, cause?: unknown): MillraceError {
   const details = { definite: true };
   return new MillraceError("INVALID_ARGUMENT", message, { cause, fatal: false, details });

@@ -21,12 +21,15 @@ export type BatchState = "open" | "closed" | "sent" | "retry" | "renumber" | "do
 
 /** Records of one call that stand side by side in a batch. */
 export interface RecordRun {
-  /** Of the first, in the batch. */
+  /** The first record's index in the batch. */
   readonly firstDelta: number;
   readonly count: number;
-  /** Of the first, in the call's list. */
+  /** The first record's index in the call's list. */
   readonly firstIndex: number;
-  /** Of all, where they do not stand side by side in the call's list, too: others went to other partitions. */
+  /**
+   * The indexes of all records, when they are not consecutive in the call's list because others
+   * went to other partitions.
+   */
   readonly indexes: readonly number[] | undefined;
 }
 
@@ -68,7 +71,7 @@ export class ProducerBatch {
   sequence: BatchSequence | undefined;
   /** Order of leaving, within the partition. */
   ordinal = -1;
-  /** What goes over the wire; kept from attempt to attempt. */
+  /** The encoded batch, which is kept between attempts. */
   bytes: Uint8Array | undefined;
   /** The sequence that `bytes` carries. */
   builtFor: BatchSequence | undefined;
@@ -85,7 +88,7 @@ export class ProducerBatch {
   isSettled = false;
   acknowledgement: BatchAcknowledgement | undefined;
   error: MillraceError | undefined;
-  /** What the buffer counts for this batch. */
+  /** The buffer space that this batch has reserved. */
   reservedBytes = 0;
   /** Encoded size of the record appended last. */
   lastRecordBytes = 0;
@@ -367,7 +370,7 @@ export class ProducerBatch {
   }
 }
 
-/** What a builder has built, to be encoded again. */
+/** Decodes the records of a built batch, so that they can be encoded again. */
 function* recordsOf(bytes: Uint8Array, { recordBytes }: RecordBatchBuilder): Iterable<RecordInput> {
   for (const record of decodeRecords(readBatchHeader(bytes), recordBytes)) {
     const { key, value, headers, timestamp } = record;

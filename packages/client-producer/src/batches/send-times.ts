@@ -14,7 +14,7 @@ export class SendTimes {
   #steps: Step[] = [];
   #latestMs = Number.NEGATIVE_INFINITY;
 
-  /** Of the records that are not late, the first one's time. */
+  /** The send time of the oldest record that has not timed out. */
   get oldestMs(): number {
     return this.#steps[0]?.sentMs ?? this.#latestMs;
   }

@@ -94,7 +94,7 @@ export interface FailedAttempt {
   readonly isBehindDefiniteGap: boolean;
 }
 
-/** What to do with a batch whose attempt failed. */
+/** Decides what happens to a batch whose attempt failed. */
 export function judgeFailure(attempt: FailedAttempt): Verdict {
   switch (attempt.code) {
     case "OUT_OF_ORDER_SEQUENCE_NUMBER":

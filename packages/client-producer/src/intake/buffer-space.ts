@@ -3,7 +3,7 @@
 // only; the bytes are in the batches.
 
 export interface SpaceWaiter {
-  /** What it needs next; undefined: it leaves the line. */
+  /** The bytes that it needs next; undefined when it leaves the queue. */
   readonly nextBytes: number | undefined;
   /** There is room for `nextBytes`, and it has been reserved. */
   admit(): void;
@@ -13,7 +13,7 @@ export class BufferSpace {
   readonly capacityBytes: number;
   readonly #waiters = new Set<SpaceWaiter>();
   #usedBytes = 0;
-  /** What an admission frees is given out by the same loop, and so to the same call first. */
+  /** Space that an admission frees is given out by the same loop, and so to the same call first. */
   #isAdmitting = false;
 
   constructor(capacityBytes: number) {

@@ -228,7 +228,7 @@ export class RecordIntake {
     } catch (error) {
       call.refused(asRefusal(topic.name, error));
     } finally {
-      // What the estimate was too high by, or all of it if the record did not get in.
+      // Releases the excess of the estimate, or all of it if the record was not added.
       space.release(bytes - usedBytes);
     }
   }

@@ -3,7 +3,7 @@
 
 import { type ErrorName, isMillraceError, reasonOf } from "@millrace/protocol";
 
-/** What a producer says about itself. */
+/** The producer's health. */
 export interface ProducerHealth {
   /** For how many milliseconds the records that have waited longest could not be delivered; 0: all is well. */
   readonly stalledMs: number;

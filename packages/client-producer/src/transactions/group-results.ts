@@ -1,4 +1,4 @@
-// What a consumer group's members make of their records, committed together with their positions.
+// The output of a consumer group's members, which is committed together with their offsets.
 
 import { refusal } from "@millrace/client-core";
 import type { ClusterPort } from "../cluster-port.js";
@@ -37,8 +37,9 @@ export class GroupResults {
   }
 
   /**
-   * What `work` sent, if it returned.
-   * @throws what `work` throws; MillraceError why that can never be stored: no such topic, no such partition, too large
+   * Runs `work`, and returns its output unless it threw.
+   * @throws what `work` throws; MillraceError why that can never be stored: no such topic, no such
+   *   partition, too large
    */
   async collect(work: (send: HeldRecords["send"]) => unknown): Promise<HeldRecords> {
     const held = new HeldRecords(this.#client.runtime.clock);

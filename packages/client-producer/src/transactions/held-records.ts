@@ -1,4 +1,4 @@
-// What a transaction's callback or a handler sends, until it has returned.
+// Buffers the records that a transaction's callback or a handler sends, until it returns.
 
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { type Clock, createTextEncoder } from "@millrace/runtime";
@@ -6,7 +6,7 @@ import { argumentError } from "../batches/delivery-errors.js";
 import { type TakenRecord, takeRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
 
-/** Of one callback or handler, in memory. */
+/** The maximum buffered bytes of one callback or handler. */
 const BYTES_MAX = 16 * 1024 * 1024;
 
 const encoder = createTextEncoder();

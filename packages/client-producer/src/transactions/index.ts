@@ -1,5 +1,6 @@
 /**
- * What transactions take. The client loads it when it is needed; simulations, where no file may be waited for, import it.
+ * The lazily loaded code of transactions. The client loads it when it is needed; simulations, where
+ * no file may be waited for, import it.
  * @packageDocumentation
  */
 

@@ -1,4 +1,4 @@
-// Creating and deleting access rules, and whether they count. A request takes effect completely or not at all.
+// Creating and deleting ACLs, and whether they count. A request takes effect completely or not at all.
 
 import type { AclRule } from "@millrace/protocol";
 import {
@@ -18,7 +18,7 @@ import { type CommandContext, type CommandOutcome, refusal } from "./command.js"
 
 /** Every node keeps all of them in memory. */
 const RULES_MAX = 20_000;
-/** Of one principal: each change copies them. */
+/** The maximum number of ACLs per principal, because each change copies them. */
 const PRINCIPAL_RULES_MAX = 1_000;
 
 export interface AlterAclsRequest {

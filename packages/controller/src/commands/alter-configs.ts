@@ -49,7 +49,10 @@ export interface AlteredResource extends ItemResult {
   readonly name: string;
 }
 
-/** What an operator may change of an internal topic: brokers rely on the rest, such as on offsets that are never deleted. */
+/**
+ * The settings of an internal topic that an operator may change. Brokers rely on the rest, such as
+ * that offsets are never deleted.
+ */
 const internalTopicKeys: ReadonlySet<string> = new Set([
   MIN_INSYNC_KEY,
   "retention.bytes",

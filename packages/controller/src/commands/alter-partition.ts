@@ -1,5 +1,6 @@
-// What replicas tell the controller about partitions: a leader, which replicas are in sync; any of them, that its log
-// exists. Only leaders see how far the others are, and only the controller knows which of the others are there.
+// The replicas' reports to the controller: a leader reports the ISR, and any replica that its log
+// exists. Only leaders see how far the others are, and only the controller knows which of the
+// others are there.
 
 import type { NodeId } from "@millrace/protocol";
 import type { MetadataImage, PartitionImage } from "../metadata-image.js";
@@ -30,7 +31,7 @@ export interface IsrProposal {
   readonly topicId: string;
   readonly partition: number;
   readonly leaderEpoch: number;
-  /** Of the state that the leader looked at. */
+  /** The partition epoch that the leader's request is based on. */
   readonly partitionEpoch: number;
   /**
    * Each with the incarnation that caught up: a newer one may have lost what the older had (KIP-903). Without the leader:

@@ -52,7 +52,7 @@ export interface UserChange {
 
 export interface AlterUsersRequest {
   readonly users: readonly UserChange[];
-  /** They are the cluster's first: they may do everything, and from now on access rules count. Default false. */
+  /** They are the cluster's first: they may do everything, and from now on ACLs count. Default false. */
   readonly areFirst?: boolean;
 }
 

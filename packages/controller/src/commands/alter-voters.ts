@@ -1,4 +1,4 @@
-// Who votes on the metadata log, and which kinds of records it may hold.
+// Changes the voters of the metadata log, and the kinds of records that it may hold.
 
 import type { Voter } from "@millrace/raft";
 import type { MetadataImage } from "../metadata-image.js";

@@ -1,13 +1,14 @@
-// What every command handler has in common. A handler is pure: it looks at the image and a request, and
-// returns the records that make it so together with the response, which is released when the records commit.
-// What is not in the image comes in the context: time, random ids, the node's defaults.
+// The types that all command handlers share. A handler is pure: it looks at the image and a
+// request, and returns the records that make it so together with the response, which is released
+// when the records commit. Inputs outside the image come in the context: time, random ids, the
+// node's defaults.
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset, WireErrorName } from "@millrace/protocol";
 import type { MetadataImage } from "../metadata-image.js";
 import type { MetadataRecord } from "../metadata-record.js";
 
-/** What applies where a request leaves something open, and how far it may go. */
+/** The defaults and limits for values that a request leaves open. */
 export interface TopicPolicy {
   /** `num.partitions` */
   readonly defaultPartitions: number;
@@ -41,9 +42,9 @@ export interface CommandContext {
   readonly offset: Offset;
   /** The node that decides. */
   readonly controllerId: NodeId;
-  /** Of its data directory. */
+  /** The id of its data directory. */
   readonly controllerDirectoryId: string;
-  /** Of the newest metadata record that is not about a broker's state. */
+  /** The offset of the newest metadata record that is not about a broker's state. */
   readonly lastChangeOffset: Offset;
   /** A fresh version 4 UUID with every call. */
   readonly randomUuid: () => string;

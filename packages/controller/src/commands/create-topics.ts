@@ -51,7 +51,7 @@ export interface CreatedTopic extends ItemResult {
   readonly name: string;
   /** null on failure and with `validateOnly`. */
   readonly topicId: string | null;
-  /** What the topic got, or would get; -1 on failure. */
+  /** The topic's actual or planned value; -1 on failure. */
   readonly partitions: number;
   readonly replicationFactor: number;
 }

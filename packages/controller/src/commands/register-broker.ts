@@ -1,6 +1,6 @@
-// A broker says that it is there: at every start, with a new incarnation. What it led it leads under a new epoch, so that
-// nothing of the former incarnation passes for the new one's. What its disk has lost since is out of sync before anything
-// else happens.
+// A broker says that it is there: at every start, with a new incarnation. It leads its partitions
+// under a new epoch, so that nothing of the former incarnation passes for the new one's. Replicas
+// that its disk has lost leave the ISR before anything else happens.
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";
@@ -61,7 +61,7 @@ export interface RegisterBrokerRequest {
   readonly previousBrokerEpoch?: number;
   /** How far its disk had the metadata log when it started: less than the controller last heard says the same. */
   readonly metadataOffset?: number;
-  /** The node stopped without a word. What it had not flushed may be gone. Default false. */
+  /** The node stopped without a word. Its unflushed records may be lost. Default false. */
   readonly isAfterUncleanStop?: boolean;
   /** It takes no records for want of space. Default false. */
   readonly isDiskFull?: boolean;
@@ -206,7 +206,10 @@ function joinedVersion(
   return wasAlone ? versionRecords(image, level, { nodeId, directoryId }) : [];
 }
 
-/** What the new incarnation leads, and where it is in sync no more. */
+/**
+ * Returns the records for the partitions that the new incarnation leads, and the ISRs that it
+ * leaves.
+ */
 function returnRecords(
   image: MetadataImage,
   broker: BrokerImage,

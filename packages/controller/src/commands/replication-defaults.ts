@@ -1,4 +1,4 @@
-// What applies where a topic does not say how many replicas it has, and how many of them must be in sync.
+// The defaults of a topic's replication factor and `min.insync.replicas`.
 
 import { configResourceKey, type MetadataImage } from "../metadata-image.js";
 import type { MetadataRecord } from "../metadata-record.js";
@@ -17,8 +17,8 @@ export function defaultReplicationFactor(image: MetadataImage, policy: TopicPoli
 }
 
 /**
- * What a topic gets for `min.insync.replicas` when it has no own value. It is written into the topic, so that the leaders,
- * wherever they are, and the controller go by the same number.
+ * Returns the `min.insync.replicas` of a topic without its own value. It is written into the topic,
+ * so that the leaders, wherever they are, and the controller go by the same number.
  */
 export function minInsyncDefault(
   replicationFactor: number,

@@ -29,7 +29,7 @@ export function createToken(
   const { owner, tokenId, verifier } = request;
   const known = findToken(image, tokenId);
   if (known !== undefined) {
-    // The same request once more, because its answer was lost.
+    // The same request once more, because its response was lost.
     return known.owner === owner && known.verifier.storedKey === verifier.storedKey
       ? { ok: true, records: [], response: { owner, expiresAtMs: known.expiresAtMs } }
       : refusal("DUPLICATE_RESOURCE", `there is a token ${tokenId} already`);

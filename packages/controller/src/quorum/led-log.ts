@@ -57,7 +57,7 @@ export class LedLog implements ReplicatedLog {
     this.#tell((events) => events.onCommitted());
   }
 
-  /** This node decides no more. What became of the last commands may be unknown. */
+  /** This node decides no more. The outcome of the last commands may be unknown. */
   lose(reason: MillraceError): void {
     this.#tell((events) => events.onLost(reason));
     this.#listeners.clear();

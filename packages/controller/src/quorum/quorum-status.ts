@@ -1,4 +1,4 @@
-// What a node says of the quorum when it is asked.
+// A node's report of the quorum's status.
 
 import type { QuorumStatus } from "../cluster-metadata.js";
 import type { MetadataStore } from "../metadata-store.js";

@@ -33,7 +33,7 @@ const STORING_VOTE = { operation: "storing the quorum vote" };
 const FETCHING_SNAPSHOT = { operation: "fetching a metadata snapshot" };
 /** A cluster at rest should cost next to nothing, and a leader's silence is noticed after a second at the earliest. */
 const HEARTBEAT_MS = 200;
-/** Of one message: a receiver applies it in one turn. */
+/** The maximum bytes of one message, which a receiver applies in one turn. */
 const APPEND_BYTES_MAX = 256 * 1024;
 /** A timer that is this late shows that the process stalled. */
 const LATE_MS = 50;
@@ -213,7 +213,7 @@ export class Quorum {
         }
       }
     } catch (error) {
-      // What it promised and what it did may differ by now: the others go on without it.
+      // Its promises and its stored state may differ by now, so the others continue without it.
       const reason = "this node takes no part any more: start it again";
       this.#options.runtime.logger.fatal({ error }, `metadata quorum: ${reason}`);
       this.#isBroken = true;

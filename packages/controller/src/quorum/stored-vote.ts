@@ -1,4 +1,4 @@
-// What this node has promised in elections, as its disk has it.
+// This node's term and vote, as stored on its disk.
 
 import type { TermAndVote } from "@millrace/raft";
 import type { MetadataStore } from "../metadata-store.js";

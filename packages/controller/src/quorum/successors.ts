@@ -1,5 +1,5 @@
 // A disk that was set back may come from the time when its node decided alone. If it decided anything again, the cluster would have
-// two histories. So it asks first whether another node knows more by now, and waits for an answer if there are others.
+// two histories. So it asks first whether another node knows more by now, and waits for a response if there are others.
 
 import { reasonOf } from "@millrace/protocol";
 import { isUpToDate } from "@millrace/raft";

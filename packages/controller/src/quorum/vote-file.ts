@@ -1,6 +1,7 @@
-// What this node has promised in elections: the newest term that it knows, whom it gave its vote in it, and whether it may have
-// confirmed entries that its log has no more. The file has two slots, written in turn: a crash in the middle of a write leaves
-// the other one. It never grows, so that a node whose disk is full can vote all the same. docs/formats.md describes it.
+// This node's election state: its newest term, its vote in that term, and whether it may have
+// acknowledged entries that its log has lost. The file has two slots, written in turn: a crash in
+// the middle of a write leaves the other one. It never grows, so that a node whose disk is full can
+// vote all the same. docs/formats.md describes it.
 
 import { MillraceError } from "@millrace/protocol";
 import type { TermAndVote } from "@millrace/raft";
@@ -19,7 +20,7 @@ const SLOT_DISTANCE_BYTES = 4096;
 const SLOT_BYTES = 256;
 
 interface Slot {
-  /** Of the writes to the file: the higher one is the newer. */
+  /** The sequence number of the write; the higher one is the newer. */
   readonly sequence: number;
   readonly state: TermAndVote;
 }

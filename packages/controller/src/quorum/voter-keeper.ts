@@ -36,7 +36,7 @@ export class VoterKeeper {
     this.#heard.clear();
   }
 
-  /** A broker gave a sign of life. */
+  /** A broker gave a heartbeat. */
   heard(nodeId: NodeId): void {
     if (!this.#heard.has(nodeId)) {
       this.#heard.add(nodeId);

@@ -9,10 +9,11 @@ import { hasVoters, VOTERS_VERSION } from "../metadata-version.js";
 const VOTERS_WANTED = 3;
 
 /**
- * The voters after the next step towards what they should be; undefined: they are. One comes or goes at a time, but the first
- * one gets all its companions at once.
- * @param heard brokers that gave a sign of life to this controller. What an earlier one knew may be over: without a majority that
- *   works nothing could take the new voters back.
+ * The voters after the next step towards what they should be; undefined: they are. One comes or
+ * goes at a time, but the first one gets all its companions at once.
+ * @param heard brokers that gave a heartbeat to this controller. An earlier controller's
+ *   knowledge may be outdated, and without a working majority nothing could remove the new voters
+ *   again.
  */
 export function nextVoters(
   image: MetadataImage,

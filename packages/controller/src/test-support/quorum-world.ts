@@ -17,7 +17,7 @@ const policy = {
   maxPartitionsPerTopic: 10_000,
   maxPartitions: 100_000,
   topicDefaults: {},
-  // No broker gives signs of life here.
+  // No broker gives heartbeats here.
   brokerSessionTimeoutMs: 1_000_000_000,
 };
 
@@ -44,7 +44,7 @@ export class QuorumWorld {
   /** Offsets that were asked for, by observers. */
   readonly fetched: number[] = [];
   readonly #lostListeners = new Map<NodeId, (nodeId: NodeId) => void>();
-  /** What waits for an answer of a node. */
+  /** What waits for a response of a node. */
   readonly #waiting = new Map<NodeId, Set<(error: MillraceError) => void>>();
 
   constructor(seed = 1) {

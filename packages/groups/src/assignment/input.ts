@@ -1,4 +1,4 @@
-// What an assignor needs to know of a group.
+// The input that an assignor needs about a group.
 
 import type { TopicId } from "@millrace/protocol";
 import type { AssignorInput, AssignorMember } from "../assignors/assignor.js";
@@ -63,7 +63,10 @@ function* claimedPartitions(group: Group): Generator<void, PartitionMap<true> | 
   return claimed;
 }
 
-/** What the member shall have so far; and what it still has, if its next owner has left meanwhile. */
+/**
+ * Returns the member's current target, and the partitions that it still owns if their next owner
+ * has left.
+ */
 function partitionsBefore(
   { holdings, targets }: Group,
   memberId: string,

@@ -1,4 +1,5 @@
-// What every assignor takes and gives: topics, members and what they had; and who gets what.
+// The input and output of every assignor: topics, members and their partitions; and the new
+// assignment.
 
 import type { TopicId } from "@millrace/protocol";
 import type { TopicPartitions } from "../partitions.js";
@@ -8,7 +9,7 @@ export interface AssignorMember {
   /** Puts the members in order. The instance id where there is one: a restart then changes nothing. */
   readonly name: string;
   readonly topicIds: ReadonlySet<TopicId>;
-  /** What it has so far. No partition is in the lists of two members. */
+  /** The member's current partitions. No partition is in the lists of two members. */
   readonly partitions: readonly TopicPartitions[];
 }
 
@@ -31,7 +32,8 @@ export interface AssignorInput {
 export type Assignment = ReadonlyMap<string, readonly TopicPartitions[]>;
 
 /**
- * Who gets which partition. Depends on nothing but its input, in whatever order the members come. Pauses often (each
- * piece takes some microseconds), so that the caller can do something else in between.
+ * Computes the assignment of partitions to members. Depends on nothing but its input, in whatever
+ * order the members come. Pauses often (each piece takes some microseconds), so that the caller can
+ * do something else in between.
  */
 export type Assignor = (input: AssignorInput) => Generator<void, Assignment, void>;

@@ -1,4 +1,4 @@
-// What assignors hand out: bundles of topics, number by number. A topic alone is a bundle of one.
+// The unit of assignment: bundles of topics, by partition number. A topic alone is a bundle of one.
 
 import type { TopicId } from "@millrace/protocol";
 import type { TopicPartitions } from "../partitions.js";

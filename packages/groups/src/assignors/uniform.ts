@@ -25,7 +25,10 @@ export const uniform: Assignor = function* (input) {
 
 type Owners = ReadonlyMap<Bundle, Int32Array>;
 
-/** By partition number: the member that has it and may keep it, or -1. Of a bundle, its largest topic decides. */
+/**
+ * By partition number: the member that has it and may keep it, or -1. In a bundle, the largest
+ * topic decides.
+ */
 function* ownersBefore({ members, bundles }: Bundled): Generator<void, Owners, void> {
   const byTopic = new Map(bundles.map((bundle) => [bundle.topics[0]?.topicId, bundle]));
   const owners = new Map(

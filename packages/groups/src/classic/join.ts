@@ -1,4 +1,4 @@
-// JoinGroup: the answer waits until all members have joined, or were missed for too long.
+// JoinGroup: the response waits until all members have joined, or were missed for too long.
 
 import type { Moment } from "@millrace/coordinator";
 import type { ClassicJoin, ClassicJoined } from "../classic-requests.js";

@@ -1,4 +1,4 @@
-// What each request of a member says besides: that it is alive, and on which connection.
+// Every request of a member also shows that it is alive, and on which connection.
 
 import type { Effects, Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";

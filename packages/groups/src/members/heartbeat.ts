@@ -1,4 +1,4 @@
-// A member's heartbeat: it joins with the first, and hears from each what to work on. The answer waits until there is news
+// A member's heartbeat: it joins with the first, and hears from each what to work on. The response waits until there is news
 // for this member.
 
 import type { Effects, Moment, TimerChange } from "@millrace/coordinator";
@@ -85,7 +85,10 @@ interface Released {
 }
 const none: Released = { records: [], timers: [] };
 
-/** What the member was told to give up, and has no more. It knows that it was told: it named the newest epoch. */
+/**
+ * Releases the partitions that the member was told to give up and no longer owns. It knows that it
+ * was told: it named the newest epoch.
+ */
 function release(
   { groupId, memberId, holding }: Membership,
   has: readonly TopicPartitions[],

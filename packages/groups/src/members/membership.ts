@@ -61,9 +61,10 @@ export function patienceWith(
 }
 
 /**
- * Why a request on this connection changes nothing, if it does not. A client connects again only when it has given up its
- * last connection. What still comes from there was sent before, and would undo what the client did since.
- * Kafka's clients are exempt: they use several connections side by side.
+ * Why a request on this connection changes nothing, if it does not. A client connects again only
+ * when it has given up its last connection. A request that still arrives there is older, and would
+ * undo what the client did since. Kafka's clients are exempt: they use several connections side by
+ * side.
  */
 export function connectionProblem(
   { group, memberId }: Membership,

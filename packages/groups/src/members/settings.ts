@@ -1,4 +1,4 @@
-// What a member asks for, held against what the broker allows.
+// Validates a member's settings against the broker's limits.
 
 import { topicNameProblem } from "@millrace/protocol";
 import { assignors } from "../assignors/index.js";

@@ -1,5 +1,6 @@
-// Moves partitions towards the target, one step at a time: a member is told to give up what it shall not have, and
-// a partition without a member goes to the one that shall have it. What a member has and shall keep is not touched.
+// Moves partitions towards the target, one step at a time: a member is told to give up what it
+// shall not have, and a partition without a member goes to the one that shall have it. Partitions
+// that a member owns and keeps are not touched.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision, MemberName } from "../command.js";

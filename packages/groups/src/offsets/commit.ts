@@ -23,7 +23,7 @@ export const commit = (
   { client, request }: CommandOf<"commit">,
 ): GroupDecision<"commit"> => decideCommit(state, request, { client });
 
-/** What comes late is no danger on whatever connection: a transaction ends once. */
+/** A late request is harmless on any connection, because a transaction ends once. */
 export function commitAll(
   state: GroupState,
   { request }: CommandOf<"commitAll">,

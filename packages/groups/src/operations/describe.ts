@@ -1,4 +1,4 @@
-// What operators ask about groups.
+// The admin requests about groups.
 
 import type { Offset, TopicId } from "@millrace/protocol";
 import { chosenAssignor } from "../assignment/input.js";
@@ -107,7 +107,7 @@ const sorted = <Entry>(entries: ReadonlyMap<string, Entry>): readonly [string, E
 
 const typeOf = ({ classic }: Group): string => (classic === undefined ? "consumer" : "classic");
 
-/** What its leader assigned is known to the clients alone. */
+/** Only the clients understand the assignment from its leader. */
 function describeClassicMember(
   group: Group,
   memberId: string,

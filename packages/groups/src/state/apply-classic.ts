@@ -1,4 +1,5 @@
-// What the record of a group says about classic members. While the group is led here, more is known of them than the record has.
+// Applies the classic members of a group record. While the group is led here, more is known of them
+// than the record has.
 
 import type { GroupRecordBody } from "@millrace/protocol";
 import type { ClassicMember, ClassicRound, Group, GroupState } from "./group-state.js";
@@ -27,7 +28,7 @@ export function setClassicMembers(
     setClassicMember(state, { groupId, memberId }, null);
   }
   for (const [memberId, { assignment, metadata, ...rest }] of members) {
-    // What came in a request or from the log is a view of much more.
+    // The bytes are copied: as views they would keep the whole buffer alive.
     const protocols = [{ name: classic?.protocol ?? "", metadata: metadata.slice() }];
     const { instanceId, rebalanceTimeoutMs, sessionTimeoutMs } = rest;
     const fresh = { instanceId, rebalanceTimeoutMs, sessionTimeoutMs, protocols };

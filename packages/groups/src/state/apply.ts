@@ -1,5 +1,5 @@
-// What each record does to the state. Nothing is refused here: a log that is compacted while it is read may show an older
-// record of one member beside a newer one of another.
+// Applies each record to the state. Nothing is refused here: a log that is compacted while it is
+// read may show an older record of one member beside a newer one of another.
 
 import type { Place } from "@millrace/coordinator";
 import type { GroupRecord, ProducerEpoch, ProducerId } from "@millrace/protocol";
@@ -157,7 +157,7 @@ const appliers: Appliers = {
       offsets.set(topicId, topic);
     }
     fill(state, sizeOfOffset(body) - sizeOf(topic.get(partition), sizeOfOffset));
-    // What came in a request or from the log is a view of much more.
+    // Copy `progress`: as a view it would keep the whole buffer alive.
     const progress = body.progress === null ? null : body.progress.slice();
     topic.set(partition, { ...body, progress, committedAtMs: timestampMs });
   },

@@ -1,4 +1,5 @@
-// What a coordinator knows of its groups. The records in the log make all of it, but for what is marked as volatile.
+// The coordinator's state of its groups. The records in the log make all of it, but for what is
+// marked as volatile.
 
 import type { Store, StoreMap } from "@millrace/coordinator";
 import type {
@@ -14,13 +15,13 @@ import type { OwnedPartitions, TopicPartitions } from "../partitions.js";
 export type Member = GroupRecordBody<"member">;
 export type CommittedOffset = GroupRecordBody<"offset"> & { readonly committedAtMs: TimestampMs };
 
-/** What a member has. */
+/** A member's current assignment. */
 export interface Holding {
   /** Changes with `partitions`: a member that names another epoch has not heard of them yet. */
   readonly epoch: number;
-  /** What it shall work on. */
+  /** The partitions that it may consume. */
   readonly partitions: readonly OwnedPartitions[];
-  /** What it was told to give up. Still its own, until it says that it is done. */
+  /** The partitions that it was told to release. Still its own, until it says that it is done. */
   readonly releasing: readonly OwnedPartitions[];
   /** Volatile: the command id of its newest heartbeat; 0: none yet. */
   readonly heartbeat: number;
@@ -101,7 +102,7 @@ export interface Group {
   readonly classicMembers: StoreMap<string, ClassicMember>;
 }
 
-/** Of both kinds; a group has one. */
+/** Counts the members of both kinds; a group has only one kind. */
 export const memberCountOf = ({ classicMembers, members }: Group): number =>
   members.size + classicMembers.size;
 
@@ -113,13 +114,16 @@ export interface PendingOffsets extends GroupRecordBody<"pending"> {
 
 export interface GroupState {
   readonly config: GroupsConfig;
-  /** What the groups of this node's other shards take in memory, in bytes. */
+  /** Returns the bytes of memory of the groups on this node's other shards. */
   readonly filledElsewhere: () => number;
   readonly store: Store;
   readonly groups: StoreMap<string, Group>;
   /** By producer and group. */
   readonly pendingOffsets: StoreMap<string, PendingOffsets>;
-  /** Volatile: producers whose transactions ended a while ago, each with the epoch of its next one. What is older comes too late. */
+  /**
+   * Volatile: producers whose transactions ended a while ago, each with the epoch of its next one.
+   * Requests with an older epoch are too late.
+   */
   readonly endedEpochs: StoreMap<ProducerId, ProducerEpoch>;
   /**
    * Volatile: groups whose members, or what they want, changed since their partitions were last assigned, each with the
@@ -128,7 +132,7 @@ export interface GroupState {
   readonly unassigned: StoreMap<string, number>;
   /** Volatile: the command id of the newest JoinGroup that was seen; one entry. An older one is decided again. */
   readonly joins: StoreMap<"newest", number>;
-  /** What clients have filled, in bytes, by estimate: one entry. */
+  /** The estimated bytes that clients have filled, as a single entry. */
   readonly usage: StoreMap<"bytes", number>;
   /** Volatile: how steady the wall clock is; one entry. */
   readonly clock: StoreMap<"clock", WallClock>;

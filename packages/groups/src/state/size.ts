@@ -1,4 +1,5 @@
-// What clients fill the coordinator's memory with. The figures were measured under Node 20 and rounded up.
+// Estimates the coordinator's memory that clients fill. The figures were measured under Node 20 and
+// rounded up.
 
 import type { GroupRecordBody } from "@millrace/protocol";
 import type { ClassicMember, GroupState } from "./group-state.js";
@@ -11,7 +12,7 @@ const MEMBER_BYTES = 1_500;
 const OFFSET_BYTES = 700;
 const CHARACTER_BYTES = 2;
 
-/** What clients may still fill; below 0 when it is too much already. */
+/** Returns the bytes that clients may still fill; negative beyond the limit. */
 export function freeBytes({ config, filledElsewhere, usage }: GroupState): number {
   return config.stateBytesMax - (usage.get("bytes") ?? 0) - filledElsewhere();
 }

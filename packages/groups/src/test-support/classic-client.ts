@@ -32,7 +32,7 @@ export class ClassicClient {
     return this.options.instanceId ?? null;
   }
 
-  /** Sends JoinGroup; the answer may take its time. */
+  /** Sends JoinGroup; the response may take its time. */
   join(): Promise<Outcome<ClassicJoined>> {
     const { broker, connection, memberId } = this;
     const request: ClassicJoin = {

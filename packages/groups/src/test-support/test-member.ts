@@ -52,7 +52,7 @@ export class TestMember {
     };
   }
 
-  /** A heartbeat that waits; `adopt` its answer yourself. */
+  /** A heartbeat that waits; `adopt` its response yourself. */
   wait(maxWaitMs = 10_000): Promise<Outcome<Answer>> {
     return this.#broker.settle(
       this.#broker.groups.heartbeat(this.request(maxWaitMs), this.connection),

@@ -24,7 +24,7 @@ export const NULL = 0xf6;
 
 export const HEAD_BYTES_MAX = 9;
 
-/** What the head of an item with this argument takes at least. */
+/** Returns the minimum size of the head of an item with this argument. */
 export function headSize(argument: number): number {
   if (argument < 24) {
     return 1;

@@ -12,12 +12,12 @@ interface KnownUuid {
   readonly item: Uint8Array;
 }
 
-/** Of a byte string of 16 bytes. */
+/** The head of a byte string of 16 bytes. */
 const HEAD = 0x50;
 /** In the text. */
 const LAST_BYTE_AT = 34;
 
-/** What was read last of all that end with the same byte, which is random. */
+/** A cache of the UUIDs read last, indexed by their last byte, which is random. */
 const known = new Array<KnownUuid | undefined>(256).fill(undefined);
 
 /** @throws MillraceError `INVALID_ARGUMENT` when it is none. */

@@ -1,4 +1,4 @@
-// Access rules: who may do what. Kafka's model without hosts.
+// ACLs: who may do what. Kafka's model without hosts.
 
 import { array, boolean, type Infer, map, nullable, oneOf, optional, text } from "../schema.js";
 
@@ -40,11 +40,14 @@ export const aclRule = map({
   name: text(249),
 });
 
-/** What an access rule allows or denies: "read", "write", "alter" and the others of Kafka's model. */
+/**
+ * The operation that an ACL allows or denies: "read", "write", "alter" and the others of Kafka's
+ * model.
+ */
 export type AclOperation = Infer<typeof aclOperation>;
-/** What it may be done to; "everything" makes an administrator. */
+/** The resource type of an ACL; "everything" makes a superuser. */
 export type AclResourceType = Infer<typeof aclResourceType>;
-/** Allows a user an operation on a resource, or denies it. What denies wins. */
+/** Allows a user an operation on a resource, or denies it. A deny overrides an allow. */
 export type AclRule = Infer<typeof aclRule>;
 
 export const describeAclsRequest = map({});

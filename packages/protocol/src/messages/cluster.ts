@@ -5,7 +5,7 @@ import { count, int32, milliseconds, nullable, safeInteger } from "./fields.js";
 
 export const describeClusterRequest = map({});
 
-/** What the metadata says of one broker. */
+/** The metadata of one broker. */
 export const brokerDescription = tuple({
   nodeId: int32,
   /** Where clients reach it. */
@@ -28,12 +28,12 @@ export const describeClusterResponse = map({
   clusterId: text(249),
   controllerId: int32,
   brokers: array(brokerDescription),
-  /** Of the node that answers. */
+  /** The id of the responding node. */
   nodeId: int32,
   softwareVersion: text(249),
   topicCount: count,
   partitionCount: count,
-  /** What is wrong with the cluster and what to do, for people; the worst first. */
+  /** The cluster's problems and their remedies, as text, worst first. */
   problems: optional(
     array(map({ severity: oneOf("error", "warning", "notice"), message: text() })),
     [],
@@ -42,7 +42,7 @@ export const describeClusterResponse = map({
   voters: optional(array(tuple({ nodeId: int32, url: nullable(text(2048)) })), []),
   /** Where the metadata log ends on the node that answers, committed or not; -1: it does not say. */
   metadataEndOffset: optional(safeInteger, -1),
-  /** Of the last record before that. */
+  /** The epoch of the last record before that. */
   metadataEpoch: optional(int32, -1),
 });
 
@@ -51,7 +51,7 @@ export const describeQuorumRequest = map({});
 export const describeQuorumResponse = map({
   /** -1: none is known. */
   controllerId: int32,
-  /** Of the newest election; grows with each. */
+  /** The Raft term, which grows with each election. */
   term: int32,
   /** `metadata.version`: which kinds of records the metadata may have. */
   metadataVersion: count,

@@ -66,8 +66,8 @@ export const fetchResponse = map({
       leaderId: int32,
       leaderEpoch: int32,
       /**
-       * Set when the follower's log diverges: truncate to it and ask again (KIP-595). Of the metadata: the snapshot to
-       * fetch first, since the log begins later.
+       * Set when the follower's log diverges: truncate to it and ask again (KIP-595). For the
+       * metadata log: the snapshot to fetch first, because the log begins later.
        */
       divergingEpoch: optional(int32, -1),
       divergingEndOffset: optional(safeInteger, -1),
@@ -128,7 +128,7 @@ export const listOffsetsResponse = map({
       topicId,
       partition: count,
       errorCode: errorNumber,
-      /** Of the record found; -1 when none. */
+      /** The timestamp of the record found; -1 for none. */
       timestamp: safeInteger,
       /** -1 when no record is that young. */
       offset: safeInteger,

@@ -30,7 +30,7 @@ export const brokerEntry = tuple({
 /** `[topicId, partition]` */
 export const topicIdPartition = tuple({ topicId, partition: count });
 
-/** What most admin requests answer per topic. */
+/** The result per topic of most admin requests. */
 export const topicResult = map({
   name: nullable(topicName),
   topicId: nullable(topicId),

@@ -26,7 +26,7 @@ import {
   topicPartitions,
 } from "./groups.js";
 
-/** What was committed for a partition. */
+/** The committed offset of a partition. */
 export const offsetRecordKey = tuple({
   type: integer(1, 1),
   groupId,
@@ -34,7 +34,7 @@ export const offsetRecordKey = tuple({
   partition: count,
 });
 export const offsetRecord = tuple({
-  /** Of the next record to process. It was committed at the record's timestamp. */
+  /** The offset of the next record to process. It was committed at the record's timestamp. */
   offset: integer(0),
   leaderEpoch: int32,
   metadata: optional(nullable(text()), null),
@@ -49,7 +49,7 @@ export const pendingRecordKey = tuple({
   producerId: integer(0),
 });
 export const pendingRecord = map({
-  /** Of the transaction. */
+  /** The transaction's epoch. */
   epoch: integer(0, 32_767),
   offsets: array(
     tuple({
@@ -73,9 +73,9 @@ export const classicMemberEntry = tuple({
   instanceId: nullable(clientText),
   sessionTimeoutMs: timeout,
   rebalanceTimeoutMs: timeout,
-  /** What it told the leader, for the group's protocol. */
+  /** The member's subscription, in the group's protocol. */
   metadata: clientBytes,
-  /** What the leader assigned to it. */
+  /** The assignment from the group's leader. */
   assignment: clientBytes,
 });
 
@@ -84,9 +84,9 @@ export const groupRecordKey = tuple({ type: integer(3, 3), groupId });
 export const groupRecord = map({
   /** "consumer": its members speak this protocol; "classic": they speak Kafka's JoinGroup. */
   type: text(64),
-  /** Of a classic group: its generation. */
+  /** For a classic group, its generation. */
   epoch: groupEpoch,
-  /** Of a classic group, written when its members have their partitions. */
+  /** The state of a classic group, written when its members have their partitions. */
   classic: optional(
     nullable(
       map({
@@ -118,15 +118,15 @@ export const memberRecord = map({
   readonly regex?: Infer<typeof memberRegex> | undefined;
 }>;
 
-/** What a member shall have. */
+/** A member's target assignment. */
 export const targetRecordKey = tuple({ type: integer(7, 7), groupId, memberId });
 export const targetRecord = map({ partitions: array(topicPartitions) });
 
-/** What a member has. */
+/** A member's current assignment. */
 export const currentRecordKey = tuple({ type: integer(8, 8), groupId, memberId });
 export const currentRecord = map({
   memberEpoch: groupEpoch,
   partitions: array(ownedPartitions),
-  /** What it was told to give up, and still has. */
+  /** The partitions that it must release and still owns. */
   releasing: optional(array(ownedPartitions), []),
 });

@@ -29,7 +29,7 @@ export const topicPartitions = tuple({ topicId, partitions: array(count) });
 /** `[topicId, epoch, partitions]`; `epoch`: since which the member has them. Each commit repeats it. */
 export const ownedPartitions = tuple({ topicId, epoch: groupEpoch, partitions: array(count) });
 
-/** What a member asks for. */
+/** A member's subscription and settings. */
 export const memberSettings = map({
   /** Read these, as soon as they exist, and those that match `pattern`. */
   topics: array(topicName, 10_000),
@@ -65,14 +65,14 @@ export const findCoordinatorResponse = map({
 export const consumerGroupHeartbeatRequest = map({
   groupId,
   memberId,
-  /** 0 to join, then that of the last answer. */
+  /** 0 to join, then that of the last response. */
   memberEpoch: groupEpoch,
   /**
-   * All that the member has at this moment, including what it is still giving up. What it was told to give up and
-   * leaves out here goes to others.
+   * All that the member has at this moment, including what it is still giving up. A partition that
+   * it was told to release and omits here goes to another member.
    */
   partitions: array(topicPartitions),
-  /** How long the answer may wait for news; 0: not at all. */
+  /** How long the response may wait for news; 0: not at all. */
   maxWaitMs: milliseconds,
   /** Needed to join; later null: as before. */
   settings: optional(nullable(memberSettings), null),
@@ -114,8 +114,8 @@ export const leaveGroupResponse = map({
 });
 
 /**
- * What a consumer knows of a partition beyond its committed offset. It travels and is stored as a byte string that
- * holds this as one CBOR item; the broker does not read it.
+ * A consumer's progress in a partition beyond its committed offset. It travels and is stored as a
+ * byte string that holds this as one CBOR item; the broker does not read it.
  */
 export const offsetProgress = map({
   /**
@@ -142,13 +142,13 @@ export const offsetCommitRequest = map({
       partition: count,
       /** Since which the member has the partition; -1 without a member. */
       epoch: integer(-1, 0x7fffffff),
-      /** Of the next record to process. */
+      /** The offset of the next record to process. */
       offset: integer(0),
-      /** Of the last record processed; -1: unknown (KIP-320). */
+      /** The leader epoch of the last processed record; -1 if unknown (KIP-320). */
       leaderEpoch: optional(int32, -1),
       /** The user's own, at most `offset.metadata.max.bytes`. */
       metadata: optional(nullable(text()), null),
-      /** What the member knows beyond the offset: one `offset-progress` as CBOR; null: nothing. */
+      /** The member's progress beyond the offset: one `offset-progress` as CBOR; null for none. */
       progress: offsetProgressBytes,
     }),
   ),
@@ -163,7 +163,7 @@ export const offsetFetchRequest = map({
   /** null: every partition with a committed offset. */
   partitions: nullable(array(topicIdPartition)),
   /**
-   * For a member that goes on there: the answer has `progress`, too. An offset that a transaction of a client of Kafka is about to
+   * For a member that goes on there: the response has `progress`, too. An offset that a transaction of a client of Kafka is about to
    * commit is refused with `UNSTABLE_OFFSET_COMMIT`.
    */
   withProgress: optional(boolean, false),
@@ -175,7 +175,7 @@ export const offsetFetchResponse = map({
       topicId,
       partition: count,
       errorCode: errorNumber,
-      /** Of the next record to process; -1: none committed. */
+      /** The offset of the next record to process; -1 if none is committed. */
       offset: safeInteger,
       leaderEpoch: int32,
       metadata: nullable(text()),
@@ -218,9 +218,9 @@ export const groupMemberDescription = map({
   isConnected: boolean,
   memberEpoch: groupEpoch,
   settings: memberSettings,
-  /** What it has, including what it is giving up. */
+  /** The member's current partitions, including those that it is releasing. */
   partitions: array(topicPartitions),
-  /** What it shall have. */
+  /** The member's target assignment. */
   target: array(topicPartitions),
 });
 

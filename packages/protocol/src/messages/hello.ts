@@ -13,13 +13,16 @@ export const helloRequest = map({
   clusterId: optional(nullable(text(249)), null),
 });
 
-/** What a connection may have outstanding; a client that keeps within never sees a stopped socket. */
+/**
+ * A connection's flow-control limits; the broker keeps reading from a client that stays within
+ * them.
+ */
 export const connectionLimits = map({
-  /** Largest message in bytes that the broker takes; its answers may be larger. */
+  /** Largest message in bytes that the broker takes; its responses may be larger. */
   maxFrameBytes: count,
-  /** Requests without an answer. */
+  /** Requests without a response. */
   maxInFlightRequests: count,
-  /** Bytes of requests without an answer. */
+  /** Bytes of requests without a response. */
   maxInFlightBytes: count,
   /** A connection on which no request came for this long is closed; connecting again is all it takes. */
   idleTimeoutMs: milliseconds,

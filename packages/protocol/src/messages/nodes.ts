@@ -1,4 +1,4 @@
-// What the nodes of a cluster ask each other, and how they prove that they belong to it.
+// The requests between the nodes of a cluster, and their authentication.
 
 import { NODE_FRAME_BYTES_MAX } from "../limits.js";
 import {
@@ -24,7 +24,7 @@ const AUTH_BYTES_MAX = 12 * 1024;
 export const authenticateRequest = map({
   /** One of those that `hello` offered. */
   mechanism: text(64),
-  /** What the mechanism has to say at this step. */
+  /** The mechanism's message for this step. */
   authBytes: bytes(AUTH_BYTES_MAX),
 });
 
@@ -39,7 +39,7 @@ export const authenticateResponse = map({
 });
 
 export const envelopeRequest = map({
-  /** What the controller shall do. */
+  /** The name of the controller's command. */
   command: text(64),
   /** The command's own request, as one CBOR item. */
   request: bytes(COMMAND_BYTES_MAX),
@@ -56,12 +56,12 @@ export const fetchSnapshotRequest = map({
   /** Which one: the offset behind its last record, and the epoch of that record. */
   endOffset: safeInteger,
   epoch: int32,
-  /** Of the file's bytes, where to go on. */
+  /** The byte position in the file at which to continue. */
   position: safeInteger,
 });
 
 export const fetchSnapshotResponse = map({
-  /** Of the whole file. */
+  /** The size of the whole file. */
   sizeBytes: safeInteger,
 });
 
@@ -82,7 +82,7 @@ export const brokerHeartbeatResponse = map({
 const voter = tuple({ nodeId: int32, directoryId: uuid });
 
 /**
- * A message of Raft between the nodes that vote on the metadata log. Its answer, if it has one, is a request in the other
+ * A message of Raft between the nodes that vote on the metadata log. Its response, if it has one, is a request in the other
  * direction. Which fields a kind has is in the package `raft`; those that it lacks are left out.
  */
 export const raftRequest = map({
@@ -96,7 +96,7 @@ export const raftRequest = map({
   isMatching: sparse(boolean, false),
   /** Where the sender's log ends, or equals the other one. */
   endOffset: sparse(safeInteger, 0),
-  /** Of the last record before `endOffset`; -1: there is none. */
+  /** The epoch of the last record before `endOffset`; -1 if there is none. */
   epoch: sparse(int32, -1),
   /** Behind the body are record batches from here on, if `toOffset` is higher. */
   fromOffset: sparse(safeInteger, 0),

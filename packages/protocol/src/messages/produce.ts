@@ -31,7 +31,7 @@ export const initProducerIdRequest = map({
   producerEpoch: optional(int32, -1),
   /** Above 0 the producer writes transactions, each of which is rolled back when it is open for longer. */
   transactionTimeoutMs: optional(milliseconds, 0),
-  /** Whose offsets the transactions commit; null: none. */
+  /** The group whose offsets the transactions commit; null for none. */
   groupId: sparse(nullable(groupId), null),
 });
 
@@ -58,7 +58,7 @@ export const produceResponse = map({
       logAppendTime: safeInteger,
       /** First offset that is still there; -1 with an error. */
       logStartOffset: safeInteger,
-      /** On how many replicas the batch is, as far as this answer waited. */
+      /** On how many replicas the batch is, as far as this response waited. */
       replicas: count,
       /** Whether each of them had it fsynced. */
       fsynced: boolean,

@@ -26,7 +26,7 @@ export const quotaKeys = [
 const quotaKey = oneOf(...quotaKeys);
 export type QuotaKey = Infer<typeof quotaKey>;
 
-/** Whom a quota is for. "*": each that has none of its own. */
+/** The entity of a quota. "*" is the default for all without their own. */
 const entity = {
   /** null matches any user. */
   user: nullable(text(200)),

@@ -16,7 +16,7 @@ import {
   tuple,
 } from "./fields.js";
 
-/** Of one topic that a request names one by one. */
+/** The maximum number of partitions of one topic that a request may list. */
 const TOPIC_PARTITIONS_MAX = 10_000;
 
 export const electLeadersRequest = map({
@@ -69,7 +69,7 @@ export const alterPartitionReassignmentsRequest = map({
 });
 
 export const alterPartitionReassignmentsResponse = map({
-  /** `partition` is -1 where the answer is about the whole topic. */
+  /** `partition` is -1 where the response is about the whole topic. */
   partitions: array(
     tuple({ name: topicName, partition: int32, errorCode: errorNumber, errorMessage }),
   ),

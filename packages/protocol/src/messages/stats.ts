@@ -1,5 +1,5 @@
-// What people ask about a running node: how much goes through it now and went through it before, by topic and by client.
-// Each node answers for itself.
+// The statistics of a running node: current and past traffic, by topic and by client. Each node
+// answers for itself.
 
 import { array, boolean, map, nullable, optional, text, tuple, uuid } from "../schema.js";
 import { count, int32, safeInteger } from "./fields.js";
@@ -40,7 +40,10 @@ export const groupStats = tuple({
   topics: array(text(249)),
 });
 
-/** What this node has of a topic: sums over the partitions that it leads, counts since its start. */
+/**
+ * This node's statistics of a topic: sums over the partitions that it leads, and counts since its
+ * start.
+ */
 export const topicStats = tuple({
   name: text(249),
   topicId: uuid,

@@ -11,7 +11,7 @@ const YEAR_MS = 366 * 86_400_000;
 
 const RIGHTS_MAX = 100;
 
-/** As an access rule that allows it. */
+/** As an ACL that allows it. */
 export const tokenRight = map({
   /**
    * "writeKeys": to write to a topic, but only records whose key begins with `keyPrefix`. It is an operation of its own so that
@@ -22,7 +22,7 @@ export const tokenRight = map({
   /** "prefixed": all whose name begins with `name`. */
   patternType: oneOf("literal", "prefixed"),
   name: text(249),
-  /** Of "writeKeys" alone. */
+  /** Only for the operation "writeKeys". */
   keyPrefix: sparse(nullable(text(249)), null),
 });
 type WireRight = Infer<typeof tokenRight>;

@@ -8,7 +8,10 @@ import { topicPartitions } from "./groups.js";
 /** A producer that writes transactions, one after the other. */
 export const transactionRecordKey = tuple({ type: integer(100, 100), producerId: integer(0) });
 export const transactionRecord = map({
-  /** Of the transaction that is open, or else of the next one. It grows by one with each transaction that ends. */
+  /**
+   * The epoch of the open transaction, or else of the next one. It grows by one with each
+   * transaction that ends.
+   */
   epoch: integer(0, 32_767),
   /** "idle", "open", "committing" or "aborting": the last two while partitions have to hear how the transaction ended. */
   state: text(64),
@@ -24,7 +27,10 @@ export const transactionRecord = map({
   owner: text(),
   /** The name that the user gave the producer's client; null: none. */
   clientId: sparse(nullable(text(249)), null),
-  /** Of a client of Kafka: who comes next under this name takes over. null: none. */
+  /**
+   * The `transactional.id` of a Kafka client, which a later client with that id takes over; null
+   * for none.
+   */
   transactionalId: sparse(nullable(text()), null),
   /** Its client has one epoch for all its transactions, and says which partitions it writes to before it does (`EndTxn` up to version 4). */
   keepsEpoch: sparse(boolean, false),

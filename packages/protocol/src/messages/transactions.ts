@@ -9,7 +9,7 @@ const producerEpoch = integer(0, 32_767);
 
 export const endTxnRequest = map({
   producerId: integer(0),
-  /** Of this transaction. */
+  /** The epoch of this transaction. */
   producerEpoch,
   /** False: its records count as never written. */
   committed: boolean,
@@ -20,7 +20,7 @@ export const endTxnRequest = map({
   offsets: sparse(nullable(offsetCommitRequest), null),
 });
 export const endTxnResponse = map({
-  /** Of the producer's next transaction; -1: it needs a new id. */
+  /** The epoch of the producer's next transaction; -1 if it needs a new id. */
   producerEpoch: integer(-1, 32_767),
 });
 
@@ -43,7 +43,7 @@ export const listTransactionsResponse = map({
       owner: text(),
       /** The name that the user gave the client; null: none. */
       clientId: nullable(text(249)),
-      /** Of a client of Kafka; else null. */
+      /** The `transactional.id` of a Kafka client; otherwise null. */
       transactionalId: nullable(text()),
       partitions: array(topicPartitions),
     }),

@@ -20,10 +20,10 @@ const SHA_512_BYTES = 64;
 const USERS_MAX = 100;
 const name = text(249);
 
-/** What a password or a token is checked by. It gives neither away. */
+/** The verifier of a password or a token. It gives neither away. */
 export const verifier = map({
   salt: bytes(64),
-  /** Of PBKDF2. */
+  /** The iteration count of PBKDF2. */
   iterations: integer(4096, 1_000_000),
   storedKey: bytes(KEY_BYTES),
   serverKey: bytes(KEY_BYTES),

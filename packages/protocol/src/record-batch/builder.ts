@@ -1,9 +1,9 @@
-// Encodes records once, straight into the bytes of the batch they will travel in. What is known only when the
-// batch leaves (producer id, sequence, CRC) is written into the header by `build`.
+// Encodes records once, straight into the bytes of the batch they will travel in. `build` writes
+// the header fields that are known only when the batch is sent: producer id, sequence and CRC.
 //
 // Record := length varint, attributes int8 (0), timestampDelta varlong, offsetDelta varint,
-//           keyLength varint (-1 null), key, valueLength varint (-1 null), value,
-//           headerCount varint, (keyLength varint, key, valueLength varint (-1 null), value)*
+// keyLength varint (-1 null), key, valueLength varint (-1 null), value, headerCount varint,
+// (keyLength varint, key, valueLength varint (-1 null), value)*
 
 import type { CompressionCodec, Compute } from "@millrace/runtime";
 import { writeInt32 } from "../big-endian.js";

@@ -1,6 +1,6 @@
-// What the log cleaner makes of a batch: the same batch with fewer records, or with none. Base offset, last offset delta,
-// epochs, codec, producer and sequence stay; record count, largest timestamp and CRC follow from what is left. Which
-// records stay is the cleaner's decision.
+// The log cleaner's output for a batch: the same batch with fewer records, or with none. Base
+// offset, last offset delta, epochs, codec, producer and sequence stay; record count, largest
+// timestamp and CRC follow from what is left. Which records stay is the cleaner's decision.
 
 import type { Compute } from "@millrace/runtime";
 import { readInt16, writeInt16, writeInt32, writeInt64 } from "../big-endian.js";
@@ -64,7 +64,7 @@ export interface CompactedRecords {
   /** As it goes into the batch: compressed by the batch's codec. */
   readonly payload: Uint8Array;
   readonly recordCount: number;
-  /** Of the records that are left. */
+  /** The largest timestamp of the remaining records. */
   readonly maxTimestamp: TimestampMs;
   /** Written into the header when given; `payload` counts from it then (`rebaseTimestamps`). */
   readonly deleteHorizonMs?: TimestampMs | undefined;

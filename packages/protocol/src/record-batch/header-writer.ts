@@ -32,7 +32,7 @@ import {
   TRANSACTIONAL_BIT,
 } from "./layout.js";
 
-/** What the one who builds a batch decides. */
+/** The header fields that the batch's builder chooses. */
 export interface BuildOptions {
   readonly producerId?: ProducerId;
   readonly producerEpoch?: ProducerEpoch;
@@ -45,7 +45,7 @@ export interface BuildOptions {
   readonly leaderEpoch?: LeaderEpoch;
 }
 
-/** What follows from the records. */
+/** The header fields that follow from the records. */
 export interface RecordsSummary {
   readonly codec: CompressionCodec;
   /** Offset deltas are 0 to `recordCount - 1`. */

@@ -32,7 +32,7 @@ export type TimestampType = "CreateTime" | "LogAppendTime";
 
 export interface BatchHeader {
   readonly baseOffset: Offset;
-  /** Of the whole batch, base offset and length field included. */
+  /** The size of the whole batch, including base offset and length field. */
   readonly sizeBytes: number;
   readonly leaderEpoch: LeaderEpoch;
   readonly magic: number;

@@ -40,7 +40,7 @@ export function isBatchCrcValid(bytes: Uint8Array, position: number, compute: Ch
   return computeBatchCrc(bytes, position, compute) === readUint32(bytes, position + CRC_AT);
 }
 
-/** What a leader writes into an accepted batch. The CRC stays valid. */
+/** Writes the leader's fields into an accepted batch. The CRC stays valid. */
 export function patchBatchPosition(
   bytes: Uint8Array,
   position: number,

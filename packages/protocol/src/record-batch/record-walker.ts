@@ -13,7 +13,9 @@ const RECORD_BYTES_MIN = 6;
 export class RecordWalker {
   /** The payload. */
   readonly bytes: Uint8Array;
-  /** Of the current record: its first byte (of the length) and the one behind its last. */
+  /**
+   * The bounds of the current record: its first byte (of the length) and the one after its last.
+   */
   start = 0;
   end = 0;
   /** Behind the timestamp delta: the offset delta begins here. */

@@ -1,4 +1,4 @@
-// What goes into a batch and what comes out of one.
+// The records that go into a batch and come out of one.
 
 import type { Offset, TimestampMs } from "../ids.js";
 

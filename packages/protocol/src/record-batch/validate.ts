@@ -1,9 +1,10 @@
-// What a broker checks before it appends a batch that a client produced: the header, the CRC, and for
-// uncompressed batches one walk over the records' lengths and deltas, so that a lying count cannot poison a
-// partition. No key or value is looked at, except for null keys where the topic is compacted.
+// The broker's validation of a produced batch: the header, the CRC, and one walk over the records'
+// lengths and deltas, so that a wrong count cannot poison a partition. No key or value is looked
+// at, except for null keys where the topic is compacted.
 //
-// `CORRUPT_MESSAGE` means that the bytes are not those whose CRC the sender wrote: they may have been damaged on the
-// way. Once the CRC is right, whatever is wrong was sent so, and gets another code.
+// `CORRUPT_MESSAGE` means that the bytes are not those whose CRC the sender wrote: they may have
+// been damaged on the way. Once the CRC is right, whatever is wrong was sent so, and gets another
+// code.
 
 import type { Compute } from "@millrace/runtime";
 import { readInt16 } from "../big-endian.js";

@@ -1,5 +1,5 @@
 // A socket that is dialed for a WebSocket and read without Node's streams, into one buffer for all, from which messages
-// are copied into memory of their own. The server's answer to the upgrade goes to node:http, and everything that is no
+// are copied into memory of their own. The server's response to the upgrade goes to node:http, and everything that is no
 // plain message to ws: both get it as `data`, as from any socket.
 
 import { connect, type Socket } from "node:net";
@@ -20,7 +20,7 @@ export class DialedSocket {
   readonly #splitter: FrameSplitter;
   readonly #headEnd = new HeadEnd();
   #onMessage: ((message: Uint8Array) => void) | undefined;
-  /** node:http was given the answer exactly to its end, so that what comes now begins a frame. */
+  /** node:http was given the response exactly to its end, so that what comes now begins a frame. */
   #isAtFrame = false;
 
   constructor({ host, port, maxFrameBytes, scratch }: DialedSocketOptions) {
@@ -46,7 +46,7 @@ export class DialedSocket {
     this.socket.once("close", () => this.#splitter.drop());
   }
 
-  /** From now on the socket carries frames. Called while it emits the end of the server's answer. */
+  /** From now on the socket carries frames. Called while it emits the end of the server's response. */
   start(onMessage: (message: Uint8Array) => void): void {
     this.#onMessage = onMessage;
   }

@@ -22,7 +22,7 @@ const BINDING_PREFIX = ".locking-";
 const LOCK_PREFIX = ".lock-";
 /** What the holder says to everyone who connects. */
 const HELD = "held";
-/** How long a contender may leave a probe without an answer (a stopped process) before it counts as holder. */
+/** How long a contender may leave a probe without a response (a stopped process) before it counts as holder. */
 const ANSWER_TIMEOUT_MS = 2_000;
 
 const locked = (path: string): FileError =>

@@ -1,5 +1,5 @@
-// What becomes of an append: decided at once and in memory, so that offsets and sequence numbers follow the order in
-// which appends arrive. All checks come before the first change. Writes nothing.
+// Decides an append synchronously and in memory, so that offsets and sequence numbers follow the
+// order of arrival. All checks come before the first change. Writes nothing.
 
 import {
   type BatchHeader,
@@ -109,7 +109,7 @@ function batchProblem(
   return undefined;
 }
 
-/** The answer to a retry, a refusal, or undefined when all batches are new and in order. */
+/** The response to a retry, a refusal, or undefined when all batches are new and in order. */
 function checkSequences(log: LogState, headers: readonly BatchHeader[]): AppendOutcome | undefined {
   const { producers } = log;
   const [only] = headers;
@@ -121,7 +121,7 @@ function checkSequences(log: LogState, headers: readonly BatchHeader[]): AppendO
   for (const header of headers) {
     outcome = sequenceProblem(log, header);
     if (outcome !== undefined) {
-      // Which of them are known already, and which are not, could not be said in one answer.
+      // Which of them are known already, and which are not, could not be said in one response.
       outcome = outcome.ok
         ? refused("INVALID_RECORD", "a retry must come by itself, one batch at a time")
         : outcome;
@@ -139,7 +139,7 @@ function checkSequences(log: LogState, headers: readonly BatchHeader[]): AppendO
   return outcome;
 }
 
-/** Of a batch that would come next. */
+/** Returns the sequence problem of a batch that would be appended next. */
 function sequenceProblem(log: LogState, header: BatchHeader): AppendOutcome | undefined {
   const verdict = log.producers.check(header);
   switch (verdict.kind) {

@@ -100,8 +100,8 @@ export function fitsJournal(log: LogState): boolean {
 const isFlushNew = ({ config, storedFlush }: LogState): boolean => storedFlush !== config.flush;
 
 /**
- * What was written before with the other `flush` is synced, and lies before the stored recovery point if that is where a start
- * looks at `flush`.
+ * Records that were written under the previous `flush` are synced, and lie before the stored
+ * recovery point if a start reads `flush` there.
  */
 async function storeFlush(log: LogState): Promise<void> {
   const { directory, marks, runtime, services } = log;
@@ -197,8 +197,8 @@ export async function syncInBackground(log: LogState): Promise<void> {
 }
 
 /**
- * Seals the active segment and begins a new one. What is written is synced first and the new file's name after, so
- * every segment but the last is known to be whole.
+ * Seals the active segment and begins a new one. The written bytes are synced first and the new
+ * file's name afterwards, so every segment but the last is known to be whole.
  */
 export async function roll(log: LogState): Promise<void> {
   const { fileSystem } = log.runtime;

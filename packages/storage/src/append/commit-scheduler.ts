@@ -53,7 +53,7 @@ export class CommitScheduler {
   readonly #inFile = new Set<CommitTarget>();
   readonly #inJournal = new Set<CommitTarget>();
   #isWoken = false;
-  /** Whose round began last. */
+  /** The log whose commit began last. */
   #last: CommitTarget | undefined;
 
   constructor(options: CommitSchedulerOptions) {

@@ -1,6 +1,6 @@
 // Where a follower's log must end before it may take batches from a leader: the end of what both hold (KIP-101, KIP-279).
 // Decided by leader epochs alone, never by a high watermark. A follower asks where its latest epoch ends in the leader's
-// log (`LeaderEpochs.endOffsetFor` there), truncates as told here, and asks again until the answer is final. Pure.
+// log (`LeaderEpochs.endOffsetFor` there), truncates as told here, and asks again until the response is final. Pure.
 
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
 
@@ -16,7 +16,7 @@ export interface TruncatedLog {
   readonly endOffset: number;
 }
 
-/** @param leaderEnd the leader's answer about the follower's latest epoch */
+/** @param leaderEnd the leader's response about the follower's latest epoch */
 export function planEpochTruncation(follower: TruncatedLog, leaderEnd: EpochEnd): EpochTruncation {
   const { epochs, endOffset } = follower;
   const latest = epochs.entries.at(-1);

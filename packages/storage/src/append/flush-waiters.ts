@@ -1,5 +1,5 @@
-// Who waits for which offset to be flushed. Completed from the front, since the mark only moves forward; refused
-// from the back, since what is taken back is the newest.
+// The waiters for flushed offsets. Completed from the front, since the mark only moves forward;
+// refused from the back, since what is taken back is the newest.
 
 /** Hears once what became of an offset, in the step in which it is known; must not throw. */
 export interface FlushWaiter {

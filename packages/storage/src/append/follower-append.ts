@@ -1,6 +1,6 @@
-// What becomes of batches that a follower fetched from its leader. Offsets, epochs and timestamps are the leader's and
-// stay as they are; what a CRC leaves out is checked here, so that no answer of a confused leader makes a hole in the
-// log. All checks come before the first change. Writes nothing.
+// Appends the batches that a follower fetched from its leader. Offsets, epochs and timestamps are
+// the leader's and stay as they are; what a CRC leaves out is checked here, so that no response of a
+// confused leader makes a hole in the log. All checks come before the first change. Writes nothing.
 
 import { type BatchHeader, isBatchCrcValid } from "@millrace/protocol";
 import type { AppendOutcome, AppendRefused, FollowerAppendOptions } from "../log-types.js";

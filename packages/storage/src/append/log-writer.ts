@@ -1,5 +1,6 @@
-// The writing side of a log: its turn in the group commit, who waits for which offset, closing; and the chain that lets
-// only one operation at a time change files. What a round does to the files is in commit-round.ts.
+// The writing side of a log: its turn in the group commit, who waits for which offset, closing; and
+// the chain that lets only one operation at a time change files. commit-round.ts has the file
+// operations of a group commit.
 
 import { MillraceError } from "@millrace/protocol";
 import { isFileError } from "../files/files.js";
@@ -195,7 +196,10 @@ export class LogWriter implements CommitTarget {
     await this.closeFiles();
   }
 
-  /** What a quick start needs; without it (a full disk) the next start does more, and nothing is lost. */
+  /**
+   * Stores the hints for a quick start. Without them (a full disk) the next start does more work,
+   * and nothing is lost.
+   */
   async #storeFinalHints(): Promise<void> {
     try {
       await this.#parts.epochs.store();
@@ -260,7 +264,7 @@ export class LogWriter implements CommitTarget {
         }
         return;
       }
-      // What an earlier round wrote was synced meanwhile: those who wait for it hear so below.
+      // An earlier commit's bytes were synced meanwhile; their waiters are notified below.
       if (error.error === "STORAGE_FULL") {
         parts.services.reserve.refused();
       }

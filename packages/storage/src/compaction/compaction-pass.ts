@@ -29,7 +29,7 @@ import { RECORDS_PER_LOOK, readablePayload } from "./readable-payload.js";
 import { RecordRetention } from "./record-retention.js";
 import { TransactionRetention } from "./transaction-retention.js";
 
-/** What a pass works on. */
+/** The log that a cleaning pass works on. */
 export interface CompactedLog {
   readonly parts: LogState;
   readonly writer: Pick<LogWriter, "exclusively" | "orFail" | "notify">;
@@ -56,7 +56,7 @@ export interface PassOutcome {
   readonly batchesUnreadable: number;
   readonly bytesBefore: number;
   readonly bytesAfter: number;
-  /** Of tombstones that were kept: the earliest time at which one may go. */
+  /** The earliest time at which one of the kept tombstones may be removed. */
   readonly nextHorizonMs: number | undefined;
 }
 
@@ -358,7 +358,7 @@ export class CompactionPass {
       );
     } catch (error) {
       if (error instanceof SegmentDamage) {
-        // What a truncation does to the file under a reader looks like damage.
+        // A truncation under a reader looks like corruption.
         this.#assertCurrent([segment]);
       }
       if (isMillraceError(error) && error.code === "CORRUPT_MESSAGE") {

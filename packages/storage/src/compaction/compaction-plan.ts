@@ -1,5 +1,6 @@
-// What a cleaning pass over a log would cover, whether it is due, and which segments become one. Pure: sizes, offsets
-// and times in, a plan out. The rules are Kafka's (LogCleanerManager, Cleaner.groupSegmentsBySize).
+// Plans a cleaning pass: its range, whether it is due, and which segments are merged. Pure: sizes,
+// offsets and times in, a plan out. The rules are Kafka's (LogCleanerManager,
+// Cleaner.groupSegmentsBySize).
 
 export interface SealedSegment {
   readonly baseOffset: number;
@@ -8,7 +9,7 @@ export interface SealedSegment {
   readonly sizeBytes: number;
   /** The largest record timestamp, or when there is none the time of the last write. */
   readonly newestMs: number;
-  /** Of the first batch; -1: none. */
+  /** The timestamp of the first batch; -1 for none. */
   readonly firstMs: number;
 }
 

@@ -36,7 +36,7 @@ export class CompactionSource {
   readonly #sequence: BatchSequence;
   readonly #sizeBytes: number;
   #window: Uint8Array = new Uint8Array(0);
-  /** Of the window in the file. */
+  /** The window's position in the file. */
   #windowAt = 0;
   #position = 0;
 

@@ -27,8 +27,8 @@ const SWAP_FILE_SUFFIX = LOG_SUFFIX + SWAP_SUFFIX;
 const CLEANED_FILE_SUFFIX = LOG_SUFFIX + CLEANED_SUFFIX;
 
 /**
- * Puts `cleaned` in the place of `replaced`, segments of the log one after the other. Runs while nothing else changes
- * the log's files. What is thrown once the swap is a fact is final.
+ * Puts `cleaned` in the place of `replaced`, segments of the log one after the other. Runs while
+ * nothing else changes the log's files. An error after the swap has taken effect is final.
  */
 export async function swapSegments(
   log: LogState,

@@ -1,5 +1,6 @@
-// What a cleaning pass reads of a batch. Brokers look into every compressed batch of a compacted topic, but not into all
-// that came before the topic was compacted: a client may have sent some that no reader can read.
+// The part of a batch that a cleaning pass reads. Brokers look into every compressed batch of a
+// compacted topic, but not into all that came before the topic was compacted: a client may have
+// sent some that no reader can read.
 
 import { isMillraceError, RecordWalker, readBatch } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";

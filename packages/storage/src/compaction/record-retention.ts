@@ -19,7 +19,7 @@ export class RecordRetention {
   #keptBytes = 0;
   recordCount = 0;
   droppedCount = 0;
-  /** Of the kept records; -1: none has one. */
+  /** The largest timestamp of the kept records; -1 if none has one. */
   maxTimestamp = -1;
   hasTombstone = false;
 

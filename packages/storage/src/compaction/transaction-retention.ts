@@ -1,5 +1,5 @@
-// What a cleaning pass does with transactions: what was rolled back goes, and markers in time. It goes over the whole log from its start, so it knows which
-// transactions still have records.
+// Compaction of transactions: aborted records are removed, and markers after a delay. It goes over
+// the whole log from its start, so it knows which transactions still have records.
 
 import {
   type BatchHeader,
@@ -37,9 +37,9 @@ export class TransactionRetention {
   }
 
   /**
-   * The marker as it stays, or undefined when it goes: `delete.retention.ms` after the last record of its transaction, since
-   * followers that have the record must get the marker, too. What a producer wrote last stays for its epoch, which keeps out
-   * what is late.
+   * The marker as it stays, or undefined when it goes: `delete.retention.ms` after the last record
+   * of its transaction, since followers that have the record must get the marker, too. A producer's
+   * last marker stays for its epoch, which fences late batches.
    */
   cleanMarker({ bytes, header }: SourceBatch): Uint8Array | undefined {
     const { config, producers, runtime } = this.#log;

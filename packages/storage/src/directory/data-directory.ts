@@ -1,5 +1,5 @@
-// What a data directory holds beside its logs: who it belongs to, the lock, the two offset checkpoints and the mark
-// of a clean shutdown. Knows nothing about logs.
+// The content of a data directory besides its logs: its identity, the lock, the two offset
+// checkpoints and the clean-shutdown marker. Knows nothing about logs.
 
 import { MillraceError } from "@millrace/protocol";
 import { type DirectoryLock, randomUuid } from "@millrace/runtime";
@@ -38,8 +38,9 @@ export interface FormatRange {
 }
 
 /**
- * What this Millrace reads. A new directory begins with the oldest version, and a start keeps the version that it finds:
- * so the release before this one can take the directory back.
+ * The format versions that this release reads. A new directory begins with the oldest version, and
+ * a start keeps the version that it finds: so the release before this one can take the directory
+ * back.
  */
 const FORMATS: FormatRange = { oldest: 1, newest: 1 };
 
@@ -56,7 +57,7 @@ export interface DirectoryIdentity {
   readonly isController: boolean;
 }
 
-/** What a new directory is told about the node that it belongs to. */
+/** The identity of the node that a new directory belongs to. */
 export type NewIdentity = Omit<DirectoryIdentity, "directoryId">;
 
 export interface OpenDirectoryOptions {
@@ -66,8 +67,8 @@ export interface OpenDirectoryOptions {
   readonly nodeId?: number | undefined;
   readonly clusterId?: string | undefined;
   /**
-   * Finds out whose a new directory shall be, while it is locked and before anything is written. What it leaves open is as
-   * for a node with a cluster of its own.
+   * Finds out whose a new directory shall be, while it is locked and before anything is written.
+   * Omitted fields get the values of a node with its own cluster.
    */
   readonly identify?: ((directoryId: string) => Promise<Partial<NewIdentity>>) | undefined;
   /** Default: what this Millrace reads. For tests that play another release. */

@@ -35,7 +35,7 @@ export interface CompactionOptions {
   readonly maxBytesPerSecond?: number | undefined;
 }
 
-/** What one pass did. */
+/** The report of one cleaning pass. */
 export interface CompactionReport extends PassOutcome {
   readonly topic: string;
   readonly partition: number;
@@ -97,7 +97,10 @@ export class LogCleaner {
     return this.#running;
   }
 
-  /** Ends a pass under way at its next step, and begins none any more. What was swapped in stays. */
+  /**
+   * Ends a pass under way at its next step, and begins none any more. Segments that were already
+   * swapped in stay.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#running?.catch(() => undefined);

@@ -36,7 +36,10 @@ export class OffsetCheckpointer {
     this.#options = options;
   }
 
-  /** What a start found: a file that says too much must be written again. */
+  /**
+   * Records the offsets that a start found, because a file with too high an offset must be
+   * rewritten.
+   */
   loaded(offsets: StoredOffsets): void {
     const { recoveryPoints, logStartOffsets, cleanerOffsets, committedOffsets } = offsets;
     this.#stored = new Set([...(recoveryPoints?.keys() ?? []), ...(logStartOffsets?.keys() ?? [])]);

@@ -46,7 +46,9 @@ export class Scrubber {
   readonly #totals = { passes: 0, verifiedBytes: 0, damages: 0 };
   /** The last log that the present pass is done with, by its directory's name; they are taken in order. */
   #doneName = "";
-  /** What the present pass has still to verify, the next one last. Undefined between passes. */
+  /**
+   * The logs that the current pass must still verify, the next one last. Undefined between passes.
+   */
   #left: Log[] | undefined;
   #place: ScrubPlace | undefined;
   #bytesSinceStore = 0;
@@ -116,7 +118,7 @@ export class Scrubber {
     return (verifiedBytes * 1_000) / this.#options.storage.scrubBytesPerSecond;
   }
 
-  /** What a new log has sealed by then waits for the next pass. */
+  /** Segments that a new log has sealed by then wait for the next pass. */
   #unverified(): Log[] {
     const named = Array.from(this.#options.logs(), (log) => ({ log, name: nameOf(log) }));
     return named

@@ -11,7 +11,7 @@ import { removeHints } from "./hint-removal.js";
 
 /** Less would not hold the checkpoints of a few thousand partitions. */
 const RESERVE_BYTES_MIN = 64 * 1024;
-/** Of the free space, so that a small disk is left to the records. */
+/** The reserve's maximum share of the free space, so that a small disk is left to the records. */
 const SHARE_OF_FREE_SPACE = 1 / 8;
 const RETRY_INTERVAL_MS = 1_000;
 /** A disk counts as full for this long after a write was refused: smaller writes may succeed in between. */

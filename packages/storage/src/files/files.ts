@@ -36,7 +36,7 @@ export function assertWhole(file: FileHandle, expected: number, written: number)
   }
 }
 
-/** What a look into a file needs. */
+/** The operations needed to read a file. */
 export type ReadableFile = Pick<FileHandle, "read">;
 
 /** Reads exactly `length` bytes; undefined when the file ends before. */
@@ -56,7 +56,10 @@ export interface ReplaceFileOptions {
   readonly content: Uint8Array | string;
 }
 
-/** What a crash left under the name goes. Mostly there is nothing, and that needs no look. */
+/**
+ * A file that a crash left under the name is removed. Mostly there is nothing, and that needs no
+ * look.
+ */
 async function createAnew(fileSystem: FileSystem, path: string): Promise<FileHandle> {
   try {
     return await fileSystem.open(path, "createNew");

@@ -92,12 +92,18 @@ export function parsePartitionDirectory(name: string): PartitionName | undefined
   return { topic, partition };
 }
 
-/** What a partition's directory is renamed to before it is removed. `uniqueId`: a UUID without dashes. */
+/**
+ * Returns the name that a partition's directory gets before it is removed. `uniqueId`: a UUID
+ * without dashes.
+ */
 export function deletedDirectoryName(name: PartitionName, uniqueId: string): string {
   return retiredName(name, `.${uniqueId}${DELETE_SUFFIX}`);
 }
 
-/** What the directory of a partition that the metadata does not know is renamed to. It is never removed. */
+/**
+ * Returns the name for the directory of a partition that the metadata does not know. It is never
+ * removed.
+ */
 export function setAsideDirectoryName(name: PartitionName, uniqueId: string): string {
   return retiredName(name, `.${uniqueId}${SET_ASIDE_SUFFIX}`);
 }

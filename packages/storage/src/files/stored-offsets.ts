@@ -1,6 +1,7 @@
-// What the checkpoint files of a data directory say about its logs: how much of each was on the disk, where it begins, how
-// far it is compacted, how far other replicas had it. They name a log from its creation on, so they also say which logs there must be. The directory of a
-// deleted log stays under another name until they name it no more.
+// The offsets in a data directory's checkpoint files: each log's recovery point, log start, cleaner
+// offset and high watermark. They name a log from its creation on, so they also say which logs
+// there must be. The directory of a deleted log stays under another name until they name it no
+// more.
 
 import type { FileSystem } from "@millrace/runtime";
 import { readTextIfPresent } from "./files.js";

@@ -11,7 +11,7 @@ export type DumpedJournalEntry =
       readonly kind: "extent";
       /** The log's directory. */
       readonly log: string;
-      /** Of the segment. */
+      /** The segment's base offset. */
       readonly baseOffset: number;
       /** In the segment's `.log` file. */
       readonly position: number;

@@ -107,7 +107,7 @@ export async function dumpTimeIndex(
   return Array.from({ length: index.entryCount }, (_, entry) => index.at(entry));
 }
 
-/** What Kafka's `.snapshot` file holds; undefined when it is damaged. */
+/** Returns the content of Kafka's `.snapshot` file; undefined when it is corrupt. */
 export async function dumpKafkaProducerSnapshot(
   fileSystem: FileSystem,
   path: string,
@@ -116,7 +116,7 @@ export async function dumpKafkaProducerSnapshot(
   return decodeKafkaProducerSnapshot(await fileSystem.readFile(path), compute);
 }
 
-/** What a `.producer-state` file holds; undefined when it is damaged. */
+/** Returns the content of a `.producer-state` file; undefined when it is corrupt. */
 export async function dumpProducerSnapshot(
   fileSystem: FileSystem,
   path: string,

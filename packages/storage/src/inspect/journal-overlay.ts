@@ -16,7 +16,7 @@ import {
 
 /** A log whose file lacks bytes that the journal holds. @deprecated With `JournalOverlay`. */
 export interface JournaledTail {
-  /** Of the segment. */
+  /** The segment's base offset. */
   readonly baseOffset: number;
   /** In its file: where the first of these bytes belongs. */
   readonly position: number;
@@ -72,7 +72,10 @@ export class JournalOverlay {
     }
   }
 
-  /** What the next start will write into this log's last segment; undefined: nothing. `name`: its directory. */
+  /**
+   * Returns the bytes that the next start will write into this log's last segment; undefined for
+   * none. `name`: its directory.
+   */
   tail(name: string): JournaledTail | undefined {
     return this.#overlaid.get(name);
   }

@@ -23,7 +23,10 @@ export interface LogAtRest {
   readonly directory: string;
   /** The checkpoints know the log, and its files are gone. */
   readonly isMissing: boolean;
-  /** Of its segments, in order, without those wholly before the log start: a power cut brings some of those back. */
+  /**
+   * The base offsets of its segments, in order, without those wholly before the log start, which a
+   * power cut can bring back.
+   */
   readonly bases: readonly number[];
   /** Everything before it was on the disk once. */
   readonly recoveryPoint: number;
@@ -37,7 +40,7 @@ export interface LogAtRest {
   readonly quarantine: string | undefined;
 }
 
-/** What a data directory says of all its logs. */
+/** A data directory's information about all its logs. */
 export interface DirectoryAtRest extends StoredOffsets {
   /** After a kill, and while a broker runs, the logs' own files may lack some. */
   readonly journaledEpochs: ReadonlyMap<string, readonly EpochEntry[]>;

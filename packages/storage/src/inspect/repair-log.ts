@@ -106,7 +106,10 @@ async function assertKnown(options: RepairOptions): Promise<void> {
   }
 }
 
-/** What a start puts in the place of a log whose files are gone: an empty segment where it ended. */
+/**
+ * Creates what a start puts in place of a log whose files are gone: an empty segment at its former
+ * end.
+ */
 async function beginAgain(options: RepairOptions, recoveryPoint: number): Promise<void> {
   const { fileSystem } = options.runtime;
   const directory = `${options.path}/${partitionName(options)}`;

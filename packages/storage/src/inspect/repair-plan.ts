@@ -1,4 +1,4 @@
-// What a repair of a log gives up, segment by segment. Reads only.
+// Plans the ranges that a repair gives up, segment by segment. Reads only.
 
 import type { DamagedRange } from "../segment/survey.js";
 import {

@@ -19,7 +19,10 @@ const LOOKS_MAX = 10;
 export interface VerifyOptions {
   /** A data directory, or a partition's in it. */
   readonly path: string;
-  /** Called with the number of log bytes read since the last call. What it throws ends the work. */
+  /**
+   * Called with the number of log bytes read since the last call. An error that it throws ends the
+   * work.
+   */
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }
 
@@ -79,7 +82,7 @@ async function isDataDirectory({ fileSystem }: InspectRuntime, path: string): Pr
   }
 }
 
-/** What looks torn or damaged may be whole in the commit journal. */
+/** Bytes that look torn or corrupt may be whole in the commit journal. */
 function afterKill(finding: Finding, journaled: ReadonlyMap<string, number>): Finding {
   const from = journaled.get(finding.path) ?? Infinity;
   return finding.position === undefined || finding.position < from

@@ -58,7 +58,10 @@ export interface LogVerifierOptions {
   /** The partition's. */
   readonly directory: string;
   readonly offsets: DirectoryAtRest;
-  /** Called with the number of bytes read since the last call. What it throws ends the work. */
+  /**
+   * Called with the number of bytes read since the last call. An error that it throws ends the
+   * work.
+   */
   readonly onProgress: (bytes: number) => void;
 }
 

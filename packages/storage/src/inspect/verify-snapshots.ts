@@ -17,7 +17,7 @@ export interface SnapshotProblem {
   readonly problem: string;
 }
 
-/** What is wrong with the snapshots of one partition. */
+/** Returns the problems of one partition's snapshots. */
 export async function verifySnapshots(
   runtime: JournalRuntime,
   directory: string,

@@ -15,13 +15,13 @@
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 
 export const JOURNAL_FILES = ["commit-journal-0", "commit-journal-1"] as const;
-/** What a disk loses at once. */
+/** The unit in which a disk loses data. */
 const SECTOR_BYTES = 512;
 /** With its copy. */
 export const JOURNAL_HEADER_BYTES = 2 * SECTOR_BYTES;
 const HEADER_COPY_BYTES = 24;
 export const JOURNAL_FRAME_HEADER_BYTES = 12;
-/** Of a frame's body, unless it holds one entry only. */
+/** The maximum size of a frame's body, unless it holds a single entry. */
 export const JOURNAL_BODY_BYTES_MAX = 1024 * 1024;
 const ENTRY_HEADER_BYTES = 24;
 const MAGIC = 0x4d52434a;
@@ -43,7 +43,7 @@ export interface JournalExtent {
   readonly kind: "extent" | "epochs";
   /** The log's directory, in the data directory: ASCII, as topic names are. */
   readonly name: string;
-  /** Of the segment whose file it is. */
+  /** The base offset of the segment that the file belongs to. */
   readonly baseOffset: number;
   readonly position: number;
   readonly chunks: readonly Uint8Array[];
@@ -101,7 +101,7 @@ function decodeHeaderCopy(bytes: Uint8Array, compute: Checksum): JournalHeader |
     : undefined;
 }
 
-/** What an entry takes in a frame. */
+/** Returns the size of an entry in a frame. */
 export function journalEntryBytes(entry: JournalEntry): number {
   const extentBytes = entry.kind === "forget" ? 0 : entry.sizeBytes;
   return ENTRY_HEADER_BYTES + entry.name.length + extentBytes;
@@ -176,7 +176,7 @@ export function decodeJournalFrameHeader(
   return isOurs ? { bodyBytes: view.getUint32(0), bodyCrc: view.getUint32(8) } : undefined;
 }
 
-/** Of a body whose checksum is right; undefined when it is not what this version writes all the same. */
+/** Decodes a body with a valid checksum; undefined when it is not in this version's format. */
 export function decodeJournalEntries(body: Uint8Array): FoundEntry[] | undefined {
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   const decoder = createTextDecoder();

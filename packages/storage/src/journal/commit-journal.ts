@@ -280,7 +280,7 @@ export class CommitJournal {
     }
   }
 
-  /** What the file held is no more, durably when it resolves. */
+  /** The file's former content is durably gone when it resolves. */
   async #begin(generation: Generation): Promise<void> {
     const { compute, random } = this.#options.runtime;
     const salt = new DataView(random.fill(new Uint8Array(4)).buffer).getUint32(0);

@@ -1,5 +1,6 @@
-// What the commit journal holds after an unclean stop goes into the logs' own files, before they are recovered. Idempotent:
-// the same bytes go to the same places, and the journal is removed only when all of them are synced.
+// After an unclean stop, writes the commit journal's content into the logs' own files, before they
+// are recovered. Idempotent: the same bytes go to the same places, and the journal is removed only
+// when all of them are synced.
 
 import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
 import {
@@ -41,7 +42,7 @@ export async function replayJournal(
   let bytes = 0;
   try {
     const found = await collectExtents(runtime, journals, (file, position) => {
-      // What follows may still be replayed.
+      // Later frames may still be replayed.
       runtime.logger.error({ path: file.path, position }, "commit journal damaged");
     });
     for (const [name, extents] of found) {

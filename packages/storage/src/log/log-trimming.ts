@@ -177,7 +177,7 @@ export async function startAgainAt(log: LogState, offset: number): Promise<void>
   forgetBehind(log, log.marks.start, Math.min(log.marks.start, first.baseOffset));
   await log.services.storeOffsets();
   await retireNewestFirst(log, [first, ...log.segments.cutBehind(first)]);
-  // What a producer had sent by then says nothing about what it has sent by `offset`.
+  // A producer's state at that time does not describe its state at `offset`.
   await removeSnapshotsBeyond({ fileSystem, compute, directory: log.directory }, NOTHING);
   log.producers.restore([]);
   log.epochs.clear();
@@ -205,7 +205,8 @@ function forgetBehind(log: LogState, end: number, landed = end): void {
   log.truncations.cut();
   log.tail.clear();
   log.marks.truncated(end, landed);
-  // What comes in its place is not clean: a tombstone would go before what it deletes.
+  // The records that replace them are not compacted, so a tombstone could otherwise be removed
+  // before the record that it deletes.
   log.compaction.cleanedTo = Math.min(log.compaction.cleanedTo, end);
   log.committedOffset = Math.min(log.committedOffset, end);
 }

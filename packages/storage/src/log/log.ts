@@ -113,7 +113,7 @@ export class Log {
     return this.#parts.marks.landed;
   }
 
-  /** Of all segments, unwritten batches included. */
+  /** The size of all segments, including unwritten batches. */
   get sizeBytes(): number {
     const written = this.#parts.segments.all.reduce((sum, segment) => sum + segment.sizeBytes, 0);
     return written + this.#parts.tail.pendingBytes;
@@ -123,7 +123,7 @@ export class Log {
     return this.#parts.segments.all.length;
   }
 
-  /** Of its newest records, milliseconds since 1970; -1 when it has none. */
+  /** The timestamp of its newest records, in milliseconds since 1970; -1 when it has none. */
   get newestTimestamp(): number {
     return Math.max(-1, ...this.#parts.segments.all.slice(-2).map((each) => each.maxTimestamp));
   }
@@ -276,7 +276,7 @@ export class Log {
   }
 
   /**
-   * As a follower: cuts what the leader does not have, by its answer about where this log's latest epoch ends there
+   * As a follower: cuts what the leader does not have, by its response about where this log's latest epoch ends there
    * (KIP-101). True when the rest is the leader's; false: ask again, with the latest epoch that is left.
    */
   async truncateToEpochEnd(leaderEnd: EpochEnd): Promise<boolean> {

@@ -11,7 +11,7 @@ export async function applyRetentionTo(
     readonly nowMs: number;
     /** Producers that wrote nothing since are forgotten. */
     readonly idleSinceMs: number;
-    /** What lies behind it stays. */
+    /** Records after it are kept. */
     readonly committedOffsetOf: (log: Log) => number;
     readonly logger: Logger;
     readonly stalls: StallMonitor | undefined;

@@ -16,7 +16,7 @@ export interface ScrubPlace {
   readonly segment: Segment | undefined;
   /** In its file. */
   readonly position: number;
-  /** Of the batch there. */
+  /** The offset of the batch there. */
   readonly nextOffset: number;
 }
 

@@ -127,7 +127,7 @@ interface Collected {
   readonly neededBytes: number;
 }
 
-/** What precedes damage is served; who reads on there meets it. */
+/** Records before the corruption are served; the next read meets it. */
 function collect(options: CollectOptions): Collected {
   const { bytes, position, offset } = options;
   const walk = new Walk(options);

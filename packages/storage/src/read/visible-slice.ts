@@ -1,6 +1,6 @@
-// What a reader sees of a log with transactions: markers are for no reader, and what was rolled back only for those who ask for
-// uncommitted records. Batches without records take their place (ADR 6), so that offsets have no gap and no client needs a
-// filter.
+// A reader's view of a log with transactions: markers are hidden, and aborted records are shown
+// only to readers of uncommitted records. Batches without records take their place (ADR 6), so that
+// offsets have no gap and no client needs a filter.
 
 import { type BatchHeader, batchHeaders } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";

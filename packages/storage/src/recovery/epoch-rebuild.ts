@@ -16,7 +16,7 @@ export interface RebuildOptions {
   readonly compute: Pick<Compute, "crc32c">;
   /** The partition's. */
   readonly directory: string;
-  /** Of its segments, in order. */
+  /** The base offsets of its segments, in order. */
   readonly bases: readonly number[];
 }
 
@@ -45,7 +45,7 @@ interface Sighting extends EpochSighting {
   readonly position: number;
 }
 
-/** Reads only. What it finds wrong at the end of the last segment may be a torn tail. */
+/** Reads only. A fault at the end of the last segment may be a torn tail. */
 export async function rebuildEpochs(options: RebuildOptions): Promise<RebuiltEpochs> {
   const { bases, compute, directory, fileSystem } = options;
   const damages = new Map<number, FoundDamage>();
@@ -113,7 +113,7 @@ async function walk(
 }
 
 /**
- * Of segments that a start took at their index state's word, and that are damaged: what can be read.
+ * Maps the readable parts of corrupt segments that a start trusted because of their index state.
  * @returns the first damage; undefined when none is left
  */
 export async function mapDamaged(
@@ -125,7 +125,7 @@ export async function mapDamaged(
   for (const segment of segments) {
     const { baseOffset, sizeBytes } = segment;
     const damage = damages.get(baseOffset);
-    // What lay behind the end was a torn tail.
+    // The bytes after the end were a torn tail.
     if (damage === undefined || damage.position >= sizeBytes) {
       continue;
     }

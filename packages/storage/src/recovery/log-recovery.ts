@@ -201,9 +201,9 @@ async function storeFoundEpochs(parts: LogState): Promise<void> {
 }
 
 /**
- * Why the log is quarantined, by what this start `found` or an earlier word. What is found now is written down before
- * this start stores new recovery points: how much was on the disk once is known from those alone, and without that file
- * the next start might take the damage for a torn tail, and cut it.
+ * Why the log is quarantined, by what this start `found` or an earlier word. Corruption is recorded
+ * before this start stores new recovery points. Only those tell how much was once on disk, and
+ * without that file the next start might truncate the corruption as a torn tail.
  */
 async function durableDamage(
   { environment, directory, marked }: RecoverLogOptions & Marked,
@@ -272,7 +272,7 @@ async function findSegments(
   return bases.filter((_, index) => !isBeforeStart(index));
 }
 
-/** What an earlier start, or a read, has written down. */
+/** The corruption that an earlier start or a read has recorded. */
 interface Marked {
   readonly marked: string | undefined;
 }

@@ -22,7 +22,7 @@ export interface SealedRecovery {
 export interface SealedRecoveryOptions {
   /** The next segment's base offset: where this one must end. */
   readonly endOffset: number;
-  /** What the checkpoint file says; undefined when it is lost. */
+  /** The epochs from the checkpoint file; undefined when it is lost. */
   readonly epochs: LeaderEpochs | undefined;
   readonly indexIntervalBytes: number;
 }
@@ -87,7 +87,7 @@ export interface ActiveRecoveryOptions {
   readonly recoveryPoint: number;
   /** As in `SurveyOptions`. */
   readonly mayHaveHoles: boolean;
-  /** What the checkpoint file says; undefined when it is lost. */
+  /** The epochs from the checkpoint file; undefined when it is lost. */
   readonly epochs: LeaderEpochs | undefined;
   readonly indexIntervalBytes: number;
   /** Damage of the log was found before: nothing is cut, for what looks like a torn tail may be that damage. */

@@ -1,6 +1,6 @@
-// What must hold from one batch of a log to the next. Kafka's CRC does not cover base offset and leader epoch,
-// so every scan checks them beside it: offsets without a gap, epochs that never fall and agree with the
-// checkpoint file.
+// The invariants between consecutive batches of a log. Kafka's CRC does not cover base offset and
+// leader epoch, so every scan checks them beside it: offsets without a gap, epochs that never fall
+// and agree with the checkpoint file.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { LeaderEpochs } from "./leader-epochs.js";

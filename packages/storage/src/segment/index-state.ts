@@ -19,7 +19,7 @@ const CONTENT_AT = 12;
 type Checksum = Pick<Compute, "crc32c">;
 
 export interface IndexState {
-  /** Of the log file, described by the indexes. */
+  /** The bytes of the log file that the indexes describe. */
   readonly logBytes: number;
   /** Exclusive. */
   readonly endOffset: number;

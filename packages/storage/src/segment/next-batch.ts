@@ -26,7 +26,7 @@ export interface BadPlace {
   readonly size: number;
   /** The base offset that belongs there. */
   readonly expectedOffset: number;
-  /** What the checkpoint file says: a batch of another epoch is no undamaged one. */
+  /** The epochs from the checkpoint file: a batch with another epoch is not intact. */
   readonly epochs?: LeaderEpochs | undefined;
   /** No batch behind the place has a lower epoch. Default: none is known. */
   readonly leaderEpoch?: number | undefined;

@@ -7,7 +7,7 @@ import type { Compute } from "@millrace/runtime";
 const BATCH_BYTES = 61;
 /** Base offset and length field, which the length does not count. */
 const LOG_OVERHEAD_BYTES = 12;
-/** What the CRC covers begins here. */
+/** The range that the CRC covers begins here. */
 const ATTRIBUTES_AT = 21;
 const OFFSET_DELTA_MAX = 0x7fffffff;
 
@@ -15,7 +15,10 @@ export interface PlaceholderRange {
   readonly firstOffset: number;
   readonly lastOffset: number;
   readonly leaderEpoch: number;
-  /** Of the records before it; -1 for none. A search by timestamp never ends here because of it. */
+  /**
+   * The largest timestamp of the records before it; -1 for none. A search by timestamp never ends
+   * here because of it.
+   */
   readonly maxTimestamp: number;
 }
 

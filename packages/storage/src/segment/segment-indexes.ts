@@ -21,7 +21,7 @@ export interface IndexPlace {
   readonly baseOffset: number;
 }
 
-/** What a segment holds, as far as its batches were shown to `add`. */
+/** The indexes of a segment, covering the batches that were passed to `add`. */
 export class SegmentIndexes {
   readonly #place: IndexPlace;
   #offsets: OffsetIndex;
@@ -188,7 +188,7 @@ export class SegmentIndexes {
       this.#place.compute,
     );
     const { sync } = options;
-    // What is added meanwhile takes it back.
+    // A batch that is added meanwhile resets the flag.
     this.#isDurable = sync;
     const offsetsAt = this.#stored.offsetEntries * OFFSET_INDEX_ENTRY_BYTES;
     const timesAt = this.#stored.timeEntries * TIME_INDEX_ENTRY_BYTES;
@@ -218,7 +218,7 @@ export class SegmentIndexes {
     }
   }
 
-  /** What the files say about the first bytes of the segment; undefined when they cannot be trusted. */
+  /** Loads the indexes of the segment's first bytes; undefined when the files cannot be trusted. */
   static async load(place: IndexPlace): Promise<SegmentIndexes | undefined> {
     const state = await readIndexState(place);
     if (state === undefined) {
@@ -302,7 +302,7 @@ export class SegmentIndexes {
   }
 }
 
-/** What the state file says, without a look at the indexes; undefined when it is missing or damaged. */
+/** Reads the state file without the indexes; undefined when it is missing or corrupt. */
 export async function readIndexState(place: IndexPlace): Promise<IndexState | undefined> {
   const path = `${place.directory}/${segmentFileName(place.baseOffset, INDEX_STATE_SUFFIX)}`;
   const bytes = await readIfPresent(place.fileSystem, path);

@@ -49,7 +49,7 @@ export class Segment {
   #mappedBytes: number | undefined;
   #loading: Promise<SegmentIndexes> | undefined;
   #file: Promise<FileHandle> | undefined;
-  /** What `#file` resolved with. */
+  /** The resolved value of `#file`. */
   #openFile: FileHandle | undefined;
   #readers = 0;
   #suffix = "";

@@ -1,5 +1,6 @@
-// What a segment's file holds: batches that can be served, damage, and the rest of an interrupted write. Judged here only,
-// for a start, for readers that meet damage, and for `log verify` and `log repair`.
+// Surveys a segment's file: servable batches, corruption, and the remains of an interrupted write.
+// Judged here only, for a start, for readers that meet damage, and for `log verify` and `log
+// repair`.
 
 import type { Compute } from "@millrace/runtime";
 import type { ReadableFile } from "../files/files.js";
@@ -29,7 +30,10 @@ export interface DamagedRange {
   /** Exclusive; the same as `baseOffset` when no offset is known to be lost. */
   readonly endOffset: number;
   readonly problem: string;
-  /** What a batch in its place may say: the epoch then, and the largest timestamp before it (-1: none). */
+  /**
+   * The values for a placeholder batch: the epoch at that point, and the largest earlier timestamp
+   * (-1 for none).
+   */
   readonly leaderEpoch: number;
   readonly maxTimestamp: number;
 }
@@ -47,7 +51,7 @@ export interface SurveyOptions {
   readonly file: ReadableFile;
   readonly size: number;
   readonly compute: Pick<Compute, "crc32c">;
-  /** Of the batch at `from`. */
+  /** The base offset of the batch at `from`. */
   readonly baseOffset: number;
   /** Everything before it is known to be good. Default: the beginning of the file. */
   readonly from?: number | undefined;
@@ -59,7 +63,7 @@ export interface SurveyOptions {
   readonly mayHaveHoles?: boolean | undefined;
   /** Damage of the log was found before: what is followed by good batches is no interrupted write, but that damage. */
   readonly isQuarantined: boolean;
-  /** What the checkpoint file says; undefined when it is lost. */
+  /** The epochs from the checkpoint file; undefined when it is lost. */
   readonly epochs: LeaderEpochs | undefined;
   /** Sees every good batch, in order, all of it. */
   readonly visit?: VisitGood | undefined;
@@ -87,7 +91,10 @@ export async function surveySegment(options: SurveyOptions): Promise<SegmentSurv
   return await new Surveyor(options).run();
 }
 
-/** Of a segment that is known to be damaged: all its good batches are looked for, none is taken for a torn tail. */
+/**
+ * Surveys a segment that is known to be corrupt: it looks for all intact batches, and treats none
+ * as a torn tail.
+ */
 export async function surveyDamaged(
   segment: Segment,
   known: Pick<SurveyOptions, "compute" | "epochs">,

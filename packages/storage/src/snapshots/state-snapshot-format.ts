@@ -1,7 +1,8 @@
-// The file `<end offset>-<epoch>.checkpoint`: the state of a replicated state machine after all records before the end
-// offset, as Kafka names and frames it. It is a row of record batches (v2) whose offsets count from 0: a control batch
-// with a SnapshotHeader, batches of records, a control batch with a SnapshotFooter. What must hold between them is here;
-// reading and writing are in state-snapshot-reader.ts and state-snapshot-writer.ts. Pure.
+// The file `<end offset>-<epoch>.checkpoint`: the state of a replicated state machine after all
+// records before the end offset, as Kafka names and frames it. It is a row of record batches (v2)
+// whose offsets count from 0: a control batch with a SnapshotHeader, batches of records, a control
+// batch with a SnapshotFooter. This file has their invariants; state-snapshot-reader.ts and
+// state-snapshot-writer.ts read and write them. Pure.
 //
 //   control record key    version int16 (0), type int16 (3 header, 4 footer)
 //   header value          version int16 (0), time of the last record int64, tagged fields (none: 0)
@@ -88,7 +89,7 @@ export class SnapshotSequence {
     this.#epoch = id.epoch;
   }
 
-  /** Of the last record that the state contains. */
+  /** The timestamp of the last record that the state contains. */
   get timestampMs(): number {
     return this.#timestampMs;
   }
@@ -120,7 +121,7 @@ export class SnapshotSequence {
     return undefined;
   }
 
-  /** What is missing at the end of the file; undefined when nothing is. */
+  /** Returns what is missing at the end of the file; undefined when it is complete. */
   finish(): string | undefined {
     return this.#isClosed ? undefined : "its footer is missing";
   }

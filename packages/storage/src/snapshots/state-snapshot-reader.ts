@@ -19,7 +19,7 @@ export interface OpenSnapshotOptions {
 
 export class StateSnapshotReader {
   readonly id: SnapshotId;
-  /** Of the last record that the state contains; -1 when there is none. */
+  /** The timestamp of the last record that the state contains; -1 when there is none. */
   readonly timestampMs: number;
   readonly recordCount: number;
   readonly sizeBytes: number;

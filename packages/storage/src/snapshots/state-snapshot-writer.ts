@@ -26,7 +26,7 @@ export interface WriteSnapshotOptions {
   readonly runtime: Pick<StorageRuntime, "fileSystem" | "compute">;
   readonly directory: string;
   readonly id: SnapshotId;
-  /** Of the last record that the state contains; -1 when there is none. */
+  /** The timestamp of the last record that the state contains; -1 when there is none. */
   readonly timestampMs: number;
   /** Taken one by one, while the file is written. */
   readonly records: Iterable<SnapshotRecord>;

@@ -9,7 +9,7 @@ import { EPOCH_CHECKPOINT_FILE } from "../files/segment-name.js";
 import { decodeEpochCheckpoint, encodeEpochCheckpoint } from "../files/text-checkpoints.js";
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 
-/** What the file in a partition's directory says; undefined when it is missing or damaged. */
+/** Loads the epochs from a partition's directory; undefined when the file is missing or corrupt. */
 export async function loadEpochs(
   fileSystem: FileSystem,
   directory: string,

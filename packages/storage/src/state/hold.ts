@@ -3,7 +3,7 @@
 
 import type { PooledBuffer } from "@millrace/runtime";
 
-/** Who looks at the bytes now. */
+/** The current holders of the bytes. */
 interface Holders {
   readonly buffer: PooledBuffer;
   count: number;

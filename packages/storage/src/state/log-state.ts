@@ -1,6 +1,6 @@
-// What the modules that together make a log share: its state, and what the data directory does for it. State with rules has
-// an owner that asserts them at every change: marks, segments, epochs, truncations, producers, tail. Each other field says
-// what sets it.
+// The state that the modules of a log share, and the data directory's services for it. State with
+// rules has an owner that asserts them at every change: marks, segments, epochs, truncations,
+// producers, tail. Each other field says what sets it.
 
 import type { BufferPool } from "@millrace/runtime";
 import { partitionDirectoryName } from "../files/segment-name.js";
@@ -19,13 +19,13 @@ import type { SmallCopies } from "./small-copies.js";
 import type { LogTail } from "./tail-cache.js";
 import type { Truncations } from "./truncations.js";
 
-/** What a data directory does for its logs. */
+/** The services of a data directory for its logs. */
 export interface LogServices {
-  /** What is read from files lies here, and larger batches that the tail holds. */
+  /** The pool for reads from files, and for larger batches in the tail. */
   readonly readBuffers: BufferPool;
   /** The smaller ones here. */
   readonly smallCopies: SmallCopies;
-  /** Of records. */
+  /** The I/O of records. */
   readonly io: SmallIo;
   /** The first fault after which nothing is promised any more. */
   readonly failure: StorageFailure | undefined;
@@ -77,9 +77,14 @@ export interface LogState {
    * the rounds of the group commit, before they write with another one.
    */
   storedFlush: LogConfig["flush"] | undefined;
-  /** What `CommittedMark.moveTo` was told, or the start before. A truncation lowers it. */
+  /**
+   * The offset that `CommittedMark.moveTo` was given, or that the previous run stored. A truncation
+   * lowers it.
+   */
   committedOffset: number;
-  /** What is pending before this offset may be written into the reserve. Set when it is appended. */
+  /**
+   * Pending batches before this offset may be written into the reserve. Set when it is appended.
+   */
   mayUseReserveTo: number;
   /** Written since the last producer snapshot. Counted by the rounds of the group commit, and by the replay at a start. */
   bytesSinceSnapshot: number;

@@ -1,5 +1,5 @@
-// What a log knows of its transactions: which are open, which were rolled back, and where the last record ends that readers of
-// committed records see. Pure; each step can be taken back.
+// A log's transaction state: which transactions are open, which were aborted, and where the last
+// committed record ends. Pure; each step can be taken back.
 
 import type {
   BatchHeader,
@@ -27,7 +27,7 @@ export type TransactionalBatch = Pick<
   readonly isControl?: boolean | undefined;
   /** 0: nothing is left of it. */
   readonly recordCount?: number | undefined;
-  /** Of a marker. */
+  /** For a marker: whether it commits. */
   readonly isCommit?: boolean | undefined;
 };
 

@@ -1,6 +1,6 @@
-// What a log knows about the producers that write to it: epoch and the last five batches of each, so that a
-// retried batch is recognised and gets its original offset, and a gap is refused (Kafka's rules). Pure: time
-// comes in with the batches. Entries are immutable values, so taking a step back is putting the old one back.
+// A log's producer state: the epoch and last five batches of each producer, so that a retried batch
+// gets its original offset and a gap is refused (Kafka's rules). Pure: time comes in with the
+// batches. Entries are immutable values, so taking a step back is putting the old one back.
 
 import { type BatchHeader, IN_FLIGHT_BATCHES_MAX } from "@millrace/protocol";
 import {

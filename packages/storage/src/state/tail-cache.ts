@@ -49,7 +49,7 @@ export class TailCache {
     this.#maxBytes = maxBytes;
   }
 
-  /** What the cached batches keep in memory: whole buffers, each counted once. */
+  /** The memory that the cached batches retain: whole buffers, each counted once. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -102,7 +102,7 @@ export class TailCache {
   }
 }
 
-/** Whose turn it is to drop its oldest batch: a log has one turn for each batch, in the order they were added. */
+/** The eviction order: a log has one turn for each batch, in the order they were added. */
 class Turns {
   /** Undefined before `#head`, or what was dropped would stay in memory until the next compaction. */
   #queue: ({ readonly tail: LogTail; readonly bytes: number } | undefined)[] = [];
@@ -169,7 +169,7 @@ export class LogTail {
     return this.#pendingBytes;
   }
 
-  /** Of batches that are written and still held. */
+  /** The bytes of batches that are written and still cached. */
   get cachedBytes(): number {
     return this.#cachedBytes;
   }

@@ -132,7 +132,7 @@ export class ModelWorld {
     }
   }
 
-  /** A request over the network: late, lost or repeated, and so may its answer be. */
+  /** A request over the network: late, lost or repeated, and so may its response be. */
   #ask<T>(serve: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const deliver = (): void => {

@@ -1,4 +1,4 @@
-// Access rules for Kafka's own tools. Users who may do everything are no rules to them, as Kafka's super users are not: no tool
+// ACLs for Kafka's own tools. Users who may do everything are no rules to them, as Kafka's super users are not: no tool
 // shows them, and none takes that from them. Rules for single hosts do not exist here.
 
 import { allAcls, isForEverything, type MetadataImage } from "@millrace/controller";

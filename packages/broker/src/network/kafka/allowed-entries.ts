@@ -1,4 +1,4 @@
-// Serves what the caller may touch, and puts the refusals of the rest into its answer, each at its place.
+// Serves what the caller may touch, and puts the refusals of the rest into its response, each at its place.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import type { BrokerServices } from "../../broker-services.js";
@@ -21,7 +21,7 @@ export function serveAllowed<N extends ApiName>(
     call.access.demand(whole(request));
   }
   const allowed: Record<string, readonly unknown[]> = {};
-  /** By the answer's list: the refusal of each entry; undefined: it is served. */
+  /** By the response's list: the refusal of each entry; undefined: it is served. */
   const places: Record<string, (readonly unknown[] | undefined)[]> = {};
   let isAllowed = true;
   const nothing = Object.fromEntries(entries.map(({ list }) => [list, []]));
@@ -52,7 +52,7 @@ export function serveAllowed<N extends ApiName>(
   }
   const complete = (answer: Answer<N>): Answer<N> => {
     if (answer === undefined) {
-      // There is no answer to say it in.
+      // There is no response to say it in.
       call.disconnect("a request with acks=0 names a forbidden topic: add an ACL for it");
       return undefined;
     }

@@ -1,4 +1,4 @@
-// What this broker serves: what is not in the table of handlers is not advertised.
+// The APIs that this broker advertises: exactly those in the table of handlers.
 
 import { apis, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";

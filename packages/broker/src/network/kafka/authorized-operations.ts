@@ -1,4 +1,4 @@
-// What a client may do, as the set of bits that Kafka's answers have.
+// A client's permitted operations, as the bit set in Kafka's responses.
 
 import type { Access, ResourceType } from "../../security/access.js";
 

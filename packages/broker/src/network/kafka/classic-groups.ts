@@ -1,5 +1,5 @@
-// Classic groups: members that a coordinator gathers, and of whom one assigns the partitions. What they tell each other are
-// bytes that the broker does not read.
+// Classic groups: members that a coordinator gathers, and of whom one assigns the partitions. The
+// members' subscriptions and assignments are bytes that the broker does not read.
 
 import { MillraceError } from "@millrace/protocol";
 import { connectionOf, leaveGroup as leaveNatively } from "../../handlers/groups.js";

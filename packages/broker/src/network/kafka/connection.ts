@@ -66,7 +66,7 @@ interface Received {
   readonly name: ApiName;
   readonly header: RequestHeader;
   message: Uint8Array;
-  /** What it counts against the budget, in bytes. */
+  /** The bytes that it counts against the budget. */
   countedBytes: number;
   /** When it came, by the monotonic clock. */
   readonly atMs: number;

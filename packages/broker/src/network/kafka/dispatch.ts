@@ -110,7 +110,7 @@ const namesByKey = new Map(
   (Object.keys(handlers) as ApiName[]).map((name) => [apis[name].key, name]),
 );
 
-/** What is sent; undefined: the client expects no answer. */
+/** The response to send; undefined when the client expects none. */
 export type Answered = { readonly chunks: readonly Uint8Array[] | undefined };
 
 const isInRange = (name: ApiName, version: number): boolean =>

@@ -31,8 +31,8 @@ const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): 
   `${topicId}:${partition}`;
 
 /**
- * What one partition's answer says. Not who leads instead: Kafka says it from version 16 on, and @platformatic/kafka cannot read
- * an answer with that field.
+ * Returns the response for one partition. Not who leads instead: Kafka says it from version 16 on,
+ * and @platformatic/kafka cannot read a response with that field.
  */
 function partitionAnswer(fetched: Fetched, slice: Sent | undefined, isolation: Isolation) {
   const code = kafkaCode(fetched.errorCode);
@@ -145,7 +145,7 @@ export const fetch: KafkaHandler<"fetch"> = {
       const { access } = call;
       const isForbidden = !hasIds && access.problem("topic", named.topic) !== undefined;
       const topic = hasIds ? topicsById.get(named.topicId) : topicOf(broker, named.topic);
-      // Who may not know of a topic hears the same of its id as of any other.
+      // The id of a hidden topic gets the same response as an unknown id.
       const isHidden = topic !== undefined && !access.shows("topic", topic.name);
       const topicId = isForbidden || isHidden ? undefined : topic?.topicId;
       for (const one of topicId === undefined ? [] : partitions) {

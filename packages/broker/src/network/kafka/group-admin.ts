@@ -1,5 +1,5 @@
-// What operators ask about groups. Those that the coordinator assigns are shown to older tools, too, as if their members had
-// agreed among themselves.
+// The admin requests about groups. Those that the coordinator assigns are shown to older tools,
+// too, as if their members had agreed among themselves.
 
 import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
 import {
@@ -102,7 +102,7 @@ function describeOld(
     return { ...nothing(groupId, 0), groupState: stateOf(state) };
   }
   const classic = type === "classic" ? classicOf(group) : undefined;
-  // What consumers wrote themselves names topics, also those that the caller may not know of.
+  // The consumers' own metadata names topics, including those hidden from the caller.
   const isWhole = access.isUnbound || classic?.protocolType !== "consumer";
   const own = new Map(isWhole ? classic?.members.map((member) => [member.memberId, member]) : []);
   const described = {

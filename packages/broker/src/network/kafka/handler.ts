@@ -1,12 +1,13 @@
-// What the handlers of Kafka's APIs are given and give back. They translate: the work is done by the native handlers, or by
-// what these use, so both protocols share one way to partitions, groups and metadata.
+// The input and output of the handlers of Kafka's APIs. They translate: the work is done by the
+// native handlers, or by what these use, so both protocols share one way to partitions, groups and
+// metadata.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { Call } from "../../handlers/handler.js";
 
 export interface KafkaCall extends Call {
-  /** Of the request; its answer has the same. */
+  /** The version of the request and of its response. */
   readonly version: number;
   /** Calls back once when the response's records are no longer read. */
   whenSent(release: () => void): void;
@@ -28,12 +29,15 @@ export interface Problem {
 type MaybePromise<T> = T | Promise<T>;
 
 export interface KafkaHandler<N extends ApiName> {
-  /** undefined: the client expects no answer. */
+  /** undefined: the client expects no response. */
   serve(
     broker: BrokerServices,
     request: RequestOf<N>,
     call: KafkaCall,
   ): MaybePromise<ResponseInput<N> | undefined>;
-  /** What is answered when `serve` throws: Kafka has no error of a whole request. */
+  /**
+   * Returns the response for an error that `serve` threw, because Kafka has no error for a whole
+   * request.
+   */
   refuse(request: RequestOf<N>, problem: Problem, version: number): ResponseInput<N>;
 }

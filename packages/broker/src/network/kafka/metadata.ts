@@ -40,7 +40,7 @@ const missing = (name: string | null, code: number, topicId = NO_UUID) => ({
   partitions: [],
 });
 
-/** Of those that could not be created, why. */
+/** The result names the reason for each topic that could not be created. */
 async function create(
   broker: BrokerServices,
   names: readonly string[],

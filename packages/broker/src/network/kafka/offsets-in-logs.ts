@@ -66,7 +66,7 @@ export const listOffsets: KafkaHandler<"listOffsets"> = {
 type EpochQuestion = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
 type EpochAnswer = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
 
-/** Consumers ask it after a change of leaders: what they read beyond the answer was lost (KIP-320). */
+/** Consumers ask it after a change of leaders: what they read beyond the response was lost (KIP-320). */
 export const offsetForLeaderEpoch: KafkaHandler<"offsetForLeaderEpoch"> = {
   serve: async (broker, { topics }) => ({
     topics: await Promise.all(

@@ -19,8 +19,9 @@ import { topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
 type Committed = RequestOf<"offsetCommit">["topics"][number];
 
 /**
- * Some clients commit "the end" (-1) or "the start" (-2) to reset a group (kafkajs does, also by itself when an offset is out of
- * range). What that is now is stored: the partition's leader says it.
+ * Some clients commit "the end" (-1) or "the start" (-2) to reset a group (kafkajs does, also by
+ * itself when an offset is out of range). The offset is resolved at the partition's leader before
+ * it is stored.
  */
 async function definite(
   broker: BrokerServices,
@@ -134,7 +135,7 @@ export const offsetCommit: KafkaHandler<"offsetCommit"> = {
 type Topics = RequestOf<"offsetFetch">["topics"];
 type Group = NonNullable<ResponseInput<"offsetFetch">["groups"]>[number];
 
-/** What was never committed has the offset -1, and that is no error. */
+/** A partition without a commit has the offset -1, which is not an error. */
 const nothing = (partitionIndex: number) => ({
   partitionIndex,
   committedOffset: -1,

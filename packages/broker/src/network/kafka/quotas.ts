@@ -1,4 +1,5 @@
-// Quotas for Kafka's own tools (KIP-546). What Kafka calls the default is here one for each that has none of its own.
+// Quotas for Kafka's own tools (KIP-546). Kafka's default entity is the quota for each user or
+// client without its own.
 
 import { EACH, type QuotaEntity } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";

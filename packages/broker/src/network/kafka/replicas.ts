@@ -116,7 +116,7 @@ export const alterPartitionReassignments: KafkaHandler<"alterPartitionReassignme
           if (refused.has(asked)) {
             return { partitionIndex, ...OTHER_REPLICATION_FACTOR };
           }
-          // What is wrong with the whole topic stands at -1.
+          // An error of the whole topic is stored under partition -1.
           const found = results.get(`${name} ${partitionIndex}`) ?? results.get(`${name} -1`);
           return {
             partitionIndex,

@@ -53,7 +53,7 @@ export const saslAuthenticate: KafkaHandler<"saslAuthenticate"> = {
       return { ...answer, sessionLifetimeMs: lifetimeOf(step.user, nowMs) };
     } catch (error) {
       const problem = problemOf(error);
-      // In a later turn, so that the client gets the answer first.
+      // In a later turn, so that the client gets the response first.
       const { clock } = broker.runtime;
       call.whenSent(() => clock.defer(() => call.disconnect(problem.errorMessage)));
       return { ...problem, authBytes: new Uint8Array(0) };

@@ -34,7 +34,7 @@ interface Named<P> {
 }
 
 /**
- * Sends all partitions whose topic exists through a native request, and sorts its answers back into the order and shape of
+ * Sends all partitions whose topic exists through a native request, and sorts its responses back into the order and shape of
  * the question. `unknown` answers for the rest.
  */
 export async function translated<P, Request extends Entry, Answer extends Entry, Response>(
