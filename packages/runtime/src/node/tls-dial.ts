@@ -26,7 +26,7 @@ export class UntrustedError extends Error {
 /** 64 digits and nothing else; undefined when it is no fingerprint. */
 function plainFingerprint(text: string): string | undefined {
   const digits = text
-    .replace(/^sha-?256[:=]/i, "")
+    .replace(/^\s*sha-?256(?: fingerprint)?[:=]/i, "")
     .replaceAll(/[:\s]/g, "")
     .toLowerCase();
   return /^[0-9a-f]{64}$/.test(digits) ? digits : undefined;

@@ -126,7 +126,8 @@ describe("whom a dialer trusts", () => {
   it("is the fingerprint of the certificate or of its authority, however it is written", async () => {
     const own = fingerprintOf(identity.certificate);
     const all = [own, own.toLowerCase(), own.replaceAll(":", ""), `SHA256:${own}`];
-    for (const fingerprint of [...all, fingerprintOf(authority.certificate)]) {
+    const fromOpenSsl = [`sha256 Fingerprint=${own}\n`, `SHA256 Fingerprint=${own}`];
+    for (const fingerprint of [...all, ...fromOpenSsl, fingerprintOf(authority.certificate)]) {
       expect(await outcome(dial(await serve(), { fingerprint }))).toBe("connected");
     }
     const other = fingerprintOf(stranger.certificate);
