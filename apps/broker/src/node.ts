@@ -92,8 +92,11 @@ export interface Node {
   /** Made by this very start. */
   readonly firstUser: FirstUser | undefined;
   health(): Health;
-  /** Answers what is in flight, syncs everything, releases the data directory. Idempotent. */
-  stop(): Promise<void>;
+  /**
+   * Finishes the requests in flight, syncs everything, and releases the data directory.
+   * `timeoutMs` replaces `controlled.shutdown.timeout.ms`. Idempotent.
+   */
+  stop(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
   /** Resolves when the node had to stop by itself, after it did. Never rejects. */
   readonly failed: Promise<Error>;
 }
@@ -154,14 +157,16 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
     readProcess: options.readProcess,
   };
   const broker = await Broker.start(changeBroker(parts));
-  closings.push(() => broker.stop());
+  let timeoutMs: number | undefined;
+  closings.push(() => broker.stop({ timeoutMs }));
   await applyTopics(config.topics ?? [], {
     ...runtime,
     controller,
     whenReady: (topicId) => broker.whenTopicReady(topicId),
   });
   let stopped: Promise<void> | undefined;
-  const stop = (): Promise<void> => {
+  const stop: Node["stop"] = (stopOptions) => {
+    timeoutMs ??= stopOptions?.timeoutMs;
     stopped ??= closeAll(closings, runtime);
     return stopped;
   };

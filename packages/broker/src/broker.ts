@@ -255,9 +255,13 @@ export class Broker {
     return (await this.#services.partitions.whenReady(topicId))?.message;
   }
 
-  /** Answers what is in flight, closes every connection, and waits for its own work. Idempotent. */
-  stop(): Promise<void> {
-    this.#stopping ??= this.#shutDown();
+  /**
+   * Finishes the requests in flight, closes every connection, and waits for its own work.
+   * `timeoutMs` replaces `controlled.shutdown.timeout.ms`. Idempotent.
+   */
+  stop(options?: { readonly timeoutMs?: number | undefined }): Promise<void> {
+    const configuredMs = this.#options.config["controlled.shutdown.timeout.ms"];
+    this.#stopping ??= this.#shutDown(options?.timeoutMs ?? configuredMs);
     return this.#stopping;
   }
 
@@ -385,14 +389,14 @@ export class Broker {
     }
   }
 
-  async #shutDown(): Promise<void> {
-    const { listener, runtime, config } = this.#options;
+  async #shutDown(limitMs: number): Promise<void> {
+    const { listener, runtime } = this.#options;
     const hasFailed = this.#currentStatus === "failed";
     if (!hasFailed) {
       this.#currentStatus = "stopping";
       this.#logger.info({ connections: this.#connections.size }, "the broker is stopping");
     }
-    const timeoutMs = hasFailed ? 0 : config["controlled.shutdown.timeout.ms"];
+    const timeoutMs = hasFailed ? 0 : limitMs;
     if (!hasFailed) {
       const { registration } = this.#services;
       await within(runtime.clock, timeoutMs, registration.resign()).catch((error: unknown) => {

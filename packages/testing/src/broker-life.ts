@@ -66,6 +66,6 @@ export class BrokerLife {
     await isCut;
     // Only frees what the dead node holds in this process: it can neither write nor answer any more.
     this.#faults.isFrozen = false;
-    await this.node.stop();
+    await this.node.stop({ timeoutMs: 0 });
   }
 }

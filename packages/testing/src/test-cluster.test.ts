@@ -21,6 +21,14 @@ async function sendThrough(
 }
 
 describe("a test cluster", () => {
+  it("does not wait for a controlled shutdown in kill() and close()", async () => {
+    const config = { "controlled.shutdown.timeout.ms": "600000" };
+    const cluster = await createTestCluster({ topics: ["orders"], config });
+    await (await cluster.leader("orders")).kill();
+    await cluster.close();
+    expect(cluster.brokers.filter(({ isRunning }) => isRunning)).toEqual([]);
+  });
+
   it("keeps each record on several brokers, and serves from any of them", async () => {
     await using cluster = await createTestCluster({ topics: ["orders"] });
     const client = cluster.client();

@@ -139,6 +139,8 @@ export class TestCluster implements AsyncDisposable {
     const closing = Promise.allSettled([...this.#clients].map((client) => client.close()));
     // What a client still holds may be for a broker that is down.
     await Promise.race([closing, pause(CLIENTS_GRACE_MS)]);
+    // A controlled shutdown would wait in vain for another broker to take over.
+    await Promise.all(this.brokers.map((broker) => broker.kill()));
     await Promise.all(this.brokers.map((broker) => broker.close()));
   }
 }
