@@ -1,0 +1,28 @@
+// node inline-dependency.mjs FILE PACKAGE
+//
+// Run by the build of a package, after the compiler: inlines PACKAGE, with its licence, into the one
+// compiled module that imports it. That module's comment says why it is no ordinary dependency.
+
+import { readdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join, resolve } from "node:path";
+import { build } from "rolldown";
+
+const [path, name] = process.argv.slice(2);
+const file = resolve(path);
+
+// An incremental build leaves the module as the last run wrote it.
+if (!readFileSync(file, "utf8").startsWith(`/*! ${name} `)) {
+  const manifest = createRequire(file).resolve(`${name}/package.json`);
+  const { version } = JSON.parse(readFileSync(manifest, "utf8"));
+  const folder = dirname(manifest);
+  const licenceFile = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
+  const licence = readFileSync(join(folder, licenceFile), "utf8");
+  await build({
+    input: file,
+    platform: "neutral",
+    resolve: { mainFields: ["module", "main"] },
+    external: (id, importer) => importer === file && id.startsWith("."),
+    output: { file, format: "esm", banner: `/*! ${name} ${version}\n\n${licence}*/` },
+  });
+}
