@@ -57,3 +57,8 @@ describe("the broker's configuration", () => {
     expect(Object.isFrozen(config)).toBe(true);
   });
 });
+
+it("keeps a number from plain JavaScript as text", () => {
+  const { entries } = parseBrokerConfig({ "num.partitions": 3 as never });
+  expect(entries).toEqual({ "num.partitions": "3" });
+});

@@ -289,7 +289,14 @@ export function isBrokerConfigKey(name: string): boolean {
  * @throws MillraceError `INVALID_CONFIG` naming the key: unknown, not a whole number, out of range, or in
  *   conflict with another.
  */
-export function parseBrokerConfig(entries: Readonly<Record<string, string>> = {}): BrokerConfig {
+export function parseBrokerConfig(given: Readonly<Record<string, string>> = {}): BrokerConfig {
+  // Plain JavaScript passes numbers and booleans too, and describeConfigs reports text.
+  const entries = Object.fromEntries(
+    Object.entries(given).map(([name, value]: [string, unknown]) => [
+      name,
+      typeof value === "number" || typeof value === "boolean" ? `${value}` : (value as string),
+    ]),
+  );
   const topicDefaults: Record<string, string> = {};
   for (const [name, value] of Object.entries(entries)) {
     if (Object.hasOwn(topicDefaultKeys, name)) {

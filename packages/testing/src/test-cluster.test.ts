@@ -59,16 +59,6 @@ describe("a test cluster", () => {
     expect(await texts(cluster, "orders")).toEqual(values);
   });
 
-  it.each([
-    [{}, "2000"],
-    [{ "controlled.shutdown.timeout.ms": "100" }, "100"],
-  ])("limits the controlled shutdown, given %j", async (config, expected) => {
-    await using cluster = await createTestCluster({ brokers: 1, config });
-    const keys = ["controlled.shutdown.timeout.ms"];
-    const settings = await cluster.client().admin().describeConfig({ broker: 0 }, { keys });
-    expect(settings.entries).toMatchObject([{ value: expected }]);
-  });
-
   it("refuses what makes no sense, and closes twice", async () => {
     await expect(createTestCluster({ brokers: 0 })).rejects.toThrow("brokers: expected a number");
     const cluster = await createTestCluster({ brokers: 2 });

@@ -18,11 +18,6 @@ export interface TestClusterOptions
 const SECRET = "all-brokers-live-in-one-process";
 /** How often the cluster is asked for what a test waits for. */
 const LOOK_MS = 20;
-/**
- * When all brokers stop, the last ones have no quorum and wait this long to hand over their
- * partitions. The broker's default exceeds the 5 seconds that Jest allows a hook.
- */
-const SHUTDOWN_TIMEOUT_MS = 2_000;
 
 /** Brokers of one cluster in this process; `createTestCluster` makes one. */
 export class TestCluster implements AsyncDisposable {
@@ -41,9 +36,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** See `createTestCluster`. */
   static async start(options: TestClusterOptions): Promise<TestCluster> {
-    const { brokers: count = 3, topics = [], ...given } = options;
-    const config = { "controlled.shutdown.timeout.ms": `${SHUTDOWN_TIMEOUT_MS}`, ...given.config };
-    const rest = { ...given, config };
+    const { brokers: count = 3, topics = [], ...rest } = options;
     if (!Number.isInteger(count) || count < 1) {
       throw new MillraceError(
         "INVALID_ARGUMENT",

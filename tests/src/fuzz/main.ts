@@ -25,6 +25,8 @@ const values = commandOptions("fuzz", about, {
 /** Long runs are for the hours when the machine has better things to do. */
 const START_MS = 300_000;
 const HEAP_GROWTH_MAX = 1.1;
+/** The heap that the broker's tail cache takes for each of the honest client's batches. */
+const CACHED_BATCH_BYTES = 350;
 const PASSWORD = "correct-horse-battery-staple";
 const HONEST = "honest";
 const FUZZED = "fuzzed";
@@ -54,6 +56,10 @@ class HonestClient {
       this.#acknowledged.set((await producer.send({ topic: HONEST, value })).offset, value);
       await sleep(5);
     }
+  }
+
+  get acknowledged(): number {
+    return this.#acknowledged.size;
   }
 
   /** How many records were acknowledged. Throws when one is not there. */
@@ -94,7 +100,11 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
   const broker = await BrokerProcess.start({
     dataDirectory: directory,
     // Of a refused frame the log says a line, which would push out those that count.
-    arguments: ["--log-level", "error", ...(isLocked ? ["--require-login"] : [])],
+    // A valid JoinGroup would hold its lane for the initial rebalance delay.
+    arguments: [
+      ...["--log-level", "error", "--set", "group.initial.rebalance.delay.ms=0"],
+      ...(isLocked ? ["--require-login"] : []),
+    ],
     environment: withInspector,
     startTimeoutMs: START_MS,
   });
@@ -128,7 +138,9 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
           process.stderr.write(`\r${isLocked ? "with" : "without"} logins: ${left} to go   `);
         }
       }
-      return (await inspector.memoryAfterCollection()).heapUsed;
+      // The honest client sends by the clock, so its share depends on the machine's speed.
+      const { heapUsed } = await inspector.memoryAfterCollection();
+      return heapUsed - honest.acknowledged * CACHED_BATCH_BYTES;
     };
     const heapBytes = [await runHalf(), await runHalf()] as const;
     return {

@@ -28,7 +28,9 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
   }
   const { from, olderBrokers, to } = outcome;
   if (from === to) {
-    terminal.out(`The cluster's metadata have version ${to}, the newest that all brokers know.`);
+    terminal.out(
+      `The cluster's metadata have version ${to}, the newest that this cluster can use.`,
+    );
   } else if (validateOnly) {
     terminal.out(
       `The cluster's metadata would go from version ${from} to ${to}. There is no way back to a release that does not know it.`,
