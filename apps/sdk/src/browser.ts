@@ -33,6 +33,7 @@ export {
   type DeletedTopic,
   type GroupDescription,
   type GroupLag,
+  type GroupLagOptions,
   type GroupListing,
   type GroupMember,
   type GroupMemberName,
