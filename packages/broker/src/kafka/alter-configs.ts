@@ -1,0 +1,123 @@
+// AlterConfigs and IncrementalAlterConfigs. Each resource of a request succeeds or fails alone.
+
+import { topicConfig } from "@millrace/controller";
+import type { RequestOf } from "@millrace/kafka-protocol";
+import { errorCode } from "@millrace/protocol";
+import type { BrokerServices } from "../broker-services.js";
+import { alterConfigs as alterNatively } from "../handlers/alter-configs.js";
+import { resourceTypes } from "./config-entries.js";
+import { kafkaCode } from "./errors.js";
+import type { KafkaCall, KafkaHandler, Problem } from "./handler.js";
+import { ask } from "./native.js";
+
+type Request = RequestOf<"incrementalAlterConfigs">;
+type Resource = Request["resources"][number];
+
+/** By Kafka's number. */
+const operations = ["set", "delete", "append", "subtract"] as const;
+const SET = 0;
+const DELETE = 1;
+
+const invalid = (errorMessage: string): Problem => ({
+  errorCode: errorCode("INVALID_REQUEST"),
+  errorMessage,
+});
+
+/**
+ * Returns why the resource is not altered. Only topics have keys that change while the broker runs.
+ * Deleting a key of another resource succeeds, because none is set: tools clear throttles that way.
+ */
+function problemWith({ configs, resourceType }: Resource): Problem | undefined {
+  if (!Object.values<number>(resourceTypes).includes(resourceType)) {
+    return invalid(`there is no resource type ${resourceType}`);
+  }
+  if (configs.some(({ configOperation }) => operations[configOperation] === undefined)) {
+    return invalid(`an operation is one of ${operations.join(", ")}`);
+  }
+  if (new Set(configs.map(({ name }) => name)).size < configs.length) {
+    return invalid("the request names a key more than once");
+  }
+  if (configs.some(({ configOperation, value }) => configOperation !== DELETE && value === null)) {
+    return invalid("a value is null: delete the key instead");
+  }
+  const isDeletion = configs.every(({ configOperation }) => configOperation === DELETE);
+  return resourceType === resourceTypes.topic || isDeletion
+    ? undefined
+    : invalid(
+        "only a topic's configuration can change while the broker runs: restart the broker with --set KEY=VALUE. Reassignments take no throttle",
+      );
+}
+
+async function alter(
+  broker: BrokerServices,
+  { resources, validateOnly }: Request,
+  call: KafkaCall,
+) {
+  const problems = resources.map(problemWith);
+  const topics = resources.filter(
+    ({ resourceType }, index) => resourceType === resourceTypes.topic && !problems[index],
+  );
+  const changes = topics.map(({ configs, resourceName }) => ({
+    type: "topic" as const,
+    name: resourceName,
+    operations: configs.map(({ configOperation, name, value }) => ({
+      operation: operations[configOperation] ?? "set",
+      key: name,
+      value,
+    })),
+  }));
+  const request = { resources: changes, validateOnly };
+  const by = { name: "alterConfigs", handler: alterNatively, request } as const;
+  const altered = changes.length === 0 ? [] : (await ask(by, { broker, call })).resources;
+  const results = new Map(topics.map((topic, index) => [topic, altered[index]]));
+  return {
+    responses: resources.map((resource, index) => ({
+      resourceType: resource.resourceType,
+      resourceName: resource.resourceName,
+      errorCode: kafkaCode(results.get(resource)?.errorCode ?? 0),
+      errorMessage: results.get(resource)?.errorMessage ?? null,
+      ...problems[index],
+    })),
+  };
+}
+
+const refuse = ({ resources }: RequestOf<"alterConfigs">, problem: Problem) => ({
+  responses: resources.map(({ resourceName, resourceType }) => ({
+    ...problem,
+    resourceType,
+    resourceName,
+  })),
+});
+
+export const incrementalAlterConfigs: KafkaHandler<"incrementalAlterConfigs"> = {
+  serve: alter,
+  refuse,
+};
+
+/** The older request names the whole configuration: what it leaves out goes back to the default. */
+function replacement(
+  broker: BrokerServices,
+  { configs, resourceName, resourceType }: RequestOf<"alterConfigs">["resources"][number],
+): Resource {
+  const isTopic = resourceType === resourceTypes.topic;
+  const before = isTopic ? [...topicConfig(broker.controller.image, resourceName).keys()] : [];
+  const kept = new Set(configs.map(({ name }) => name));
+  return {
+    resourceType,
+    resourceName,
+    configs: [
+      ...before
+        .filter((name) => !kept.has(name))
+        .map((name) => ({ configOperation: DELETE, name, value: null })),
+      ...configs.map((entry) => ({ configOperation: SET, ...entry })),
+    ],
+  };
+}
+
+export const alterConfigs: KafkaHandler<"alterConfigs"> = {
+  serve(broker, { resources, validateOnly }, call) {
+    const changes = resources.map((resource) => replacement(broker, resource));
+    return alter(broker, { resources: changes, validateOnly }, call);
+  },
+  refuse,
+};

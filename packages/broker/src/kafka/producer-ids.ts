@@ -1,0 +1,27 @@
+// Ids for idempotent producers, and for those that write transactions.
+
+import { MillraceError } from "@millrace/protocol";
+import { initProducerId as initNatively } from "../handlers/init-producer-id.js";
+import type { KafkaHandler } from "./handler.js";
+import { takeOver } from "./transactions.js";
+
+export const initProducerId: KafkaHandler<"initProducerId"> = {
+  async serve(broker, request, call) {
+    const { producerEpoch, producerId, transactionalId } = request;
+    if (transactionalId === null) {
+      const own = { transactionTimeoutMs: 0, groupId: null };
+      const plain = { transactionalId, producerId, producerEpoch, ...own };
+      const { body } = await initNatively(broker, plain, call);
+      return { errorCode: 0, ...body };
+    }
+    if (transactionalId === "") {
+      throw new MillraceError("INVALID_REQUEST", "a transactional.id has at least one character");
+    }
+    // @platformatic/kafka says 0 when it means none. That id was never issued.
+    const former = producerId > 0 ? { producerId, epoch: producerEpoch } : null;
+    const timeoutMs = request.transactionTimeoutMs;
+    const next = await takeOver(broker, { transactionalId, former, timeoutMs }, call);
+    return { errorCode: 0, producerId: next.producerId, producerEpoch: next.epoch };
+  },
+  refuse: (_, { errorCode }) => ({ errorCode, producerEpoch: -1 }),
+};

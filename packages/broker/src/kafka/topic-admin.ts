@@ -1,0 +1,154 @@
+// Creating, deleting and extending topics.
+
+import type { ChosenReplicas } from "@millrace/controller";
+import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
+import { MillraceError, type TopicId } from "@millrace/protocol";
+import { randomUuid } from "@millrace/runtime";
+import { createPartitions as createPartitionsNatively } from "../handlers/create-partitions.js";
+import { createTopics as createTopicsNatively } from "../handlers/create-topics.js";
+import { deleteTopics as deleteTopicsNatively } from "../handlers/delete-topics.js";
+import { topicConfigEntries } from "./config-entries.js";
+import { kafkaCode, problemOf } from "./errors.js";
+import type { KafkaHandler, Problem } from "./handler.js";
+import { ask } from "./native.js";
+
+type Wished = RequestOf<"createTopics">["topics"][number];
+
+/** The brokers of each partition, where the client chose them. */
+function chosenReplicas(assignments: Wished["assignments"]): ChosenReplicas | undefined {
+  const sorted = [...assignments].sort((one, other) => one.partitionIndex - other.partitionIndex);
+  if (sorted.some(({ partitionIndex }, index) => partitionIndex !== index)) {
+    throw new MillraceError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      "the assignments must name each partition once, from 0 on",
+    );
+  }
+  return sorted.length === 0 ? undefined : sorted.map(({ brokerIds }) => brokerIds);
+}
+
+function nativeTopic({ assignments, configs, ...topic }: Wished) {
+  return {
+    name: topic.name,
+    partitions: topic.numPartitions,
+    replicationFactor: topic.replicationFactor,
+    replicas: chosenReplicas(assignments),
+    config: Object.fromEntries(
+      configs.flatMap((entry) => (entry.value === null ? [] : [[entry.name, entry.value]])),
+    ),
+  };
+}
+
+type NativeTopic = ReturnType<typeof nativeTopic>;
+
+/** Returns each name once, with the topic to create or with the reason why it is not. */
+function byName(topics: readonly Wished[]): Map<string, NativeTopic | Problem> {
+  const found = new Map<string, NativeTopic | Problem>();
+  for (const topic of topics) {
+    try {
+      if (found.has(topic.name)) {
+        throw new MillraceError("INVALID_REQUEST", "the request names this topic more than once");
+      }
+      found.set(topic.name, nativeTopic(topic));
+    } catch (error) {
+      found.set(topic.name, problemOf(error));
+    }
+  }
+  return found;
+}
+
+export const createTopics: KafkaHandler<"createTopics"> = {
+  async serve(broker, { topics, timeoutMs, validateOnly }, call) {
+    const wishes = byName(topics);
+    const valid = [...wishes.values()].filter((wish) => "name" in wish);
+    const request = { topics: valid, validateOnly, timeoutMs };
+    const by = { name: "createTopics", handler: createTopicsNatively, request } as const;
+    const created = valid.length === 0 ? [] : (await ask(by, { broker, call })).topics;
+    const results = new Map(created.map((topic) => [topic.name, topic]));
+    return {
+      topics: [...wishes].map(([name, wish]) => {
+        const topic = results.get(name);
+        if (topic === undefined || !("name" in wish)) {
+          return { name, ...(wish as Problem), configs: [] };
+        }
+        const isAccepted = topic.errorCode === 0;
+        const planned = validateOnly ? new Map(Object.entries<string>(wish.config)) : undefined;
+        // Kafka draws an id for a topic that it only validates, too.
+        const topicId = topic.topicId ?? (isAccepted ? randomUuid(broker.runtime.random) : NO_UUID);
+        return {
+          name,
+          topicId,
+          errorCode: kafkaCode(topic.errorCode),
+          errorMessage: topic.errorMessage,
+          numPartitions: topic.partitions,
+          replicationFactor: topic.replicationFactor,
+          configs: isAccepted ? topicConfigEntries(broker, name, planned) : [],
+        };
+      }),
+    };
+  },
+  refuse: ({ topics }, problem) => ({
+    topics: topics.map(({ name }) => ({ name, ...problem, configs: [] })),
+  }),
+};
+
+export const deleteTopics: KafkaHandler<"deleteTopics"> = {
+  async serve(broker, { topicNames, topics, timeoutMs }, call) {
+    const names = topics.flatMap(({ name }) => name ?? []);
+    const topicIds = topics.flatMap(({ name, topicId }): TopicId[] =>
+      name === null ? [topicId] : [],
+    );
+    const request = { topics: [...topicNames, ...names], topicIds, timeoutMs };
+    const { topics: deleted } = await ask(
+      { name: "deleteTopics", handler: deleteTopicsNatively, request },
+      { broker, call },
+    );
+    // In the order asked. The next one is the last.
+    const byName = deleted.slice(0, request.topics.length).reverse();
+    const byId = deleted.slice(request.topics.length).reverse();
+    const inOrder = [...topicNames, ...topics].flatMap((wanted) =>
+      (typeof wanted === "string" || wanted.name !== null ? byName : byId).splice(-1),
+    );
+    return {
+      responses: inOrder.map(({ name, topicId, errorCode: code, errorMessage }) => ({
+        name,
+        topicId: topicId ?? NO_UUID,
+        errorCode: name === null ? code : kafkaCode(code),
+        errorMessage,
+      })),
+    };
+  },
+  refuse: ({ topicNames, topics }, problem) => ({
+    responses: [
+      ...topicNames.map((name) => ({ name, ...problem })),
+      ...topics.map(({ name, topicId }) => ({ name, topicId, ...problem })),
+    ],
+  }),
+};
+
+export const createPartitions: KafkaHandler<"createPartitions"> = {
+  async serve(broker, { topics, timeoutMs, validateOnly }, call) {
+    const request = {
+      topics: topics.map(({ assignments, count, name }) => ({
+        name,
+        totalCount: count,
+        replicas: assignments?.map(({ brokerIds }) => brokerIds),
+      })),
+      validateOnly,
+      timeoutMs,
+    };
+    const { topics: extended } = await ask(
+      { name: "createPartitions", handler: createPartitionsNatively, request },
+      { broker, call },
+    );
+    return {
+      results: extended.map(({ name, errorCode: code, errorMessage }) => ({
+        name: name ?? "",
+        errorCode: kafkaCode(code),
+        errorMessage,
+      })),
+    };
+  },
+  refuse: ({ topics }, problem) => ({
+    results: topics.map(({ name }) => ({ name, ...problem })),
+  }),
+};
