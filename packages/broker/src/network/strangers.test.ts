@@ -8,10 +8,10 @@ import {
 } from "@millrace/kafka-protocol";
 import { type ApiName, apis } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
+import { isForStrangers } from "../kafka/dispatch.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import { BROKER_URL, type RunningBroker, World } from "../testing/simulated-broker.js";
 import { WireClient } from "../testing/wire-client.js";
-import { isForStrangers } from "./kafka/dispatch.js";
 
 const PASSWORD = "correct-horse-battery";
 
