@@ -252,13 +252,10 @@ export class ReplicaFetcher {
       isolationLevel: 0,
       sessionId: this.#sessionEpoch === 0 ? 0 : 1,
       sessionEpoch: this.#sessionEpoch,
-      partitions: [...this.#toAsk]
-        .filter(({ log }) => log.damage === undefined)
-        .map((follower) => follower.wanted()),
+      partitions: this.#takeWanted(),
       forgotten: [...this.#forgotten.values()],
       rack: null,
     };
-    this.#toAsk.clear();
     this.#forgotten.clear();
     this.#isFetching = true;
     this.#sessionEpoch++;
@@ -276,6 +273,20 @@ export class ReplicaFetcher {
     } finally {
       this.#isFetching = false;
     }
+  }
+
+  /** Returns the partitions of the next fetch. One that is being truncated joins a later fetch. */
+  #takeWanted(): RequestOf<"fetch">["partitions"] {
+    const wanted = [];
+    for (const follower of this.#toAsk) {
+      if (follower.truncation !== undefined) {
+        void follower.truncation.then(() => this.#ask(follower));
+      } else if (follower.log.damage === undefined) {
+        wanted.push(follower.wanted());
+      }
+    }
+    this.#toAsk.clear();
+    return wanted;
   }
 
   #takeAll(answers: ResponseOf<"fetch">["partitions"], records: Uint8Array): void {

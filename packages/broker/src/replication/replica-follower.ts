@@ -46,6 +46,7 @@ export class ReplicaFollower {
   #leaderHighWatermark: Offset;
   #leaderStartOffset: Offset = 0;
   #askedOffset: Offset = -1;
+  #truncation: Promise<unknown> | undefined;
   #isDeleting = false;
   #isOver = false;
 
@@ -60,6 +61,15 @@ export class ReplicaFollower {
   /** As the leader said it last; at most what is flushed here. */
   get highWatermark(): Offset {
     return Math.min(this.#leaderHighWatermark, this.log.flushedOffset);
+  }
+
+  /**
+   * The truncation in progress, if any; it never rejects. The log has no settled end until then, so
+   * the follower neither fetches nor takes a response: either could start another truncation that
+   * undoes the work of this one, without end.
+   */
+  get truncation(): Promise<unknown> | undefined {
+    return this.#truncation;
   }
 
   /** The next start goes on with what is known to be committed. To be called when more is flushed. */
@@ -101,6 +111,9 @@ export class ReplicaFollower {
   take(answer: Answer, records: Uint8Array): Next | Promise<Next> {
     if (this.#isOver) {
       return "wait";
+    }
+    if (this.#truncation !== undefined) {
+      return "ask";
     }
     const { leaderEpoch, log } = this;
     const step = followerStep(answer, {
@@ -161,22 +174,31 @@ export class ReplicaFollower {
    * because the leader serves nothing below its log start. The start here follows once they are
    * flushed.
    */
-  async #startAtBatch(baseOffset: Offset, answer: Answer, records: Uint8Array): Promise<Next> {
+  #startAtBatch(baseOffset: Offset, answer: Answer, records: Uint8Array): Promise<Next> {
     this.#askedOffset = baseOffset;
-    await this.#cut(() => this.log.truncateFullyAndStartAt(baseOffset));
-    return this.#isOver ? "wait" : this.#append(answer, records);
+    return this.#cut(
+      () => this.log.truncateFullyAndStartAt(baseOffset),
+      () => (this.#isOver ? "wait" : this.#append(answer, records)),
+    );
   }
 
   /** The damaged log is forgotten: nothing counts on it any more. */
   async startAnew(): Promise<void> {
-    await this.#cut(() => this.log.truncateFullyAndStartAt(0));
+    await (this.#truncation ?? this.#cut(() => this.log.truncateFullyAndStartAt(0)));
   }
 
   /** Records that replace the truncated ones are not committed until the leader reports it. */
-  async #cut(work: () => Promise<unknown>): Promise<Next> {
-    await work();
-    this.#leaderHighWatermark = Math.min(this.#leaderHighWatermark, this.log.logEndOffset);
-    return "ask";
+  #cut(work: () => Promise<unknown>, afterwards = (): Next => "ask"): Promise<Next> {
+    const next = work()
+      .then(() => {
+        this.#leaderHighWatermark = Math.min(this.#leaderHighWatermark, this.log.logEndOffset);
+        return afterwards();
+      })
+      .finally(() => {
+        this.#truncation = undefined;
+      });
+    this.#truncation = next.catch(() => undefined);
+    return next;
   }
 
   #heard({ highWatermark, logStartOffset }: Answer): void {

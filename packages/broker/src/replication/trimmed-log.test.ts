@@ -45,6 +45,28 @@ describe("new replicas of a trimmed partition", () => {
       }
     }),
   );
+
+  // The leader's responses arrive while the follower is still truncating its log.
+  it.each([0, 100, 200, 300, 400, 500, 600, 700, 800])(
+    "get in sync on a slow disk, when the connections break after %i ms",
+    (delayMs) =>
+      SimulatedCluster.run(async (cluster) => {
+        const { simulation } = cluster;
+        await createTrimmed(cluster, 3);
+        simulation.setFaults({ disk: { minLatencyMs: 5, maxLatencyMs: 20 } });
+        await addReplicas(cluster);
+        await simulation.sleep(delayMs);
+        const leader = `node-${partitionOf(cluster)?.leader}`;
+        for (const nodeId of cluster.nodes.keys()) {
+          simulation.network.reset(leader, `node-${nodeId}`);
+        }
+        await simulation.sleep(10_000);
+        expect(partitionOf(cluster)?.isr.toSorted()).toEqual([0, 1, 2]);
+        for (const { logs } of cluster.nodes.values()) {
+          expect(logs.getLog("t", 0)).toMatchObject({ logStartOffset: 3, logEndOffset: 10 });
+        }
+      }),
+  );
 });
 
 describe("a deletion of records", () => {
