@@ -29,8 +29,8 @@ import {
   readGroupConfig,
 } from "./group-options.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
-import type { DeadLetterOutlet } from "./reading/dead-letters.js";
-import type { AroundAttempt } from "./reading/record-handler.js";
+import type { DeadLetterOutlet } from "./processing/dead-letters.js";
+import type { AroundAttempt } from "./processing/record-handler.js";
 
 /** One partition, with a start of its own if it names one. */
 export interface AssignedPartition {

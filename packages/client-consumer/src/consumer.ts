@@ -31,14 +31,14 @@ import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import { Subscription } from "./partitions/subscription.js";
+import type { RecordHandler, TransactionHandler } from "./processing/record-handler.js";
+import { Run } from "./processing/run.js";
+import { settled } from "./processing/run-end.js";
+import type { RunOptions, TransactionalRunOptions } from "./processing/run-options.js";
 import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
 import { Delivery, type IterationOptions } from "./reading/delivery.js";
 import { BatchIteration, RecordIteration } from "./reading/iterators.js";
-import type { RecordHandler, TransactionHandler } from "./reading/record-handler.js";
-import { Run } from "./reading/run.js";
-import { settled } from "./reading/run-end.js";
-import type { RunOptions, TransactionalRunOptions } from "./reading/run-options.js";
 
 /**
  * Reads records as an async iterable, one loop at a time. The consumer prefetches while a loop

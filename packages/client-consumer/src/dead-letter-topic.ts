@@ -13,7 +13,7 @@ import { Consumer } from "./consumer.js";
 import type { ConsumerRecord } from "./consumer-record.js";
 import { DeadLetterMarks, type Span, type Spans } from "./dead-letter-marks.js";
 import type { PartitionOffset } from "./partitions/offset-query.js";
-import { type DeadLetter, deadLetterHeaders, originalHeaders } from "./reading/dead-letters.js";
+import { type DeadLetter, deadLetterHeaders, originalHeaders } from "./processing/dead-letters.js";
 import { replayTargetHeader } from "./replay-target.js";
 
 const decoder = createTextDecoder();

@@ -32,13 +32,11 @@ export type {
 } from "./partitions/consumer-health.js";
 export type { PartitionLag, PartitionOffset } from "./partitions/offset-query.js";
 export type { StartPosition } from "./partitions/start-lookup.js";
-export { readDeadLetters } from "./read-dead-letters.js";
 export {
   type DeadLetter,
   type DeadLetterOutlet,
   deadLetterHeaders,
-} from "./reading/dead-letters.js";
-export type { IterationOptions } from "./reading/delivery.js";
+} from "./processing/dead-letters.js";
 export type {
   AroundAttempt,
   PlatformAbortSignal,
@@ -46,7 +44,13 @@ export type {
   RecordHandler,
   RecordTransaction,
   TransactionHandler,
-} from "./reading/record-handler.js";
-export type { ResultsOutlet, TransactionalReader } from "./reading/results-outlet.js";
-export type { RetryOptions, RunOptions, TransactionalRunOptions } from "./reading/run-options.js";
+} from "./processing/record-handler.js";
+export type { ResultsOutlet, TransactionalReader } from "./processing/results-outlet.js";
+export type {
+  RetryOptions,
+  RunOptions,
+  TransactionalRunOptions,
+} from "./processing/run-options.js";
+export { readDeadLetters } from "./read-dead-letters.js";
+export type { IterationOptions } from "./reading/delivery.js";
 export { type RecordPlace, recordTimes } from "./record-times.js";

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { describe, expect, it } from "vitest";
 import { type ClusterClientOptions, parseClusterClientOptions } from "./cluster-client-options.js";
-import { SOFTWARE_VERSION } from "./software.js";
+import { SOFTWARE_VERSION } from "./connection/software.js";
 
 const runtime = createNodeRuntime();
 const parse = (options: Partial<ClusterClientOptions>) =>

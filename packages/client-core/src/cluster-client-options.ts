@@ -2,6 +2,8 @@
 
 import { CLIENT_ID_LENGTH_MAX } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
+import { type Credentials, passwordProblem } from "./auth/scram.js";
+import { type TokenAuth, tokenProblem } from "./auth/token-login.js";
 import {
   listOf,
   numberFrom,
@@ -12,12 +14,16 @@ import {
   rule,
   textOf,
   withDefault,
-} from "./option-rules.js";
-import { type ConfigOf, type Habits, type OptionTable, objectOf, readOptions } from "./options.js";
-import { type Credentials, passwordProblem } from "./scram.js";
-import { type TokenAuth, tokenProblem } from "./token-login.js";
-import { warnerOf } from "./unknown-options.js";
-import { mismatch } from "./wording.js";
+} from "./options/option-rules.js";
+import {
+  type ConfigOf,
+  type Habits,
+  type OptionTable,
+  objectOf,
+  readOptions,
+} from "./options/options.js";
+import { warnerOf } from "./options/unknown-options.js";
+import { mismatch } from "./options/wording.js";
 
 export type Auth = Credentials | TokenAuth;
 

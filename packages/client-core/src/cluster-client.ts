@@ -13,26 +13,26 @@ import {
 } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, DiagnosticsChannel } from "@millrace/runtime";
 import { AbortSource, abortedError, linkSignals, throwIfAborted } from "./abort.js";
+import { ScramLogin } from "./auth/scram.js";
+import { TokenLogin } from "./auth/token-login.js";
 import { Backoff } from "./backoff.js";
-import { parseBootstrap, parseBrokerUrl } from "./bootstrap.js";
 import {
   type ClusterClientConfig,
   type ClusterClientOptions,
   parseClusterClientOptions,
 } from "./cluster-client-options.js";
-import { ClusterIdentity } from "./cluster-identity.js";
-import { ConnectionPool } from "./connection-pool.js";
-import { CorrelationIds } from "./correlation.js";
-import { AllFailed, inTurn } from "./in-turn.js";
-import { MetadataCache } from "./metadata-cache.js";
-import { shuffled } from "./node-search.js";
-import { openRequest } from "./open-request.js";
-import type { PendingRequest } from "./pending-request.js";
+import { parseBootstrap, parseBrokerUrl } from "./connection/bootstrap.js";
+import { ClusterIdentity } from "./connection/cluster-identity.js";
+import { ConnectionPool } from "./connection/connection-pool.js";
+import { CorrelationIds } from "./connection/correlation.js";
+import { AllFailed, inTurn } from "./connection/in-turn.js";
+import { shuffled } from "./connection/node-search.js";
+import { openRequest } from "./connection/open-request.js";
+import type { PendingRequest } from "./connection/pending-request.js";
+import { MetadataCache } from "./metadata/metadata-cache.js";
 import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
 import { logRetry } from "./retry-log.js";
-import { ScramLogin } from "./scram.js";
-import { TokenLogin } from "./token-login.js";
 
 export class ClusterClient {
   readonly runtime: ClientRuntime;

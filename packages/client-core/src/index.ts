@@ -12,12 +12,23 @@ export {
   throwIfAborted,
   underSignal,
 } from "./abort.js";
-export { Backoff, type BackoffOptions } from "./backoff.js";
 // Logging in
-export { BEARER_MECHANISM } from "./bearer-login.js";
-export { parseBootstrap, parseBrokerUrl } from "./bootstrap.js";
-// Building blocks of nodes: one request, one connection, the pool of connections to nodes
-export { BrokerConnection } from "./broker-connection.js";
+export { BEARER_MECHANISM } from "./auth/bearer-login.js";
+export {
+  type Credentials,
+  fromBase64,
+  isSame,
+  passwordProblem,
+  SCRAM_MECHANISM,
+  type ScramKeys,
+  ScramLogin,
+  scramKeys,
+  textBytes,
+  toBase64,
+  xor,
+} from "./auth/scram.js";
+export type { TokenAuth } from "./auth/token-login.js";
+export { Backoff, type BackoffOptions } from "./backoff.js";
 // The client
 export { ClusterClient } from "./cluster-client.js";
 export {
@@ -26,15 +37,30 @@ export {
   clusterClientHabits,
   clusterClientOptions,
 } from "./cluster-client-options.js";
-export { ClusterIdentity } from "./cluster-identity.js";
-export { errorFromItem } from "./connection-errors.js";
-export { ConnectionPool, type ConnectionPoolOptions } from "./connection-pool.js";
-export type { AuthenticationStep, ConnectionSettings, UnknownPeer } from "./connection-settings.js";
-export { CorrelationIds } from "./correlation.js";
-export { CreditQueue } from "./credits.js";
+export { parseBootstrap, parseBrokerUrl } from "./connection/bootstrap.js";
+// Building blocks of nodes: one request, one connection, the pool of connections to nodes
+export { BrokerConnection } from "./connection/broker-connection.js";
+export { ClusterIdentity } from "./connection/cluster-identity.js";
+export { errorFromItem } from "./connection/connection-errors.js";
+export { ConnectionPool, type ConnectionPoolOptions } from "./connection/connection-pool.js";
+export type {
+  AuthenticationStep,
+  ConnectionSettings,
+  UnknownPeer,
+} from "./connection/connection-settings.js";
+export { CorrelationIds } from "./connection/correlation.js";
+export { CreditQueue } from "./connection/credits.js";
+export { openRequest, type RequestContext } from "./connection/open-request.js";
+export type { PendingRequest } from "./connection/pending-request.js";
 // Metadata
-export type { MetadataCache } from "./metadata-cache.js";
-export { openRequest, type RequestContext } from "./open-request.js";
+export type { MetadataCache } from "./metadata/metadata-cache.js";
+export { unknownTopicError } from "./metadata/topic-directory.js";
+export type {
+  BrokerMetadata,
+  CurrentLeader,
+  PartitionMetadata,
+  TopicMetadata,
+} from "./metadata/topic-metadata.js";
 // Options of every client
 export {
   abortSignal,
@@ -51,7 +77,7 @@ export {
   textOf,
   trueOrFalse,
   withDefault,
-} from "./option-rules.js";
+} from "./options/option-rules.js";
 export {
   type ConfigOf,
   copyOptions,
@@ -60,31 +86,9 @@ export {
   objectOf,
   readArgument,
   readOptions,
-} from "./options.js";
+} from "./options/options.js";
+export { kindOf, mismatch, nearestOf } from "./options/wording.js";
 export { readOptionsAndClient } from "./options-and-client.js";
-export type { PendingRequest } from "./pending-request.js";
 export type { ProducerRecord } from "./producer-record.js";
 export type { Answer, Channel, RequestOptions, Target, WaitOptions } from "./request.js";
 export { isWorthRetrying, type RetryOptions } from "./retry.js";
-export {
-  type Credentials,
-  fromBase64,
-  isSame,
-  passwordProblem,
-  SCRAM_MECHANISM,
-  type ScramKeys,
-  ScramLogin,
-  scramKeys,
-  textBytes,
-  toBase64,
-  xor,
-} from "./scram.js";
-export type { TokenAuth } from "./token-login.js";
-export { unknownTopicError } from "./topic-directory.js";
-export type {
-  BrokerMetadata,
-  CurrentLeader,
-  PartitionMetadata,
-  TopicMetadata,
-} from "./topic-metadata.js";
-export { kindOf, mismatch, nearestOf } from "./wording.js";

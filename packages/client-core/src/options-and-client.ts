@@ -7,9 +7,15 @@ import {
   clusterClientHabits,
   clusterClientOptions,
 } from "./cluster-client-options.js";
-import { objectWith } from "./option-rules.js";
-import { type AnyTable, type ConfigOf, copyOptions, type Habits, readOptions } from "./options.js";
-import { warnerOf } from "./unknown-options.js";
+import { objectWith } from "./options/option-rules.js";
+import {
+  type AnyTable,
+  type ConfigOf,
+  copyOptions,
+  type Habits,
+  readOptions,
+} from "./options/options.js";
+import { warnerOf } from "./options/unknown-options.js";
 
 export interface OptionsAndClient<Client, Table extends AnyTable> {
   readonly client: Client | ClusterClient;

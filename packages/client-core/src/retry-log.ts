@@ -3,7 +3,7 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
-import { RateLimit } from "./connection-log.js";
+import { RateLimit } from "./connection/connection-log.js";
 import { describeError } from "./error-text.js";
 
 /** Shorter failures are normal while leaders change. */

@@ -6,8 +6,8 @@ import type { FollowerProgress, LogEnd, Message, Voter } from "@millrace/raft";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
-import type { MetadataImage } from "./metadata-image.js";
-import type { MetadataListener, PartitionChanges } from "./metadata-view.js";
+import type { MetadataImage } from "./image/metadata-image.js";
+import type { MetadataListener, PartitionChanges } from "./image/metadata-view.js";
 
 export interface ClusterMetadata {
   readonly nodeId: NodeId;

@@ -4,8 +4,8 @@ import { Simulation } from "@millrace/simulation";
 import { LogManager, parseLogConfig } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { Controller } from "./controller.js";
-import type { MetadataRecord } from "./metadata-record.js";
-import { METADATA_TOPIC } from "./metadata-topic.js";
+import type { MetadataRecord } from "./image/metadata-record.js";
+import { METADATA_TOPIC } from "./image/metadata-topic.js";
 
 const policy = {
   defaultPartitions: 1,

@@ -23,18 +23,18 @@ import type { BrokerIncarnation } from "./commands/broker-session.js";
 import type { TopicPolicy } from "./commands/command.js";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import type { RegisterBrokerResponse } from "./commands/register-broker.js";
-import { MetadataFollower } from "./metadata-follower.js";
-import type { MetadataImage } from "./metadata-image.js";
-import { MetadataLeader } from "./metadata-leader.js";
-import { MetadataSource } from "./metadata-source.js";
-import { MetadataStore } from "./metadata-store.js";
-import { NEWEST_KNOWN } from "./metadata-version.js";
-import type { MetadataListener, PartitionChanges } from "./metadata-view.js";
+import type { MetadataImage } from "./image/metadata-image.js";
+import { NEWEST_KNOWN } from "./image/metadata-version.js";
+import type { MetadataListener, PartitionChanges } from "./image/metadata-view.js";
+import { MetadataStore } from "./log/metadata-store.js";
 import { whenDecidedElsewhere } from "./quorum/begin-anew.js";
 import { Quorum } from "./quorum/quorum.js";
 import { quorumStatus } from "./quorum/quorum-status.js";
 import { VoterKeeper } from "./quorum/voter-keeper.js";
-import { Waiters } from "./waiters.js";
+import { MetadataFollower } from "./replication/metadata-follower.js";
+import { MetadataLeader } from "./replication/metadata-leader.js";
+import { MetadataSource } from "./replication/metadata-source.js";
+import { Waiters } from "./replication/waiters.js";
 
 /** A command waits this long for a controller: elections take a second or two. */
 const CONTROLLER_WAIT_MS = 10_000;

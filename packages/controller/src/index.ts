@@ -3,17 +3,7 @@
  * them, and the controller that commits them.
  * @packageDocumentation
  */
-export {
-  ANONYMOUS,
-  allAcls,
-  areAclsEnforced,
-  EVERYONE,
-  isForEverything,
-  operationsOn,
-  parseAcls,
-  storedAcls,
-} from "./acls.js";
-export { type ClusterProblem, clusterProblems } from "./cluster-health.js";
+
 export type {
   ClusterMetadata,
   ControllerLink,
@@ -81,18 +71,35 @@ export {
   type PartitionImage,
   type TopicImage,
   topicConfig,
-} from "./metadata-image.js";
+} from "./image/metadata-image.js";
 export {
   type ConfigResourceType,
   decodeMetadataRecord,
   encodeMetadataRecord,
   type MetadataRecord,
   type MetadataRecordKind,
-} from "./metadata-record.js";
-export { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC, METADATA_TOPIC_ID } from "./metadata-topic.js";
-export { NEWEST_KNOWN as METADATA_VERSION_MAX } from "./metadata-version.js";
-export type { MetadataListener, PartitionChanges } from "./metadata-view.js";
-export { goalOf, takesRecords } from "./partition-state.js";
+} from "./image/metadata-record.js";
+export {
+  CONSUMER_OFFSETS_TOPIC,
+  METADATA_TOPIC,
+  METADATA_TOPIC_ID,
+} from "./image/metadata-topic.js";
+export { NEWEST_KNOWN as METADATA_VERSION_MAX } from "./image/metadata-version.js";
+export type { MetadataListener, PartitionChanges } from "./image/metadata-view.js";
+export { readAll } from "./log/read-log.js";
+export { type ClusterProblem, clusterProblems } from "./partitions/cluster-health.js";
+export { goalOf, takesRecords } from "./partitions/partition-state.js";
+export { type RecoveredQuorum, type RecoverQuorumOptions, recoverQuorum } from "./recover.js";
+export {
+  ANONYMOUS,
+  allAcls,
+  areAclsEnforced,
+  EVERYONE,
+  isForEverything,
+  operationsOn,
+  parseAcls,
+  storedAcls,
+} from "./security/acls.js";
 export {
   EACH,
   parseQuotas,
@@ -100,10 +107,8 @@ export {
   type QuotaEntity,
   type StoredQuotas,
   storedQuotas,
-} from "./quotas.js";
-export { readAll } from "./read-log.js";
-export { type RecoveredQuorum, type RecoverQuorumOptions, recoverQuorum } from "./recover.js";
-export { endsToken, findToken, type Token, tokens } from "./tokens.js";
+} from "./security/quotas.js";
+export { endsToken, findToken, type Token, tokens } from "./security/tokens.js";
 export {
   changesUser,
   type PasswordVerifier,
@@ -111,4 +116,4 @@ export {
   securitySecret,
   storedVerifier,
   userNames,
-} from "./users.js";
+} from "./security/users.js";

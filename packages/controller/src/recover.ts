@@ -5,9 +5,9 @@
 import { MillraceError, type NodeId, type Offset, RecordBatchBuilder } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { CLEAN_SHUTDOWN_FILE, LogManager } from "@millrace/storage";
-import { encodeMetadataRecord, type MetadataRecord } from "./metadata-record.js";
-import { MetadataStore } from "./metadata-store.js";
-import { VOTERS_VERSION, versionRecords } from "./metadata-version.js";
+import { encodeMetadataRecord, type MetadataRecord } from "./image/metadata-record.js";
+import { VOTERS_VERSION, versionRecords } from "./image/metadata-version.js";
+import { MetadataStore } from "./log/metadata-store.js";
 
 export interface RecoverQuorumOptions {
   readonly runtime: ServerRuntime;

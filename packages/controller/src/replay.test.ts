@@ -2,17 +2,17 @@ import { decodeCbor, encodeCbor, MillraceError, RecordBatchBuilder } from "@mill
 import { nodeCompute } from "@millrace/runtime/node";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { applyRecord } from "./apply.js";
 import type { CommandContext } from "./commands/command.js";
 import { commands } from "./commands/index.js";
-import { freezeImage, imageRecords } from "./image-records.js";
-import { emptyImage } from "./metadata-image.js";
+import { applyRecord } from "./image/apply.js";
+import { freezeImage, imageRecords } from "./image/image-records.js";
+import { emptyImage } from "./image/metadata-image.js";
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,
   type MetadataRecord,
-} from "./metadata-record.js";
-import { MetadataView } from "./metadata-view.js";
+} from "./image/metadata-record.js";
+import { MetadataView } from "./image/metadata-view.js";
 
 const names = ["a", "b.c", "b_c", "d"] as const;
 const name = fc.constantFrom(...names);

@@ -13,7 +13,7 @@ if (isMainThread) {
 
 export async function load(url, context, next) {
   const loaded = await next(url, context);
-  if (!url.endsWith("/controller/dist/metadata-version.js")) {
+  if (!url.endsWith("/controller/dist/image/metadata-version.js")) {
     return loaded;
   }
   const source = loaded.source.toString();

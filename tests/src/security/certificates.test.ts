@@ -31,7 +31,7 @@ const client = (
 const testdata = <Name extends string>(name: Name) =>
   JSON.parse(
     readFileSync(
-      new URL(`../../../packages/runtime/src/node/testdata/${name}.json`, import.meta.url),
+      new URL(`../../../packages/runtime/src/node/tls/testdata/${name}.json`, import.meta.url),
       "utf8",
     ),
   ) as {

@@ -1,4 +1,4 @@
-// The broker's side of SCRAM (RFC 5802, RFC 7677) on one connection. `client-core/src/scram.ts` has the picture. It takes
+// The broker's side of SCRAM (RFC 5802, RFC 7677) on one connection. `client-core/src/auth/scram.ts` has the picture. It takes
 // the same steps and as long for users that do not exist.
 
 import {

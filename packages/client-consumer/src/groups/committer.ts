@@ -11,7 +11,7 @@ import {
 } from "@millrace/protocol";
 import type { Result } from "../partitions/held-results.js";
 import { partitionKey } from "../partitions/partition-state.js";
-import type { ResultsOutlet } from "../reading/results-outlet.js";
+import type { ResultsOutlet } from "../processing/results-outlet.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import type { Member, OwnedPartition } from "./member.js";
 

@@ -3,7 +3,7 @@
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { StartPosition } from "../partitions/start-lookup.js";
-import type { FoundProgress } from "../reading/run-progress.js";
+import type { FoundProgress } from "../processing/run-progress.js";
 import type { OwnedPartition } from "./member.js";
 
 export interface TakenPartition {

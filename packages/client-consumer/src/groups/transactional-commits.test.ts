@@ -3,7 +3,7 @@
 import { MillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import type { Result } from "../partitions/held-results.js";
-import type { ResultsOutlet } from "../reading/results-outlet.js";
+import type { ResultsOutlet } from "../processing/results-outlet.js";
 import { type Commit, Committer } from "./committer.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import type { Member } from "./member.js";

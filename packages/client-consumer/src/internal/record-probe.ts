@@ -3,8 +3,8 @@
 import type { ClusterClient } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type FirstRecordPlace, firstRecords } from "../first-records.js";
+import { deadLetterHeaders } from "../processing/dead-letters.js";
 import { readDeadLetters } from "../read-dead-letters.js";
-import { deadLetterHeaders } from "../reading/dead-letters.js";
 
 /** Returns the `RecordProbe` that the health checks of `@millrace/client-admin/internal` take. */
 export function recordProbeOf(client: ClusterClient) {

@@ -21,7 +21,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import { Consumer } from "../consumer.js";
 import type { ConsumerOptions } from "../consumer-config.js";
 import { partitionKey } from "../partitions/partition-state.js";
-import type { DeadLetterOutlet } from "../reading/dead-letters.js";
+import type { DeadLetterOutlet } from "../processing/dead-letters.js";
 
 export const TOPIC_ID = "00000000-0000-4000-8000-000000000001";
 export const compute: ClientRuntime["compute"] = {

@@ -3,8 +3,8 @@
  * @packageDocumentation
  */
 export { describeCauses, describeError } from "../error-text.js";
+export { checkUnknown, nearMissOf, type Warn, warnerOf } from "../options/unknown-options.js";
 export { LASTING_MS, logRetry, type RetriedWork } from "../retry-log.js";
-export { checkUnknown, nearMissOf, type Warn, warnerOf } from "../unknown-options.js";
 export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";
 export { InputError, quoteInput } from "./input-error.js";

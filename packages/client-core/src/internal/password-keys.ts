@@ -1,7 +1,7 @@
 // Derives what a broker stores of a new password, for both SCRAM mechanisms (RFC 5802, section 3).
 
 import type { Compute, Random } from "@millrace/runtime";
-import { type Salting, scramKeys, textBytes } from "../scram.js";
+import { type Salting, scramKeys, textBytes } from "../auth/scram.js";
 
 /** A login costs a client some milliseconds, and each guess at a stolen verifier the same. */
 const ITERATIONS = 10_000;

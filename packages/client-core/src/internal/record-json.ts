@@ -3,7 +3,7 @@
 
 import type { RecordHeader } from "@millrace/protocol";
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
-import { fromBase64, toBase64 } from "../scram.js";
+import { fromBase64, toBase64 } from "../auth/scram.js";
 import { InputError, quoteInput } from "./input-error.js";
 
 /** A key, a value or a header's value in JSON. */

@@ -2,7 +2,7 @@
 // whatever becomes of its ids; 2^53 ids in blocks of 1,000 outlast any cluster.
 
 import type { NodeId, ProducerId } from "@millrace/protocol";
-import type { MetadataImage } from "../metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import type { CommandOutcome } from "./command.js";
 
 export const PRODUCER_ID_BLOCK_SIZE = 1000;

@@ -1,11 +1,11 @@
 import type { AclRule } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import { administrators, allAcls, areAclsEnforced, storedAcls } from "../acls.js";
-import { applyRecord } from "../apply.js";
-import { imageDifference } from "../image-difference.js";
-import { freezeImage, imageRecords } from "../image-records.js";
-import { emptyImage, type MutableMetadataImage } from "../metadata-image.js";
-import { userNames } from "../users.js";
+import { applyRecord } from "../image/apply.js";
+import { imageDifference } from "../image/image-difference.js";
+import { freezeImage, imageRecords } from "../image/image-records.js";
+import { emptyImage, type MutableMetadataImage } from "../image/metadata-image.js";
+import { administrators, allAcls, areAclsEnforced, storedAcls } from "../security/acls.js";
+import { userNames } from "../security/users.js";
 import { type AlterAclsRequest, alterAcls } from "./alter-acls.js";
 import { type AlterUsersRequest, alterUsers } from "./alter-users.js";
 import type { CommandContext, CommandOutcome } from "./command.js";

@@ -1,6 +1,8 @@
 // Creating and deleting ACLs, and whether they count. A request takes effect completely or not at all.
 
 import type { AclRule } from "@millrace/protocol";
+import type { MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   aclRecord,
   aclText,
@@ -11,9 +13,7 @@ import {
   enforcementRecord,
   operationsOn,
   storedAcls,
-} from "../acls.js";
-import type { MetadataImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+} from "../security/acls.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 /** Every node keeps all of them in memory. */

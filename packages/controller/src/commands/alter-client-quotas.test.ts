@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { applyRecord } from "../apply.js";
-import { emptyImage, type MutableMetadataImage } from "../metadata-image.js";
-import { parseQuotas, storedQuotas } from "../quotas.js";
+import { applyRecord } from "../image/apply.js";
+import { emptyImage, type MutableMetadataImage } from "../image/metadata-image.js";
+import { parseQuotas, storedQuotas } from "../security/quotas.js";
 import { alterClientQuotas, type QuotaChange } from "./alter-client-quotas.js";
 import type { CommandContext } from "./command.js";
 

@@ -1,9 +1,9 @@
 // Setting and removing quotas. A request takes effect completely or not at all.
 
 import type { QuotaKey } from "@millrace/protocol";
-import { ANONYMOUS } from "../acls.js";
-import type { MetadataImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { ANONYMOUS } from "../security/acls.js";
 import {
   EACH,
   parseQuotas,
@@ -11,7 +11,7 @@ import {
   type QuotaEntity,
   quotaRecord,
   storedQuotas,
-} from "../quotas.js";
+} from "../security/quotas.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 /** Every node keeps all of them in memory, and each change copies them. */

@@ -9,15 +9,15 @@ import {
   minInsyncOf,
   type PartitionImage,
   topicConfig,
-} from "../metadata-image.js";
-import type { ConfigResourceType, MetadataRecord } from "../metadata-record.js";
+} from "../image/metadata-image.js";
+import type { ConfigResourceType, MetadataRecord } from "../image/metadata-record.js";
 import {
   allowsUnclean,
   changedPartition,
   goalOf,
   partitionChanges,
   replicationRules,
-} from "../partition-state.js";
+} from "../partitions/partition-state.js";
 import {
   type CommandContext,
   type CommandOutcome,

@@ -3,14 +3,14 @@
 // others are there.
 
 import type { NodeId } from "@millrace/protocol";
-import type { MetadataImage, PartitionImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   changedPartition,
   partitionChanges,
   replicationRules,
   takesRecords,
-} from "../partition-state.js";
+} from "../partitions/partition-state.js";
 import { type BrokerIncarnation, incarnationOf } from "./broker-session.js";
 import {
   type CommandContext,

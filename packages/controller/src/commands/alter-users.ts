@@ -1,5 +1,7 @@
 // Creating and deleting users, and changing their passwords. The password itself never comes here.
 
+import type { MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   ANONYMOUS,
   aclRecord,
@@ -8,10 +10,8 @@ import {
   areAclsEnforced,
   enforcementRecord,
   forgottenAcls,
-} from "../acls.js";
-import type { MetadataImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
-import { tokenRecord, tokens } from "../tokens.js";
+} from "../security/acls.js";
+import { tokenRecord, tokens } from "../security/tokens.js";
 import {
   isUserName,
   type PasswordVerifier,
@@ -20,7 +20,7 @@ import {
   storedVerifier,
   userNames,
   userRecord,
-} from "../users.js";
+} from "../security/users.js";
 import {
   type CommandContext,
   type CommandOutcome,

@@ -1,14 +1,14 @@
 // Changes the voters of the metadata log, and the kinds of records that it may hold.
 
 import type { Voter } from "@millrace/raft";
-import type { MetadataImage } from "../metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import {
   commonVersion,
   hasVoters,
   metadataVersion,
   NEWEST_KNOWN,
   versionRecords,
-} from "../metadata-version.js";
+} from "../image/metadata-version.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 export interface AlterVotersRequest {

@@ -4,14 +4,14 @@
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset } from "@millrace/protocol";
-import type { BrokerImage, MetadataImage, PartitionImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { BrokerImage, MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   changePartitions,
   type PartitionWish,
   replicationRules,
   without,
-} from "../partition-state.js";
+} from "../partitions/partition-state.js";
 import {
   type CommandContext,
   type CommandOutcome,

@@ -5,8 +5,8 @@
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset, WireErrorName } from "@millrace/protocol";
-import type { MetadataImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 
 /** The defaults and limits for values that a request leaves open. */
 export interface TopicPolicy {

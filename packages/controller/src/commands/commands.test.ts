@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { applyRecord } from "../apply.js";
-import { emptyImage, type MutableMetadataImage, topicConfig } from "../metadata-image.js";
+import { applyRecord } from "../image/apply.js";
+import { emptyImage, type MutableMetadataImage, topicConfig } from "../image/metadata-image.js";
 import { allocateProducerIds } from "./allocate-producer-ids.js";
 import { alterConfigs, type ConfigOperation } from "./alter-configs.js";
 import type { CommandContext, CommandOutcome, TopicPolicy } from "./command.js";

@@ -1,9 +1,9 @@
 // Adding partitions to topics. There is no way back: records of a removed partition would be lost.
 
-import type { MetadataImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
-import { goalOf } from "../partition-state.js";
-import { Placement, placeableBrokers } from "../placement.js";
+import type { MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { goalOf } from "../partitions/partition-state.js";
+import { Placement, placeableBrokers } from "../partitions/placement.js";
 import {
   type CommandContext,
   type CommandOutcome,

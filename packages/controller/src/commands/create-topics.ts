@@ -10,11 +10,11 @@ import {
 } from "@millrace/protocol";
 import { parseLogConfig } from "@millrace/storage";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
-import { type MetadataImage, metricName } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
-import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../metadata-topic.js";
-import { takesRecords } from "../partition-state.js";
-import { Placement, placeableBrokers, replicasProblem } from "../placement.js";
+import { type MetadataImage, metricName } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../image/metadata-topic.js";
+import { takesRecords } from "../partitions/partition-state.js";
+import { Placement, placeableBrokers, replicasProblem } from "../partitions/placement.js";
 import {
   type CommandContext,
   type CommandOutcome,

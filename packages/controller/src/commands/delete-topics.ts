@@ -1,7 +1,7 @@
 // Deleting topics, by name or by id. Internal topics stay.
 
-import type { MetadataImage, TopicImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { MetadataImage, TopicImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "./command.js";
 
 export interface DeleteTopicsRequest {

@@ -3,14 +3,14 @@
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";
-import type { MetadataImage, PartitionImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   changedPartition,
   changePartitions,
   partitionChanges,
   replicationRules,
-} from "../partition-state.js";
+} from "../partitions/partition-state.js";
 import {
   type CommandContext,
   type CommandOutcome,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { minInsyncReplicas, topicConfig } from "../metadata-image.js";
-import { METADATA_VERSION_FEATURE } from "../metadata-version.js";
+import { minInsyncReplicas, topicConfig } from "../image/metadata-image.js";
+import { METADATA_VERSION_FEATURE } from "../image/metadata-version.js";
 import { TestCluster } from "../test-support/cluster.js";
 
 const resize = (cluster: TestCluster, name: string, replicationFactor: number) =>

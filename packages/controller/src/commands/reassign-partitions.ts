@@ -2,8 +2,8 @@
 // ones are added first; the old ones go when all new ones are in sync.
 
 import type { NodeId } from "@millrace/protocol";
-import type { MetadataImage, PartitionImage, TopicImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import type { MetadataImage, PartitionImage, TopicImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   changedPartition,
   goalOf,
@@ -11,8 +11,8 @@ import {
   type ReplicationRules,
   replicationRules,
   without,
-} from "../partition-state.js";
-import { Placement, replicasProblem } from "../placement.js";
+} from "../partitions/partition-state.js";
+import { Placement, replicasProblem } from "../partitions/placement.js";
 import { brokerChange } from "./broker-session.js";
 import {
   type CommandContext,

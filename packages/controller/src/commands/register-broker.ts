@@ -10,23 +10,22 @@ import {
   type MetadataImage,
   type PartitionImage,
   topicConfig,
-} from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+} from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   commonVersion,
   metadataVersion,
   UNSAID_VERSION,
   VOTERS_VERSION,
   versionRecords,
-} from "../metadata-version.js";
+} from "../image/metadata-version.js";
 import {
   changePartitions,
   isActive,
   type PartitionWish,
   replicationRules,
   without,
-} from "../partition-state.js";
-import { missingVersionRecords } from "../required-version.js";
+} from "../partitions/partition-state.js";
 import { sessionTimer } from "./broker-session.js";
 import {
   type CommandContext,
@@ -34,6 +33,7 @@ import {
   type MetadataCommand,
   refusal,
 } from "./command.js";
+import { missingVersionRecords } from "./required-version.js";
 
 const GROWTH_DELAY_MS = 1000;
 

@@ -1,8 +1,8 @@
 // The defaults of a topic's replication factor and `min.insync.replicas`.
 
-import { configResourceKey, type MetadataImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
-import { placeableBrokers } from "../placement.js";
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { placeableBrokers } from "../partitions/placement.js";
 import type { TopicPolicy } from "./command.js";
 
 const REPLICATION_FACTOR = 3;

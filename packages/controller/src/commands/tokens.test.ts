@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { applyRecord } from "../apply.js";
-import { emptyImage, type MutableMetadataImage } from "../metadata-image.js";
-import { type Token, tokenRecord, tokens } from "../tokens.js";
+import { applyRecord } from "../image/apply.js";
+import { emptyImage, type MutableMetadataImage } from "../image/metadata-image.js";
+import { type Token, tokenRecord, tokens } from "../security/tokens.js";
 import { alterUsers, type UserChange } from "./alter-users.js";
 import type { CommandContext, CommandOutcome } from "./command.js";
 import { createToken } from "./tokens.js";

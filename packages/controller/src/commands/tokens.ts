@@ -1,9 +1,9 @@
 // Creating and revoking tokens. A token itself never comes here, only what it is checked by.
 
 import { isTokenId, type TokenRight } from "@millrace/protocol";
-import type { MetadataImage } from "../metadata-image.js";
-import { findToken, type Token, tokenRecord, tokens } from "../tokens.js";
-import { type PasswordVerifier, storedVerifier } from "../users.js";
+import type { MetadataImage } from "../image/metadata-image.js";
+import { findToken, type Token, tokenRecord, tokens } from "../security/tokens.js";
+import { type PasswordVerifier, storedVerifier } from "../security/users.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 /** Every node keeps all of them in memory. */

@@ -1,7 +1,7 @@
 // Forgetting a broker that will not come back.
 
 import type { NodeId } from "@millrace/protocol";
-import type { MetadataImage } from "../metadata-image.js";
+import type { MetadataImage } from "../image/metadata-image.js";
 import { type CommandOutcome, refusal } from "./command.js";
 
 export interface UnregisterBrokerRequest {

@@ -4,7 +4,7 @@
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
 import type { OtherNodes } from "../cluster-metadata.js";
-import type { MetadataStore } from "../metadata-store.js";
+import type { MetadataStore } from "../log/metadata-store.js";
 
 const RETRY_MS = 200;
 /** Others that start at the same time have elected a leader by then. */

@@ -7,8 +7,8 @@ import type {
   ShardAppendOutcome,
 } from "@millrace/coordinator";
 import { isMillraceError, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
-import type { MetadataStore } from "../metadata-store.js";
-import { readAll } from "../read-log.js";
+import type { MetadataStore } from "../log/metadata-store.js";
+import { readAll } from "../log/read-log.js";
 
 export class LedLog implements ReplicatedLog {
   readonly epoch: LeaderEpoch;

@@ -1,8 +1,8 @@
 // A node's report of the quorum's status.
 
 import type { QuorumStatus } from "../cluster-metadata.js";
-import type { MetadataStore } from "../metadata-store.js";
-import { metadataVersion } from "../metadata-version.js";
+import { metadataVersion } from "../image/metadata-version.js";
+import type { MetadataStore } from "../log/metadata-store.js";
 import type { Quorum } from "./quorum.js";
 
 export function quorumStatus(

@@ -21,8 +21,8 @@ import {
   type Timer,
 } from "@millrace/runtime";
 import type { OtherNodes, QuorumMessage } from "../cluster-metadata.js";
-import { joined } from "../joined.js";
-import type { MetadataStore } from "../metadata-store.js";
+import { joined } from "../log/joined.js";
+import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
 import { storedVote } from "./stored-vote.js";
 import { learnFromSuccessors } from "./successors.js";

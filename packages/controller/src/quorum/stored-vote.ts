@@ -1,7 +1,7 @@
 // This node's term and vote, as stored on its disk.
 
 import type { TermAndVote } from "@millrace/raft";
-import type { MetadataStore } from "../metadata-store.js";
+import type { MetadataStore } from "../log/metadata-store.js";
 
 /** Before version 3 of the metadata the only voter stays in the epoch of the log: the release before refuses others. */
 export function storedVote(store: MetadataStore): TermAndVote {

@@ -4,7 +4,7 @@ import { isMillraceError, MillraceError, type NodeId, reasonOf } from "@millrace
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
 import type { AlterVotersRequest } from "../commands/alter-voters.js";
 import type { CommandName } from "../commands/index.js";
-import type { MetadataStore } from "../metadata-store.js";
+import type { MetadataStore } from "../log/metadata-store.js";
 import type { Quorum } from "./quorum.js";
 import { nextVoters, stepTowards } from "./voters.js";
 

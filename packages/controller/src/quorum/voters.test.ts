@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { METADATA_VERSION_FEATURE } from "../metadata-version.js";
+import { METADATA_VERSION_FEATURE } from "../image/metadata-version.js";
 import { TestCluster } from "../test-support/cluster.js";
 import { nextVoters } from "./voters.js";
 

@@ -3,8 +3,8 @@
 
 import type { NodeId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
-import type { BrokerImage, MetadataImage } from "../metadata-image.js";
-import { hasVoters, VOTERS_VERSION } from "../metadata-version.js";
+import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
+import { hasVoters, VOTERS_VERSION } from "../image/metadata-version.js";
 
 const VOTERS_WANTED = 3;
 

@@ -1,6 +1,5 @@
 // A cluster's metadata without a log: commands are decided and take effect at once, and time moves on request. For tests.
 
-import { applyRecord } from "../apply.js";
 import type { CommandHandler, MetadataCommand, TopicPolicy } from "../commands/command.js";
 import {
   type CommandName,
@@ -8,8 +7,9 @@ import {
   type CommandResponse,
   commands,
 } from "../commands/index.js";
-import { emptyImage, type PartitionImage } from "../metadata-image.js";
-import type { MetadataRecord } from "../metadata-record.js";
+import { applyRecord } from "../image/apply.js";
+import { emptyImage, type PartitionImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
 
 const policyDefault: TopicPolicy = {
   defaultPartitions: 1,

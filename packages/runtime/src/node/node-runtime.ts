@@ -3,13 +3,13 @@
 import { createConsoleLogger } from "../console-logger.js";
 import type { Logger, LogLevel } from "../logger.js";
 import type { ServerRuntime } from "../runtime.js";
+import { nodeFileSystem } from "./files/node-file-system.js";
+import { createNodeNetwork, nodeNetwork } from "./network/node-network.js";
 import { nodeClock } from "./node-clock.js";
 import { nodeCompute } from "./node-compute.js";
 import { nodeDiagnostics } from "./node-diagnostics.js";
-import { nodeFileSystem } from "./node-file-system.js";
-import { createNodeNetwork, nodeNetwork } from "./node-network.js";
 import { createNodeRandom } from "./node-random.js";
-import type { TlsTrust } from "./tls-trust.js";
+import type { TlsTrust } from "./tls/tls-trust.js";
 
 export interface NodeRuntimeOptions {
   /** Default: warnings and worse, as text on standard error. */

@@ -1,0 +1,99 @@
+// How a run gets its dead letters written, however long the broker is away or its disk is full.
+
+import type { Backoff } from "@millrace/client-core";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { Contact, type Trouble } from "../partitions/contact.js";
+import type { Delivery } from "../reading/delivery.js";
+import { type DeadLetterOutlet, deadLetter } from "./dead-letters.js";
+import type { RunTask } from "./run-task.js";
+
+/** The longest pause between two attempts. */
+const PAUSE_MS_MAX = 1_000;
+/** The shortest one, although `retry.backoffMs` may be 0. */
+const PAUSE_MS_MIN = 20;
+
+const pauseMs = (backoff: Backoff, count: number): number =>
+  Math.min(Math.max(backoff.delayMs(count), PAUSE_MS_MIN), PAUSE_MS_MAX);
+
+export interface DeadLetterOfficeOptions {
+  readonly runtime: Pick<ClientRuntime, "clock" | "logger">;
+  readonly delivery: Pick<Delivery, "checkSession">;
+  readonly outlet: Pick<DeadLetterOutlet, "prepare" | "send">;
+  readonly groupId: string | undefined;
+  readonly backoff: Backoff;
+  /** Aborts when the run ends. */
+  readonly signal: AbortSignalLike;
+}
+
+export class DeadLetterWriter {
+  readonly #options: DeadLetterOfficeOptions;
+  readonly #preparation = new Contact();
+
+  constructor(options: DeadLetterOfficeOptions) {
+    this.#options = options;
+  }
+
+  /** Why there is no topic yet, if that keeps the run from reading. */
+  trouble(nowMs: number): Trouble | undefined {
+    return this.#preparation.trouble(nowMs);
+  }
+
+  /** Creates the topic, as soon as that is possible. @throws MillraceError why it never will be */
+  async prepare(topic: string, sources: readonly string[]): Promise<void> {
+    const { backoff, outlet, runtime, signal } = this.#options;
+    const { clock, logger } = runtime;
+    for (let count = 0; !signal.aborted; count++) {
+      try {
+        await outlet.prepare(topic, sources);
+        this.#preparation.succeeded();
+        return;
+      } catch (error) {
+        // By its code: the one who threw it has given up for its own part.
+        if (!isMillraceError(error) || !new MillraceError(error.code).retriable) {
+          throw error;
+        }
+        const work = { operation: "creating the dead-letter topic", topic };
+        this.#preparation.retrying(error, runtime, work);
+        if (count === 0) {
+          const fields = { topic, error: String(error) };
+          logger.warn(fields, "reading begins when the dead-letter topic can be created");
+        }
+        await clock.sleep(pauseMs(backoff, count), signal).catch(() => undefined);
+      }
+    }
+  }
+
+  /**
+   * Sends the record to its dead-letter topic, however long that takes, and resolves with what `send` did. Undefined: the run or the
+   * partition went first.
+   */
+  async bury(
+    topic: string,
+    task: RunTask,
+    error: unknown,
+  ): Promise<{ readonly sent: unknown } | undefined> {
+    const { backoff, delivery, groupId: group, outlet, runtime, signal } = this.#options;
+    const { clock } = runtime;
+    const { attempts, place, record } = task;
+    const letter = deadLetter(topic, record, { error, attempts, group, nowMs: clock.nowMs() });
+    for (let count = 0; !signal.aborted && !place.isLeaving; count++) {
+      delivery.checkSession();
+      // Otherwise another member may be at work on the record.
+      if (place.heldBy === undefined) {
+        try {
+          const sent = await outlet.send(letter);
+          place.deadLetters.succeeded();
+          return { sent };
+        } catch (problem) {
+          // An operator can mend every cause, so the record waits and is never given up.
+          const work = { operation: "writing a dead letter", topic, group };
+          place.deadLetters.retrying(problem, runtime, work);
+        }
+      }
+      await clock.sleep(pauseMs(backoff, count), signal).catch(() => undefined);
+    }
+    place.deadLetters.succeeded();
+    return undefined;
+  }
+}

@@ -1,0 +1,112 @@
+// Options of `run`: what they mean, their defaults, and the check of them.
+
+import {
+  type ConfigOf,
+  type Habits,
+  integerFrom,
+  type OptionTable,
+  objectOf,
+  oneOf,
+  optional,
+  readOptions,
+  rule,
+  trueOrFalse,
+  withDefault,
+} from "@millrace/client-core";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { signalOption } from "../reading/delivery.js";
+
+/** The retry policy of `run`. Only records that are ordered after a failing record wait for it. */
+export interface RetryOptions {
+  /** Total attempts for a record, across processes. At least 1. */
+  readonly attempts: number;
+  /** Time before the second attempt, in milliseconds; it doubles with each further one. Default 1,000. */
+  readonly backoffMs?: number | undefined;
+  /** The longest time between two attempts, in milliseconds. Stay far below the topic's retention. Default 60,000. */
+  readonly backoffMaxMs?: number | undefined;
+  /**
+   * Decides whether an error is worth another attempt. Default: all errors, except for a record
+   * that cannot be decoded.
+   */
+  readonly isRetriable?: ((error: unknown) => boolean) | undefined;
+}
+
+/** Options of `run`: concurrency, ordering and failure handling. */
+export interface RunOptions {
+  /** Handlers running at a time; 1 to 1,000. Default 1. */
+  readonly concurrency?: number | undefined;
+  /**
+   * `"partition"`: one handler at a time for each partition. `"key"`: one at a time for each key of a partition;
+   * records without a key run side by side. Default `"partition"`.
+   */
+  readonly orderBy?: "key" | "partition" | undefined;
+  /**
+   * The retry policy. Default: one attempt. With `retry` or `deadLetter`, a record that keeps
+   * crashing the process also fails: after two crashes in a row, the next process first runs the
+   * suspects one at a time.
+   */
+  readonly retry?: RetryOptions | undefined;
+  /**
+   * The topic for records that failed for the last time. It is created if it does not exist. Default: none, and such a
+   * record ends the run. A pattern in `topics` does not hand the records of this topic to the run.
+   */
+  readonly deadLetter?: string | undefined;
+  /**
+   * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts and the
+   * attempt fails. A handler that ignores the signal may overlap with the retry. Default: none.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Commits the handlers' output (`tx.send`) atomically with their records' offsets, so that each
+   * record has its output exactly once. It needs a group. Default false.
+   */
+  readonly transactional?: boolean | undefined;
+  /** Ends the run: no handler starts any more, and `run` resolves when the running ones are done. */
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+/** Handlers get a `tx` to send with. */
+export interface TransactionalRunOptions extends RunOptions {
+  readonly transactional: true;
+}
+
+const TIME_MAX = 0x7fffffff;
+
+export const retryTable = {
+  attempts: integerFrom(1, 1_000_000),
+  backoffMs: withDefault(integerFrom(0, TIME_MAX), 1_000),
+  backoffMaxMs: withDefault(integerFrom(0, TIME_MAX), 60_000),
+  isRetriable: withDefault(
+    rule<(error: unknown) => boolean>("a function", (value) => typeof value === "function"),
+    () => true,
+  ),
+} satisfies OptionTable<RetryOptions>;
+
+export const runOptions = {
+  concurrency: withDefault(integerFrom(1, 1_000), 1),
+  orderBy: withDefault(oneOf("key", "partition"), "partition"),
+  retry: optional(
+    objectOf<RetryOptions>(retryTable, { retries: "write attempts: one more than retries" }),
+  ),
+  deadLetter: optional(
+    rule<string>("a topic's name", (value) => typeof value === "string" && value !== ""),
+  ),
+  timeoutMs: optional(integerFrom(1, TIME_MAX)),
+  transactional: withDefault(trueOrFalse, false),
+  signal: signalOption,
+} satisfies OptionTable<RunOptions>;
+
+const runHabits: Habits = {
+  partitionsConsumedConcurrently: "write concurrency",
+  timeout: "write timeoutMs",
+};
+
+export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
+  readonly retry: ConfigOf<typeof retryTable>;
+};
+
+/** @throws MillraceError `INVALID_CONFIG_VALUE` */
+export function readRunOptions(options: RunOptions, warn?: (message: string) => void): RunConfig {
+  const config = readOptions(options, runOptions, runHabits, warn);
+  return { ...config, retry: readOptions(config.retry ?? { attempts: 1 }, retryTable) };
+}

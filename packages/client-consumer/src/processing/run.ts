@@ -1,0 +1,430 @@
+// The shell of `consumer.run`: reads records ahead for the schedule, starts handlers, tries again what failed, and ends when
+// told to, or with the first error that is final, but never before the last handler has returned.
+
+import { AbortSource, Backoff, onAbort, refusal, rule } from "@millrace/client-core";
+import { warnerOf } from "@millrace/client-core/internal";
+import type { ClientRuntime, Timer } from "@millrace/runtime";
+import type { ConsumerConfig } from "../consumer-config.js";
+import type { RecordFailure } from "../consumer-events.js";
+import { matchesPattern } from "../group-options.js";
+import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
+import { NO_RESULT, type Result } from "../partitions/held-results.js";
+import type { PartitionState } from "../partitions/partition-state.js";
+import type { OpenBatch } from "../reading/batch-reader.js";
+import type { Delivery, LoopOwner } from "../reading/delivery.js";
+import { DeadLetterWriter } from "./dead-letter-writer.js";
+import { deadLetterHeaders, isHopeless, noOutlet, stackOf } from "./dead-letters.js";
+import type { GroupJournal } from "./group-journal.js";
+import { Attempt, callHandler, type RecordHandler, type Send } from "./record-handler.js";
+import { type RunConfig, type RunOptions, readRunOptions } from "./run-options.js";
+import { markOf, progressOf } from "./run-progress.js";
+import { RunResults } from "./run-results.js";
+import { RunSchedule } from "./run-schedule.js";
+import type { RunTask } from "./run-task.js";
+import { RunWatch } from "./run-watch.js";
+
+export interface RunContext {
+  readonly runtime: Pick<ClientRuntime, "clock" | "logger" | "random">;
+  readonly delivery: Delivery;
+  readonly journal: GroupJournal | undefined;
+  readonly config: ConsumerConfig;
+  /** A handler threw, or took too long. */
+  onFailed(failure: RecordFailure): void;
+  /** The run rejects. */
+  onRejected(): void;
+  /** Goes back to what is not processed: the next loop or run begins there. */
+  rewind(state: PartitionState): void;
+}
+
+const handlerOption = rule<RecordHandler>(
+  "a function, as in run(async (record) => { ... })",
+  (value) => typeof value === "function",
+);
+
+/** Records taken in for each handler. With more than one, a slow key does not hold up the others. */
+const READ_AHEAD_PER_HANDLER = 64;
+const PENDING_BYTES = 1024 * 1024;
+
+const ATTEMPTS_CUT =
+  "the attempt counts of some records do not fit into a commit; another member would count them from 0";
+
+/** Returns the topics that the options name. A pattern may match others. */
+const namedTopics = ({ partitions, topics }: ConsumerConfig): readonly string[] => [
+  ...new Set([...topics, ...partitions.map(({ topic }) => topic)]),
+];
+
+export class Run implements LoopOwner {
+  readonly #context: RunContext;
+  readonly #handler: RecordHandler;
+  readonly #config: RunConfig;
+  readonly #schedule: RunSchedule;
+  readonly #backoff: Backoff;
+  /** Ends the wait for records. */
+  readonly #stop = new AbortSource();
+  readonly #watch: RunWatch;
+  readonly #deadLetters: DeadLetterWriter;
+  /** The output of a transactional run. */
+  readonly #results: RunResults | undefined;
+  #failure: { readonly error: unknown } | undefined;
+  #notify: (() => void) | undefined;
+  #timer: Timer | undefined;
+  #isAbandoned = false;
+  #hasCutAttempts = false;
+
+  /** @throws MillraceError `INVALID_CONFIG_VALUE` */
+  constructor(context: RunContext, handler: RecordHandler, options: RunOptions) {
+    this.#context = context;
+    this.#config = readRunOptions(options, warnerOf(context.runtime.logger));
+    this.#handler = handlerOption(handler, "handler");
+    if (namedTopics(context.config).includes(this.#config.deadLetter ?? "")) {
+      throw refusal("deadLetter: expected another topic than those that are read");
+    }
+    const { concurrency, orderBy, retry, transactional } = this.#config;
+    this.#results = transactional ? new RunResults(context) : undefined;
+    this.#schedule = new RunSchedule({
+      concurrency,
+      orderBy,
+      maxPendingRecords: concurrency * READ_AHEAD_PER_HANDLER,
+      maxPendingBytes: context.config.maxPartitionBytes ?? PENDING_BYTES,
+    });
+    this.#watch = new RunWatch({
+      clock: context.runtime.clock,
+      journal: context.journal,
+      schedule: this.#schedule,
+      isCounting: this.countsAttempts,
+    });
+    this.#backoff = new Backoff({
+      // The delay before an attempt is half of it at least.
+      initialMs: 2 * retry.backoffMs,
+      maxMs: Math.max(retry.backoffMs, retry.backoffMaxMs),
+      random: context.runtime.random,
+    });
+    this.#deadLetters = new DeadLetterWriter({
+      runtime: context.runtime,
+      delivery: context.delivery,
+      outlet: this.#results ?? context.config.outlet ?? noOutlet,
+      groupId: context.journal?.groupId,
+      backoff: this.#backoff,
+      signal: this.#stop.signal,
+    });
+  }
+
+  /** Resolves when it was ended by the signal or by closing; rejects with what a handler threw. */
+  async execute(): Promise<void> {
+    const { delivery, journal } = this.#context;
+    const { deadLetter: topic, signal } = this.#config;
+    if (signal?.aborted === true) {
+      return;
+    }
+    delivery.begin(this);
+    const stopListening = onAbort(signal, () => this.end());
+    try {
+      await this.#results?.begin();
+      if (topic !== undefined) {
+        await this.#deadLetters.prepare(topic, namedTopics(this.#context.config));
+      }
+      await this.#read();
+    } catch (error) {
+      if (!this.#stop.signal.aborted) {
+        this.fail(error);
+      }
+    } finally {
+      stopListening();
+      this.end();
+      this.#timer?.cancel();
+      await this.#handlersDone();
+      await this.#results?.flush();
+      for (const state of this.#schedule.unfinished()) {
+        journal?.keep(state, this.progress(state));
+        this.#context.rewind(state);
+      }
+      delivery.end(this);
+    }
+    if (this.#failure !== undefined) {
+      this.#context.onRejected();
+      throw this.#failure.error;
+    }
+  }
+
+  /** Partitions were resumed, or the consumer was sent elsewhere: there may be something to start. */
+  wake(): void {
+    this.#pump();
+    this.#changed();
+  }
+
+  holds(state: PartitionState): boolean {
+    return this.#schedule.isRunning(state);
+  }
+
+  /** For the group: what is known of the partition beyond its processed position. */
+  progress(state: PartitionState): ReturnType<typeof progressOf> {
+    const found = this.#context.journal?.found(state);
+    const start = state.processedPosition;
+    const { attempts, done } = progressOf(start, this.#schedule.tasksOf(state), found, () => {
+      if (!this.#hasCutAttempts) {
+        this.#hasCutAttempts = true;
+        this.#context.runtime.logger.warn({ topic: state.topic }, ATTEMPTS_CUT);
+      }
+    });
+    return {
+      done,
+      attempts: [...markOf(start, this.#watch.begunTo(state)), ...attempts],
+    };
+  }
+
+  activity(state: PartitionState): Work | StalledPartition {
+    const nowMs = this.#context.runtime.clock.monotonicMs();
+    const trouble = this.#deadLetters.trouble(nowMs);
+    if (trouble !== undefined) {
+      return stalled(trouble);
+    }
+    const busyMs = this.#schedule.busyMs(state, nowMs);
+    return busyMs === undefined ? {} : { busyMs: Math.round(busyMs) };
+  }
+
+  /** Ends the run without waiting for the running handlers. */
+  abandon(): void {
+    this.#isAbandoned = true;
+    this.#changed();
+    for (const state of this.#schedule.running()) {
+      state.leave("the consumer is closed, and waits no longer");
+    }
+  }
+
+  /** Records are counted that may have ended a process. */
+  get countsAttempts(): boolean {
+    return this.#config.retry.attempts > 1 || this.#config.deadLetter !== undefined;
+  }
+
+  async #read(): Promise<void> {
+    const { delivery } = this.#context;
+    while (!this.#stop.signal.aborted) {
+      const open = await delivery.next(this, this.#stop.signal);
+      if (open === undefined) {
+        return;
+      }
+      await this.#watch.begin(open.state);
+      await this.#takeIn(open);
+    }
+  }
+
+  /** Hands a batch to the schedule, as fast as that has room. */
+  async #takeIn({ state, batch, generation }: OpenBatch): Promise<void> {
+    const isStale = (): boolean =>
+      this.#stop.signal.aborted ||
+      state.generation !== generation ||
+      state.isPaused ||
+      state.isCrowded;
+    const found = this.#context.journal?.found(state);
+    const records = batch[Symbol.iterator]();
+    for (;;) {
+      while (!isStale() && !this.#schedule.hasRoom) {
+        await new Promise<void>((resolve) => {
+          this.#notify = resolve;
+        });
+      }
+      if (isStale()) {
+        return;
+      }
+      const result = records.next();
+      if (result.done === true) {
+        break;
+      }
+      const { offset } = result.value;
+      state.handedOut(offset + 1);
+      // A pattern may match the run's own dead-letter topic.
+      if (state.topic === this.#config.deadLetter || found?.isDone(offset) === true) {
+        this.#schedule.skip(state, result.value);
+      } else {
+        this.#schedule.add(state, result.value, found?.attemptsOf(offset));
+        this.#pump();
+      }
+    }
+    state.handedOut(batch.lastOffset + 1);
+    this.#schedule.readTo(state, batch.lastOffset + 1);
+  }
+
+  /** Starts what may start. */
+  #pump(): void {
+    while (!this.#stop.signal.aborted && this.#results?.isFull !== true) {
+      this.#context.delivery.checkSession();
+      const task = this.#schedule.next();
+      if (task === undefined) {
+        return;
+      }
+      void this.#handleRecord(task);
+    }
+  }
+
+  /** Never rejects. `stackOf` knows the name. */
+  async #handleRecord(task: RunTask): Promise<void> {
+    const { place, record } = task;
+    const isCareful = this.#schedule.isCareful(task);
+    task.startedAtMs = this.#context.runtime.clock.monotonicMs();
+    try {
+      const watched = this.#watch.next(place, record.offset);
+      if (watched !== undefined) {
+        await watched;
+      }
+      if (isCareful) {
+        await this.#countBefore(task);
+      }
+      const count = task.attempts + (isCareful ? 0 : 1);
+      const work = (send?: Send) => this.#call(task, count, send);
+      this.#finish(task, await (this.#results?.collect(work) ?? work()));
+      if (isCareful) {
+        // Otherwise it would run, and be counted, once more when the next one ends the process.
+        await this.#context.journal?.store(place);
+      }
+    } catch (error) {
+      // One that stops because its partition goes elsewhere has not failed.
+      task.attempts += isCareful || place.isLeaving ? 0 : 1;
+      await this.#failed(task, error);
+    }
+    this.#context.delivery.checkLeavers();
+    this.#pump();
+    this.#changed();
+  }
+
+  async #call(task: RunTask, count: number, send: Send | undefined): Promise<void> {
+    const { config, journal, runtime } = this.#context;
+    const attempt = new Attempt(task, count, send);
+    try {
+      await callHandler(task, attempt, {
+        handler: this.#handler,
+        group: journal?.groupId,
+        clock: runtime.clock,
+        timeoutMs: this.#config.timeoutMs,
+        around: config.aroundAttempt,
+      });
+    } finally {
+      Attempt.end(attempt);
+    }
+  }
+
+  /**
+   * The result is stored in one step with the position, so that a commit of the position includes
+   * it.
+   */
+  #finish(task: RunTask, result: unknown): void {
+    this.#results?.hold(task, result as Result);
+    if (this.#schedule.finish(task)) {
+      this.#context.delivery.notify();
+    }
+  }
+
+  /** The record may have ended its process before. The attempt is committed first, so that this cannot go on for ever. */
+  async #countBefore(task: RunTask): Promise<void> {
+    if (task.attempts >= this.#config.retry.attempts) {
+      throw new Error(`the process ended during each of ${task.attempts} attempts`);
+    }
+    task.attempts++;
+    await this.#context.journal?.store(task.place);
+  }
+
+  async #failed(task: RunTask, error: unknown): Promise<void> {
+    const { place, generation } = task;
+    const { deadLetter: topic, retry } = this.#config;
+    const isElsewhere = place.generation !== generation || place.isLeaving;
+    const isFinal = task.attempts >= retry.attempts || isHopeless(error) || !this.#mayHelp(error);
+    if (!isElsewhere) {
+      const { attempts, record } = task;
+      const { offset, partition } = record;
+      const failure = { topic: record.topic, partition, offset, attempts, isFinal };
+      // Retries are daily business: a warning for the first failure, and one when it was the last attempt.
+      const level = attempts === 1 || isFinal ? "warn" : "debug";
+      this.#context.runtime.logger[level]({ ...failure, error: stackOf(error) }, "a record failed");
+      this.#context.onFailed({ ...failure, error });
+    }
+    if (isElsewhere) {
+      // Another member gets the record.
+      this.#schedule.fail(task);
+    } else if (!isFinal) {
+      this.#tryAgain(task);
+    } else if (topic === undefined) {
+      this.#schedule.fail(task);
+      this.fail(error);
+    } else if (this.#isBuriedElsewhere(task, topic)) {
+      this.#finish(task, NO_RESULT);
+    } else {
+      // The handler serves others meanwhile.
+      this.#schedule.setAside(task);
+      this.#pump();
+      const buried = await this.#deadLetters.bury(topic, task, error);
+      if (buried === undefined) {
+        return this.#schedule.fail(task);
+      }
+      this.#finish(task, buried.sent);
+      // At once: otherwise the record would fail again after a crash, and have two dead letters.
+      await this.#context.journal?.store(place);
+    }
+  }
+
+  /**
+   * Groups whose patterns match each other's dead-letter topics would pass a record around without
+   * end. A failing record that already is a dead letter therefore stays where it is.
+   */
+  #isBuriedElsewhere({ record }: RunTask, deadLetterTopic: string): boolean {
+    const { group, topics } = this.#context.config;
+    return (
+      matchesPattern(group, deadLetterTopic) &&
+      !topics.includes(record.topic) &&
+      record.header(deadLetterHeaders.topic) !== null
+    );
+  }
+
+  /** Another attempt, in the eyes of the user. */
+  #mayHelp(error: unknown): boolean {
+    try {
+      return this.#config.retry.isRetriable(error);
+    } catch {
+      return true;
+    }
+  }
+
+  #tryAgain(task: RunTask): void {
+    const nowMs = this.#context.runtime.clock.monotonicMs();
+    this.#schedule.rest(task, nowMs + this.#backoff.delayMs(task.attempts - 1));
+    this.#wakeResting();
+  }
+
+  #wakeResting(): void {
+    const { clock } = this.#context.runtime;
+    const nowMs = clock.monotonicMs();
+    const nextMs = this.#schedule.wake(nowMs);
+    this.#timer?.cancel();
+    if (nextMs !== undefined && !this.#stop.signal.aborted) {
+      const onTime = (): void => {
+        this.#wakeResting();
+        this.wake();
+      };
+      this.#timer = clock.setTimer(nextMs - nowMs, onTime, { keepsAlive: true });
+    }
+  }
+
+  /** The run ends with this error, once the running handlers are done. */
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.end();
+  }
+
+  /** No handler starts any more. */
+  end(): void {
+    this.#stop.abort("the run has ended");
+    this.#changed();
+  }
+
+  #changed(): void {
+    const notify = this.#notify;
+    this.#notify = undefined;
+    notify?.();
+  }
+
+  async #handlersDone(): Promise<void> {
+    while (this.#schedule.busyCount > 0 && !this.#isAbandoned) {
+      await new Promise<void>((resolve) => {
+        this.#notify = resolve;
+      });
+    }
+  }
+}

@@ -1,0 +1,116 @@
+// Logging in with a token: one that the cluster issued, or an identity provider's. All connections of a client share it, and ask for a new one together before it
+// ends, so that no connection is lost. To the broker a token of its own is a name and a password: the secret in it never travels.
+
+import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
+import type { ClientRuntime } from "@millrace/runtime";
+import type { AuthenticationStep, UnknownPeer } from "../connection/connection-settings.js";
+import { describeError } from "../error-text.js";
+import { BearerLogin, isJwt } from "./bearer-login.js";
+import { ScramLogin } from "./scram.js";
+
+export interface TokenAuth {
+  /**
+   * The token, or a function that gets one, for example from your own server. It is called for the first login, and again
+   * when most of the token's time is over.
+   */
+  readonly token: string | (() => string | Promise<string>);
+}
+
+/** Parts of a token's time after which the next one is asked for: not all clients at once. */
+const RENEW_FROM = 0.7;
+const RENEW_SPREAD = 0.15;
+
+/** The text does not show it. */
+export const tokenProblem = (token: unknown): string | undefined =>
+  typeof token === "string" && (parseToken(token) !== undefined || isJwt(token))
+    ? undefined
+    : "expected a token, as `millrace tokens create` prints it or an identity provider makes it, or a function that returns one";
+
+interface Held {
+  readonly login: ScramLogin | BearerLogin;
+  /** A broker knew it. */
+  isProven: boolean;
+  /** By the monotonic clock. */
+  renewAtMs: number;
+}
+
+export class TokenLogin {
+  readonly #token: TokenAuth["token"];
+  readonly #runtime: ClientRuntime;
+  #held: Held | undefined;
+  #asking: Promise<Held> | undefined;
+
+  constructor({ token }: TokenAuth, runtime: ClientRuntime) {
+    this.#token = token;
+    this.#runtime = runtime;
+  }
+
+  /**
+   * As `ConnectionSettings.authenticate`.
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`; `CONNECTION_FAILED` when there is no new token now, or another may work
+   */
+  async run(step: AuthenticationStep, peer: UnknownPeer): Promise<number | undefined> {
+    const { clock, random } = this.#runtime;
+    const held = await this.#current();
+    const wasProven = held.isProven;
+    try {
+      await held.login.run(async (mechanism, authBytes) => {
+        const answer = await step(mechanism, authBytes);
+        if (answer.sessionLifetimeMs > 0 && !wasProven) {
+          const part = RENEW_FROM + RENEW_SPREAD * random.float();
+          held.renewAtMs = clock.monotonicMs() + answer.sessionLifetimeMs * part;
+        }
+        return answer;
+      }, peer);
+    } catch (error) {
+      if (this.#held === held) {
+        this.#held = undefined;
+      }
+      throw wasProven ? worthAnother(error) : error;
+    }
+    held.isProven = true;
+    return typeof this.#token === "string" || held.renewAtMs === Number.POSITIVE_INFINITY
+      ? undefined
+      : Math.max(1, held.renewAtMs - clock.monotonicMs());
+  }
+
+  #current(): Held | Promise<Held> {
+    if (this.#held !== undefined && this.#runtime.clock.monotonicMs() < this.#held.renewAtMs) {
+      return this.#held;
+    }
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = undefined;
+    });
+    return this.#asking;
+  }
+
+  async #ask(): Promise<Held> {
+    const token = typeof this.#token === "string" ? this.#token : await this.#call(this.#token);
+    const problem = tokenProblem(token);
+    if (problem !== undefined) {
+      throw new MillraceError("INVALID_CONFIG_VALUE", `auth.token: ${problem}`);
+    }
+    const parts = parseToken(token);
+    const login =
+      parts === undefined
+        ? new BearerLogin(token)
+        : new ScramLogin({ username: parts.tokenId, password: parts.secret }, this.#runtime);
+    this.#held = { login, isProven: false, renewAtMs: Number.POSITIVE_INFINITY };
+    return this.#held;
+  }
+
+  async #call(getToken: () => string | Promise<string>): Promise<string> {
+    try {
+      return await getToken();
+    } catch (error) {
+      const message = `auth.token got no token: ${describeError(error)}`;
+      throw new MillraceError("CONNECTION_FAILED", message, { cause: error });
+    }
+  }
+}
+
+/** The token worked before, so it was revoked or has ended: the next attempt has another. */
+const worthAnother = (error: unknown): unknown =>
+  isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED"
+    ? new MillraceError("CONNECTION_FAILED", error.message, { cause: error })
+    : error;

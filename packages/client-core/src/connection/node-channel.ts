@@ -1,0 +1,333 @@
+// One channel to one node: the line of requests that wait to be written, and the connection they go out on.
+// It dials when there is something to send, one dial at a time, with a backoff after each break, for as long
+// as it is asked. Requests leave in the order of the calls, also those made while it was connecting.
+
+import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { Backoff } from "../backoff.js";
+import { BrokerConnection } from "./broker-connection.js";
+import { ConnectionCheck } from "./connection-check.js";
+import { connectError, unsentError } from "./connection-errors.js";
+import type { ConnectionLog } from "./connection-log.js";
+import type { ConnectionSettings } from "./connection-settings.js";
+import type { CorrelationIds } from "./correlation.js";
+import { CreditQueue } from "./credits.js";
+import type { PendingRequest, RequestHolder } from "./pending-request.js";
+
+/** Requests that may wait for one connection; more are refused, so that a stalled broker fills no memory. */
+export const WAITING_REQUESTS_MAX = 10_000;
+
+export interface NodeChannelOptions {
+  readonly settings: ConnectionSettings;
+  readonly nodeId: NodeId;
+  readonly channel: string;
+  readonly backoff: Backoff;
+  readonly log: ConnectionLog;
+  /** Aborts when the client closes. */
+  readonly closing: AbortSignalLike;
+  /** Where the node is now; may ask the cluster. */
+  resolveUrl(nodeId: NodeId): Promise<string>;
+  /** The node could not be reached, or another answered in its place. */
+  onUnreachable(nodeId: NodeId, error: MillraceError): void;
+  /** A connection that broke is made again at once, though nothing waits for it. Default: when it is needed. */
+  readonly mendsItself?: boolean | undefined;
+  /** Correlation ids for pings. With them a dead connection to a living node is replaced. */
+  readonly pingIds?: CorrelationIds | undefined;
+  /** An answer of the node is due, and nothing comes. */
+  onSilent(nodeId: NodeId): void;
+}
+
+export class NodeChannel implements RequestHolder {
+  readonly #options: NodeChannelOptions;
+  readonly #queue = new CreditQueue<PendingRequest>();
+  #connection: BrokerConnection | undefined;
+  #isConnecting = false;
+  /** Breaks and failed dials since the last answer. */
+  #failureCount = 0;
+  #dialNotBeforeMs = Number.NEGATIVE_INFINITY;
+  /** The connection broke and is to be made again, needed or not. */
+  #isToMend = false;
+  readonly #check: ConnectionCheck | undefined;
+  /** The first request in line exceeds the known frame limit, and the node is being asked again. */
+  #isAskingLimit = false;
+  /** Requests for which the node was asked, with or without success. */
+  readonly #askedFor = new WeakSet<PendingRequest>();
+
+  constructor(options: NodeChannelOptions) {
+    this.#options = options;
+    const { closing, pingIds, settings } = options;
+    this.#check =
+      pingIds &&
+      new ConnectionCheck({
+        clock: settings.runtime.clock,
+        correlationIds: pingIds,
+        closing,
+        send: (request) => this.enqueue(request),
+        probe: (connection) => this.#probe(connection),
+      });
+  }
+
+  get nodeId(): NodeId {
+    return this.#options.nodeId;
+  }
+
+  /** The connection, while it takes requests. */
+  get connection(): BrokerConnection | undefined {
+    return this.#connection?.isOpen === true ? this.#connection : undefined;
+  }
+
+  /** Nothing waits, nothing is connected: it may be forgotten. */
+  get isUnused(): boolean {
+    return this.#connection === undefined && !this.#isConnecting && this.#queue.waitingCount === 0;
+  }
+
+  enqueue(request: PendingRequest): void {
+    if (request.isSettled) {
+      return;
+    }
+    const { connection } = this;
+    const isTaken = connection !== undefined && refusalOf(request, connection) === undefined;
+    if (isTaken && this.#queue.passes(request)) {
+      connection.send(request);
+      return;
+    }
+    if (this.#queue.waitingCount >= WAITING_REQUESTS_MAX) {
+      const { nodeId } = this.#options;
+      request.fail(
+        new MillraceError(
+          "BROKER_OVERLOADED",
+          `${WAITING_REQUESTS_MAX} requests already wait for node ${nodeId}`,
+          { details: { nodeId } },
+        ),
+      );
+      return;
+    }
+    request.heldBy(this);
+    this.#queue.add(request);
+    this.#flush();
+  }
+
+  givenUp(request: PendingRequest): void {
+    this.#queue.remove(request);
+    // The one that left may have been the one that did not fit.
+    this.#flush();
+  }
+
+  /** Takes over a connection that was opened to find out who answers. False: it has one already. */
+  adopt(connection: BrokerConnection): boolean {
+    if (this.#connection !== undefined) {
+      return false;
+    }
+    const { hello } = connection;
+    this.#connection = connection;
+    this.#queue.open({
+      maxRequests: hello.limits.maxInFlightRequests,
+      maxBytes: hello.limits.maxInFlightBytes,
+    });
+    connection.listen({
+      onAnswered: (sizeBytes) => this.#onAnswered(connection, sizeBytes),
+      onSilent: () => {
+        void this.#check?.run(connection, this.#queue.outstandingBytes);
+        this.#options.onSilent(this.#options.nodeId);
+      },
+      onClosed: (error, cause) => this.#onClosed(connection, error, cause),
+    });
+    this.#options.log.opened({
+      url: connection.url,
+      nodeId: hello.nodeId,
+      channel: this.#options.channel,
+    });
+    this.#flush();
+    return true;
+  }
+
+  /** Rejects what waits, because the client closes. */
+  rejectWaiting(error: MillraceError): void {
+    for (const request of this.#queue.takeAll()) {
+      request.fail(error);
+    }
+  }
+
+  #flush(): void {
+    const connection = this.#connection;
+    if (connection === undefined) {
+      this.#startConnecting();
+      return;
+    }
+    while (connection.isOpen && !this.#isAskingLimit) {
+      const first = this.#queue.peek();
+      const refusal = first === undefined ? undefined : refusalOf(first, connection);
+      if (first !== undefined && refusal !== undefined) {
+        const mayBeStale = first.startedAtMs >= connection.limitsAtMs && !this.#askedFor.has(first);
+        if (refusal.code === "RECORD_LIST_TOO_LARGE" && mayBeStale) {
+          void this.#askLimit(connection, first);
+          return;
+        }
+        this.#queue.remove(first);
+        first.fail(refusal);
+        continue;
+      }
+      const next = this.#queue.takeNext();
+      if (next === undefined) {
+        return;
+      }
+      connection.send(next);
+    }
+  }
+
+  /** The frame limit follows the topics' `max.message.bytes`. The line waits, to keep its order. */
+  async #askLimit(connection: BrokerConnection, request: PendingRequest): Promise<void> {
+    this.#askedFor.add(request);
+    this.#isAskingLimit = true;
+    await this.#probe(connection);
+    this.#isAskingLimit = false;
+    this.#flush();
+  }
+
+  /** Says hello on a second connection. Resolves to whether the same node responded. */
+  async #probe(connection: BrokerConnection): Promise<boolean> {
+    const { closing, nodeId, settings } = this.#options;
+    const second = await BrokerConnection.open(settings, connection.url, closing).catch(
+      () => undefined,
+    );
+    second?.close(unsentError(second.url));
+    if (second?.hello.nodeId !== nodeId) {
+      return false;
+    }
+    connection.takeFrameLimit(second);
+    return true;
+  }
+
+  #startConnecting(): void {
+    if (this.#isConnecting || !this.#isNeeded || this.#options.closing.aborted) {
+      return;
+    }
+    this.#isConnecting = true;
+    this.#connect()
+      .catch((error: unknown) => this.#onConnectFailed(error))
+      .finally(() => {
+        this.#isConnecting = false;
+        this.#startConnectingAgain();
+      })
+      .catch((error: unknown) => {
+        this.#options.settings.runtime.logger.error({ error: String(error) }, "connecting failed");
+      });
+  }
+
+  get #isNeeded(): boolean {
+    return this.#queue.waitingCount > 0 || this.#isToMend;
+  }
+
+  /** For requests that came in while an attempt was ending. */
+  #startConnectingAgain(): void {
+    if (this.#connection === undefined) {
+      this.#startConnecting();
+    }
+  }
+
+  async #connect(): Promise<void> {
+    const { closing, nodeId, settings } = this.#options;
+    const { clock } = settings.runtime;
+    const waitMs = this.#dialNotBeforeMs - clock.monotonicMs();
+    if (waitMs > 0) {
+      await clock.sleep(waitMs, closing);
+    }
+    if (!this.#isNeeded) {
+      return;
+    }
+    this.#isToMend = false;
+    const url = await this.#options.resolveUrl(nodeId);
+    if (this.#connection !== undefined) {
+      return;
+    }
+    const connection = await BrokerConnection.open(settings, url, closing);
+    if (connection.hello.nodeId !== nodeId) {
+      const error = wrongNodeError(url, nodeId, connection.hello.nodeId);
+      connection.close(error);
+      throw error;
+    }
+    if (closing.aborted || !this.adopt(connection)) {
+      connection.close(unsentError(url));
+    }
+  }
+
+  #onConnectFailed(error: unknown): void {
+    const { channel, closing, log, nodeId } = this.#options;
+    if (closing.aborted || this.#connection !== undefined) {
+      return;
+    }
+    const failure = isMillraceError(error) ? error : connectError(`node ${nodeId}`, error);
+    this.#backOff();
+    log.failed(failure, { nodeId, channel });
+    this.#options.onUnreachable(nodeId, failure);
+    this.rejectWaiting(failure);
+  }
+
+  #onAnswered(connection: BrokerConnection, sizeBytes: number): void {
+    if (connection === this.#connection) {
+      this.#failureCount = 0;
+      this.#queue.release(sizeBytes);
+      this.#flush();
+    }
+  }
+
+  #onClosed(connection: BrokerConnection, error: MillraceError, cause: "idle" | "broken"): void {
+    if (connection !== this.#connection) {
+      return;
+    }
+    const { channel, closing, log, nodeId } = this.#options;
+    this.#connection = undefined;
+    this.#queue.close();
+    if (closing.aborted) {
+      return;
+    }
+    if (cause === "broken") {
+      this.#backOff();
+      log.broken(error, { url: connection.url, nodeId, channel });
+      this.rejectWaiting(unsentError(connection.url));
+      this.#isToMend = this.#options.mendsItself === true;
+    }
+    this.#flush();
+  }
+
+  #backOff(): void {
+    const { backoff, settings } = this.#options;
+    this.#dialNotBeforeMs =
+      settings.runtime.clock.monotonicMs() + backoff.delayMs(this.#failureCount);
+    this.#failureCount++;
+  }
+}
+
+/** Why this node can never take this request. */
+function refusalOf(
+  request: PendingRequest,
+  connection: BrokerConnection,
+): MillraceError | undefined {
+  const { maxFrameBytes } = connection.hello.limits;
+  const { api, followedBy } = request;
+  const lacksFollower = followedBy !== undefined && !connection.supports({ api: followedBy });
+  if (lacksFollower || !connection.supports(request)) {
+    const lacking = lacksFollower ? followedBy : api;
+    return new MillraceError(
+      "UNSUPPORTED_VERSION",
+      `${connection.url} does not support ${lacking} as this client speaks it`,
+      { details: { api: lacking } },
+    );
+  }
+  if (request.sizeBytes > maxFrameBytes) {
+    return new MillraceError(
+      "RECORD_LIST_TOO_LARGE",
+      `${request.api} takes ${request.sizeBytes} bytes; ${connection.url} takes ${maxFrameBytes} at once`,
+      { details: { sizeBytes: request.sizeBytes, maxFrameBytes } },
+    );
+  }
+  return undefined;
+}
+
+function wrongNodeError(url: string, expected: NodeId, actual: NodeId): MillraceError {
+  return new MillraceError(
+    "BROKER_NOT_AVAILABLE",
+    `${url} should be node ${expected}, but node ${actual} answered`,
+    { details: { url, expected, actual } },
+  );
+}

@@ -1,0 +1,188 @@
+// One request from the call to its end. It settles exactly once, by an answer, an error, its
+// timeout or the caller's signal, and then leaves no timer and no listener behind. Its current
+// holder, a queue or a connection, is notified when it ends early.
+
+import {
+  type ApiName,
+  apis,
+  encodeRequest,
+  MillraceError,
+  type RequestOf,
+} from "@millrace/protocol";
+import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
+import { abortedError, onAbort } from "../abort.js";
+import type { Costed } from "./credits.js";
+
+/** An answer before its body got a type. */
+export interface RawAnswer {
+  readonly body: unknown;
+  readonly records: Uint8Array;
+}
+
+/** The holder of a request, which is notified when the caller stops waiting. */
+export interface RequestHolder {
+  givenUp(request: PendingRequest, cause: "timeout" | "abort"): void;
+}
+
+export interface PendingRequestOptions {
+  readonly api: ApiName;
+  readonly correlationId: number;
+  readonly channel: string;
+  readonly body: RequestOf<ApiName>;
+  readonly records?: readonly Uint8Array[] | undefined;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignalLike | undefined;
+  /** As in `RequestOptions`. */
+  readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
+  /** As in `RequestOptions`. */
+  readonly followedBy?: ApiName | undefined;
+  onAnswer(answer: RawAnswer): void;
+  onError(error: unknown): void;
+  /** After either of the two. */
+  readonly onSettled?: ((request: PendingRequest, error: unknown) => void) | undefined;
+}
+
+/** Longer timers fire at once in Node and in browsers. */
+const TIMER_MS_MAX = 0x7fffffff;
+
+export class PendingRequest implements Costed {
+  readonly api: ApiName;
+  readonly correlationId: number;
+  readonly channel: string;
+  readonly sizeBytes: number;
+  readonly startedAtMs: number;
+  readonly #options: PendingRequestOptions;
+  readonly #timer: Timer;
+  readonly #stopListening: (() => void) | undefined;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  /** In the highest version, which nearly every node speaks; undefined once it was sent, or never will be. */
+  #chunks: readonly Uint8Array[] | undefined;
+  #state: "waiting" | "sent" | "settled" = "waiting";
+  #holder: RequestHolder | undefined;
+
+  /** @throws MillraceError `INVALID_ARGUMENT` when the body cannot be written */
+  constructor(options: PendingRequestOptions) {
+    this.#options = options;
+    this.api = options.api;
+    this.correlationId = options.correlationId;
+    this.channel = options.channel;
+    this.#chunks = this.#encode(apis[options.api].maxVersion);
+    this.sizeBytes = this.#chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    this.startedAtMs = options.clock.monotonicMs();
+    const timeoutMs = Math.min(Math.max(0, options.timeoutMs), TIMER_MS_MAX);
+    this.#timer = options.clock.setTimer(timeoutMs, () => this.#timeOut());
+    this.#stopListening = options.signal && onAbort(options.signal, () => this.#abort());
+  }
+
+  /** As in `RequestOptions`. */
+  get followedBy(): ApiName | undefined {
+    return this.#options.followedBy;
+  }
+
+  get isSettled(): boolean {
+    return this.#state === "settled";
+  }
+
+  get isSent(): boolean {
+    return this.#state === "sent";
+  }
+
+  /** When it was written. */
+  get sentAtMs(): number {
+    return this.#sentAtMs;
+  }
+
+  /** From here on silence is strange: the broker may hold the answer to a long poll back. */
+  get dueAtMs(): number {
+    const { body } = this.#options;
+    return this.#sentAtMs + ("maxWaitMs" in body ? body.maxWaitMs : 0);
+  }
+
+  heldBy(holder: RequestHolder): void {
+    this.#holder = holder;
+    if (this.#state === "waiting") {
+      this.#options.onWaiting?.(() => this.#recall());
+    }
+  }
+
+  #recall(): boolean {
+    if (this.#state !== "waiting") {
+      return false;
+    }
+    this.#holder?.givenUp(this, "abort");
+    this.fail(
+      new MillraceError("CONNECTION_FAILED", `${this.api} was cancelled before it was sent`),
+    );
+    return true;
+  }
+
+  /** The message to write, in the receiver's version. From now on an error means that the outcome is unknown. */
+  takeChunks(version: number): readonly Uint8Array[] {
+    const isHighest = version === apis[this.api].maxVersion;
+    const chunks = (isHighest ? this.#chunks : undefined) ?? this.#encode(version);
+    this.#chunks = undefined;
+    this.#state = "sent";
+    this.#sentAtMs = this.#options.clock.monotonicMs();
+    return chunks;
+  }
+
+  #encode(version: number): readonly Uint8Array[] {
+    const { api, body, correlationId, records } = this.#options;
+    return encodeRequest(api, correlationId, body, records, version);
+  }
+
+  answer(answer: RawAnswer): void {
+    if (this.#settle()) {
+      this.#options.onAnswer(answer);
+      this.#options.onSettled?.(this, undefined);
+    }
+  }
+
+  fail(error: unknown): void {
+    if (this.#settle()) {
+      this.#options.onError(error);
+      this.#options.onSettled?.(this, error);
+    }
+  }
+
+  #timeOut(): void {
+    const wasSent = this.isSent;
+    this.#holder?.givenUp(this, "timeout");
+    const timeoutMs = Math.round(this.#options.timeoutMs);
+    const details = { api: this.api, timeoutMs };
+    this.fail(
+      wasSent
+        ? new MillraceError(
+            "REQUEST_TIMED_OUT",
+            `no answer to ${this.api} within ${timeoutMs} ms`,
+            {
+              details,
+            },
+          )
+        : new MillraceError(
+            "CONNECTION_FAILED",
+            `${this.api} was not sent within ${timeoutMs} ms: it waited for a connection`,
+            { details },
+          ),
+    );
+  }
+
+  #abort(): void {
+    this.#holder?.givenUp(this, "abort");
+    const signal = this.#options.signal;
+    this.fail(signal === undefined ? new MillraceError("ABORTED") : abortedError(signal));
+  }
+
+  #settle(): boolean {
+    if (this.#state === "settled") {
+      return false;
+    }
+    this.#state = "settled";
+    this.#chunks = undefined;
+    this.#holder = undefined;
+    this.#timer.cancel();
+    this.#stopListening?.();
+    return true;
+  }
+}

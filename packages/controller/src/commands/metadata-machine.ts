@@ -1,0 +1,157 @@
+// The commands that change the metadata, as a coordinator's state machine. Its state is the active controller's working
+// copy of the image: it runs ahead of what is committed, so no broker reads it.
+
+import type { StateMachine, Store, TimerChange } from "@millrace/coordinator";
+import type { NodeId, Offset } from "@millrace/protocol";
+import { type Logger, randomUuid } from "@millrace/runtime";
+import { applyRecord, type NewConfigs } from "../image/apply.js";
+import {
+  copyImage,
+  type MetadataImage,
+  type MutableMetadataImage,
+} from "../image/metadata-image.js";
+import {
+  decodeMetadataRecord,
+  encodeMetadataRecord,
+  type MetadataRecord,
+} from "../image/metadata-record.js";
+import { foundingRecords, METADATA_VERSION_FEATURE } from "../image/metadata-version.js";
+import { uncleanElections } from "../partitions/partition-state.js";
+import { sessionTimeoutMs, sessionTimer } from "./broker-session.js";
+import type { CommandHandler, MetadataCommand, TopicPolicy } from "./command.js";
+import { balanceTimer } from "./elect-leaders.js";
+import { type CommandName, commands } from "./index.js";
+import { withRequiredVersion } from "./required-version.js";
+
+export interface WorkingState {
+  readonly image: MutableMetadataImage;
+  readonly store: Store;
+  /** The configuration changes of the last decided command. */
+  readonly newConfigs: NewConfigs;
+  /** See `CommandContext`. */
+  lastChangeOffset: Offset;
+}
+
+/** Changes that need space without freeing any: on a full disk they wait until there is room. */
+const NEEDS_ROOM: ReadonlySet<string> = new Set<CommandName>([
+  "createTopics",
+  "createPartitions",
+  "allocateProducerIds",
+]);
+
+export interface MetadataMachineOptions {
+  /** To begin with; what the log holds behind it is replayed. */
+  readonly committed: MetadataImage;
+  readonly policy: TopicPolicy;
+  /** This node's. */
+  readonly controllerId: NodeId;
+  readonly controllerDirectoryId: string;
+  /** It decided before this node. Default: none did, or it is not known. */
+  readonly formerController?: FormerController | undefined;
+  /** Receives a warning for each unclean election. */
+  readonly logger?: Logger | undefined;
+}
+
+export interface FormerController {
+  readonly nodeId: NodeId;
+  /** For how long nothing was heard of it when this node began. */
+  readonly silentMs: number;
+}
+
+export function metadataMachine({
+  committed,
+  policy,
+  controllerId,
+  controllerDirectoryId,
+  formerController,
+  logger,
+}: MetadataMachineOptions): StateMachine<WorkingState, MetadataCommand, unknown, MetadataRecord> {
+  return {
+    notLeader: "NOT_CONTROLLER",
+    codec: {
+      encode: (record) => ({ key: null, value: encodeMetadataRecord(record) }),
+      decode: (_key, value) => decodeMetadataRecord(value ?? new Uint8Array(0)),
+    },
+    create: (store) => ({
+      image: copyImage(committed, (name) => store.map(name)),
+      store,
+      newConfigs: new Set(),
+      lastChangeOffset: -1,
+    }),
+    decide(
+      { image, lastChangeOffset, newConfigs },
+      { name, request },
+      { nowMs, monotonicMs, offset, random },
+    ) {
+      const handler = commands[name as CommandName] as unknown as CommandHandler<unknown, unknown>;
+      newConfigs.clear();
+      const newUuid = (): string => randomUuid(random);
+      const outcome = handler(image, request, {
+        nowMs,
+        monotonicMs,
+        offset,
+        randomUuid: newUuid,
+        policy,
+        controllerId,
+        controllerDirectoryId,
+        lastChangeOffset,
+      });
+      if (!outcome.ok) {
+        return { error: outcome.error, message: outcome.message };
+      }
+      const { response, isDivisible, timers } = outcome;
+      const records = withRequiredVersion(image, outcome.records);
+      if ("error" in records) {
+        return records;
+      }
+      for (const election of uncleanElections(image, records)) {
+        logger?.warn(
+          election,
+          "unclean leader election: records that the new leader lacks are lost",
+        );
+      }
+      const mayUseReserve = !NEEDS_ROOM.has(name);
+      return { answer: response, records, isDivisible, timers, mayUseReserve };
+    },
+    apply(state, record, { offset }) {
+      const { image, store, lastChangeOffset, newConfigs } = state;
+      applyRecord(image, record, { newConfigs, onUndo: (undo) => store.onUndo(undo) });
+      if (record.kind !== "brokerRegistrationChange") {
+        state.lastChangeOffset = offset;
+        store.onUndo(() => {
+          state.lastChangeOffset = lastChangeOffset;
+        });
+      }
+    },
+    lead: ({ image }, { random, monotonicMs }) => ({
+      answer: undefined,
+      timers: leadingTimers(image, { controllerId, monotonicMs, policy }, formerController),
+      records: image.features.has(METADATA_VERSION_FEATURE) ? [] : foundingRecords(random),
+    }),
+  };
+}
+
+/**
+ * Every broker gets a full session, because heartbeats were not counted without a leader. The
+ * former controller has what its silence left of one, and at most a half: if it works, it gives a
+ * heartbeat as soon as it hears of this node.
+ */
+function leadingTimers(
+  image: MetadataImage,
+  context: Parameters<typeof sessionTimer>[1],
+  former: FormerController | undefined,
+): readonly TimerChange<MetadataCommand>[] {
+  const sessionMs = sessionTimeoutMs(context);
+  const leftMs = sessionMs - (former?.silentMs ?? 0);
+  const formerMs = Math.min(Math.max(leftMs, sessionMs / 8), sessionMs / 2);
+  const live = [...image.brokers.values()].filter((broker) => !broker.isFenced);
+  const partitions = [...image.topicsById.values()].flatMap((topic) => topic.partitions);
+  return [
+    ...live.flatMap((broker) =>
+      broker.nodeId === former?.nodeId
+        ? sessionTimer(broker, context, { delayMs: formerMs })
+        : sessionTimer(broker, context),
+    ),
+    ...balanceTimer(partitions, context),
+  ];
+}

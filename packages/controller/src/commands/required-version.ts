@@ -1,0 +1,98 @@
+// Some data would be misread by an older release: it would ignore ACLs, or show records of aborted
+// transactions. The first such record raises `metadata.version`, so that this release refuses the data
+// directory instead.
+
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { CONSUMER_OFFSETS_TOPIC } from "../image/metadata-topic.js";
+import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/metadata-version.js";
+
+/** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
+const SECURITY_AND_TRANSACTIONS = 2;
+const KAFKA_TOPIC_SETTINGS = 4;
+
+const any = (): boolean => true;
+
+/** The topic keys of version 3, each with a test for the canonical values that it could parse. */
+const version3Settings: Readonly<Record<string, (value: string) => boolean>> = {
+  "cleanup.policy": (value) => value !== "",
+  "compression.type": (value) => value === "producer",
+  "delete.retention.ms": any,
+  "file.delete.delay.ms": (value) => Number(value) < 2 ** 31,
+  flush: any,
+  "flush.messages": any,
+  "flush.ms": any,
+  "index.interval.bytes": any,
+  "max.compaction.lag.ms": any,
+  "max.message.bytes": any,
+  "message.timestamp.after.max.ms": any,
+  "message.timestamp.before.max.ms": any,
+  "message.timestamp.type": any,
+  "min.cleanable.dirty.ratio": (value) => /^\d{1,9}(\.\d{1,9})?$/.test(value),
+  "min.compaction.lag.ms": any,
+  "min.insync.replicas": any,
+  "retention.bytes": (value) => Number(value) >= -1,
+  "retention.ms": any,
+  "segment.bytes": any,
+  "segment.index.bytes": (value) => Number(value) >= 12,
+  "segment.ms": any,
+  "unclean.leader.election.enable": any,
+};
+
+interface Requirement {
+  readonly level: number;
+  /** The data that needs the level, for an error message. */
+  readonly subject: string;
+}
+
+function requirementOf({ kind, body }: MetadataRecord): Requirement | undefined {
+  if (kind === "topic" && body.isInternal && body.name === CONSUMER_OFFSETS_TOPIC) {
+    return { level: SECURITY_AND_TRANSACTIONS, subject: "a group or a transaction" };
+  }
+  if (kind !== "config" || body.value === null) {
+    return undefined;
+  }
+  if (body.resourceType !== "topic") {
+    return { level: SECURITY_AND_TRANSACTIONS, subject: "a user, an ACL or a quota" };
+  }
+  return version3Settings[body.key]?.(body.value) === true
+    ? undefined
+    : {
+        level: KAFKA_TOPIC_SETTINGS,
+        subject: `${body.key}=${body.value} of topic ${body.resourceName}`,
+      };
+}
+
+/** Puts the version that the records need in front of them, or refuses while a broker lacks it. */
+export function withRequiredVersion(
+  image: MetadataImage,
+  records: readonly MetadataRecord[],
+): readonly MetadataRecord[] | { readonly error: "POLICY_VIOLATION"; readonly message: string } {
+  let highest: Requirement | undefined;
+  for (const record of records) {
+    const requirement = requirementOf(record);
+    if ((requirement?.level ?? 0) > (highest?.level ?? metadataVersion(image))) {
+      highest = requirement;
+    }
+  }
+  if (highest === undefined) {
+    return records;
+  }
+  const { level, subject } = highest;
+  const older = [...image.brokers.values()].find((broker) => broker.maxMetadataVersion < level);
+  if (older !== undefined && image.brokers.size > 1) {
+    const message = `${subject} needs metadata.version ${level}, and broker ${older.nodeId} runs an older release: upgrade all brokers first`;
+    return { error: "POLICY_VIOLATION", message };
+  }
+  return [versionRecord(level), firstReleaseBarrier, ...records];
+}
+
+/** Raises the version of data that an earlier release stored without doing so. */
+export function missingVersionRecords(image: MetadataImage): readonly MetadataRecord[] {
+  const topicPrefix = configResourceKey("topic", "");
+  const isRequired =
+    metadataVersion(image) < SECURITY_AND_TRANSACTIONS &&
+    (image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.isInternal === true ||
+      [...image.configs.keys()].some((resource) => !resource.startsWith(topicPrefix)));
+  return isRequired ? [versionRecord(SECURITY_AND_TRANSACTIONS), firstReleaseBarrier] : [];
+}

@@ -1,0 +1,296 @@
+// A cluster's problems and their remedies, as text, worst first. Pure.
+
+import type { NodeId } from "@millrace/protocol";
+import {
+  type BrokerImage,
+  type MetadataImage,
+  minInsyncReplicas,
+  type PartitionImage,
+} from "../image/metadata-image.js";
+import { goalOf, takesRecords } from "./partition-state.js";
+
+export interface ClusterProblem {
+  /**
+   * `error`: clients cannot do something. `warning`: one more failure may be too many. `notice`: nothing to do, or not at
+   * once.
+   */
+  readonly severity: "error" | "warning" | "notice";
+  /** The problem and its remedy. */
+  readonly message: string;
+}
+
+interface Found {
+  /** `orders-0` */
+  readonly name: string;
+  readonly topic: string;
+  readonly partition: PartitionImage;
+}
+
+/** The image is frozen then, and may still show the controller as running and in sync. */
+export interface ControllerOutage {
+  /** The last one; -1: not known. */
+  readonly controllerId: NodeId;
+  /** The voters, of which a majority must work to elect a controller. */
+  readonly voters: readonly NodeId[];
+  /** The node that does not hear the controller. */
+  readonly nodeId: NodeId;
+}
+
+/** Names that a message has room for. */
+const EXAMPLES_MAX = 3;
+
+/**
+ * @param refusals why nodes were not let in, with what to do
+ * @param stalls background work of the brokers that keeps failing
+ */
+export function clusterProblems(
+  image: MetadataImage,
+  {
+    outage,
+    refusals = [],
+    stalls = [],
+  }: {
+    readonly outage?: ControllerOutage | undefined;
+    readonly refusals?: readonly string[];
+    readonly stalls?: readonly ClusterProblem[];
+  } = {},
+): readonly ClusterProblem[] {
+  const partitions = [...image.topicsById.values()].flatMap((topic) =>
+    topic.partitions.map(
+      (partition): Found => ({
+        name: `${topic.name}-${partition.partition}`,
+        topic: topic.name,
+        partition,
+      }),
+    ),
+  );
+  return [
+    ...controllerGone(image, partitions, outage),
+    ...leaderless(image, partitions),
+    ...belowMinimum(image, partitions),
+    ...disksFull(image, partitions),
+    ...brokersDown(image, partitions),
+    ...refusals.map((message) => ({ severity: "warning", message }) as const),
+    ...stalls,
+    ...catchingUp(image, partitions, outage),
+    ...missingListeners(image),
+    ...withoutSpare(image, partitions),
+    ...moving(partitions, stalls.length > 0),
+    ...single(image, partitions),
+  ];
+}
+
+/** `1 partition`, `2 partitions` */
+const counted = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+function examples(found: readonly Found[]): string {
+  const names = found.slice(0, EXAMPLES_MAX).map(({ name }) => name);
+  return found.length > EXAMPLES_MAX ? `${names.join(", ")}, ...` : names.join(", ");
+}
+
+const brokerNames = (nodes: readonly NodeId[], word: "and" | "or"): string => {
+  const sorted = [...new Set(nodes)].sort((one, other) => one - other);
+  const last = sorted.pop();
+  if (sorted.length === 0) {
+    return `broker ${last}`;
+  }
+  return `${word === "and" ? "brokers" : "broker"} ${sorted.join(", ")} ${word} ${last}`;
+};
+
+function* controllerGone(
+  image: MetadataImage,
+  partitions: readonly Found[],
+  outage: ControllerOutage | undefined,
+): Iterable<ClusterProblem> {
+  if (outage === undefined) {
+    return;
+  }
+  const { controllerId, nodeId, voters } = outage;
+  if (voters.length > 1) {
+    const needed = Math.floor(voters.length / 2) + 1;
+    const message = `Broker ${nodeId} knows of no broker that decides the cluster's metadata: ${needed} of ${brokerNames(voters, "and")} must run and reach each other. Until then no broker takes over from another, and no topic can be created.`;
+    yield { severity: "error", message };
+    return;
+  }
+  const broker = image.brokers.get(controllerId);
+  const at = broker?.nodeUrl ? ` (${broker.nodeUrl})` : "";
+  const [state, advice] =
+    broker?.isShuttingDown === true
+      ? ["was stopped", "start it again"]
+      : [
+          `does not answer broker ${nodeId}`,
+          "start it again on its own disk, or mend the network between the two",
+        ];
+  const waiting = partitions.filter(({ partition }) => partition.isr.includes(controllerId));
+  const effect =
+    waiting.length === 0
+      ? ""
+      : `${counted(waiting.length, "partition")} ${waiting.length === 1 ? "takes" : "take"} no records with acks=all (${examples(waiting)}), `;
+  const message = `Broker ${controllerId}${at}, which alone holds the cluster's metadata, ${state}: ${advice}. Until then ${effect}no broker takes over from another, and no topic can be created.`;
+  yield { severity: "error", message };
+}
+
+function* leaderless(image: MetadataImage, partitions: readonly Found[]): Iterable<ClusterProblem> {
+  const found = partitions.filter(({ partition }) => partition.leader === -1);
+  const canReturn = ({ partition }: Found): boolean =>
+    partition.eligibleLeaderReplicas.some((node) => image.brokers.has(node));
+  const waiting = found.filter(canReturn);
+  const lost = found.filter((item) => !canReturn(item));
+  const what = (items: readonly Found[]): string =>
+    `${counted(items.length, "partition")} can be neither read nor written (${examples(items)})`;
+  if (waiting.length > 0) {
+    const nodes = waiting.flatMap(({ partition }) => partition.eligibleLeaderReplicas);
+    const message = `${what(waiting)}: start ${brokerNames(nodes, "or")}, which has all that was committed.`;
+    yield { severity: "error", message };
+  }
+  if (lost.length > 0) {
+    const message = `${what(lost)}, because every complete replica is lost: restore a broker's disk, or let another replica lead and lose what it lacks (millrace partitions elect --unclean).`;
+    yield { severity: "error", message };
+  }
+}
+
+function* belowMinimum(
+  image: MetadataImage,
+  partitions: readonly Found[],
+): Iterable<ClusterProblem> {
+  const found = partitions.filter(
+    ({ partition }) =>
+      partition.leader !== -1 && partition.isr.length < minInsyncReplicas(image, partition),
+  );
+  if (found.length > 0) {
+    const missing = found.flatMap(({ partition: { replicas, isr } }) =>
+      replicas.filter((node) => !isr.includes(node)),
+    );
+    const down = missing.filter((node) => image.brokers.get(node)?.isFenced !== false);
+    const advice =
+      down.length > 0
+        ? `start ${brokerNames(down, "or")}`
+        : `${brokerNames(missing, "and")} must catch up first`;
+    const message = `${counted(found.length, "partition")} take no records with acks=all, and show only those that were confirmed before, because too few replicas are in sync (${examples(found)}): ${advice}.`;
+    yield { severity: "error", message };
+  }
+}
+
+function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterable<ClusterProblem> {
+  for (const { nodeId, isDiskFull, isFenced, nodeUrl } of image.brokers.values()) {
+    if (isDiskFull && !isFenced) {
+      const led = partitions.filter(({ partition }) => partition.leader === nodeId);
+      const effect =
+        led.length === 0
+          ? "others lead in its place"
+          : `no other broker can lead ${counted(led.length, "partition")} in its place, which ${led.length === 1 ? "takes" : "take"} no records (${examples(led)})`;
+      const at = nodeUrl === null ? "" : ` (${nodeUrl})`;
+      const message = `The disk of broker ${nodeId}${at} is full, and ${effect}: free space there, or give it a larger disk. It comes back by itself.`;
+      yield { severity: led.length === 0 ? "warning" : "error", message };
+    }
+  }
+}
+
+function* brokersDown(
+  image: MetadataImage,
+  partitions: readonly Found[],
+): Iterable<ClusterProblem> {
+  for (const { nodeId, isFenced, nodeUrl } of image.brokers.values()) {
+    if (isFenced) {
+      const count = partitions.filter(({ partition }) =>
+        partition.replicas.includes(nodeId),
+      ).length;
+      const at = nodeUrl === null ? "" : ` (${nodeUrl})`;
+      const [effect, farewell] =
+        count === 0
+          ? ["", `millrace brokers remove ${nodeId}`]
+          : [
+              `, so ${counted(count, "partition")} ${count === 1 ? "has" : "have"} one replica less`,
+              `millrace brokers drain ${nodeId}`,
+            ];
+      const message = `Broker ${nodeId}${at} is down${effect}: start it again, or give it up (${farewell}).`;
+      yield { severity: "warning", message };
+    }
+  }
+}
+
+function* catchingUp(
+  image: MetadataImage,
+  partitions: readonly Found[],
+  outage: ControllerOutage | undefined,
+): Iterable<ClusterProblem> {
+  const isThere = (broker: BrokerImage | undefined): boolean =>
+    takesRecords(broker) && broker?.nodeId !== outage?.controllerId;
+  const lateOf = ({ partition }: Found): readonly NodeId[] =>
+    partition.replicas.filter(
+      (node) =>
+        !partition.isr.includes(node) &&
+        !partition.addingReplicas.includes(node) &&
+        !partition.removingReplicas.includes(node) &&
+        isThere(image.brokers.get(node)),
+    );
+  const found = partitions.filter(
+    (item) => item.partition.leader !== -1 && lateOf(item).length > 0,
+  );
+  if (found.length > 0) {
+    const nodes = brokerNames(found.flatMap(lateOf), "and");
+    const message = `Replicas of ${counted(found.length, "partition")} are catching up on ${nodes} (${examples(found)}): wait; if it does not end, look at the disk and the log of the broker there, and whether the leader's copy is damaged (millrace topics describe ${found[0]?.topic}).`;
+    yield { severity: "warning", message };
+  }
+}
+
+function* missingListeners({ brokers }: MetadataImage): Iterable<ClusterProblem> {
+  const namesOf = ({ listeners = [] }: BrokerImage): string[] => listeners.map(({ name }) => name);
+  const running = [...brokers.values()].filter(({ isFenced }) => !isFenced);
+  for (const name of new Set(running.flatMap(namesOf))) {
+    const lacking = running.filter((broker) => !namesOf(broker).includes(name));
+    if (lacking.length > 0) {
+      const nodes = brokerNames(
+        lacking.map(({ nodeId }) => nodeId),
+        "and",
+      );
+      const message = `The listener ${name} is missing on ${nodes}, so its clients are sent to the main address there: start every broker with --listener ${name}:PORT=URL.`;
+      yield { severity: "warning", message };
+    }
+  }
+}
+
+/** Lowering the number of replicas leads here, because `min.insync.replicas` stays. */
+function* withoutSpare(
+  image: MetadataImage,
+  partitions: readonly Found[],
+): Iterable<ClusterProblem> {
+  const found = partitions.filter(({ partition }) => {
+    const count = goalOf(partition).length;
+    return count > 1 && minInsyncReplicas(image, partition) >= count;
+  });
+  const [first] = found;
+  if (first !== undefined) {
+    const count = goalOf(first.partition).length;
+    const topics = new Set(found.map(({ topic }) => topic)).size;
+    const [subject, whose] =
+      topics === 1 ? [`Topic ${first.topic} takes`, "its"] : [`${topics} topics take`, "their"];
+    const message = `${subject} no records with acks=all as soon as one of ${whose} brokers stops, because min.insync.replicas asks for all replicas: add one (millrace topics alter ${first.topic} --replication-factor ${count + 1}), or ask for one less (millrace topics alter ${first.topic} --set min.insync.replicas=${count - 1}).`;
+    yield { severity: "warning", message };
+  }
+}
+
+function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<ClusterProblem> {
+  const found = partitions.filter(
+    ({ partition }) => partition.addingReplicas.length + partition.removingReplicas.length > 0,
+  );
+  if (found.length > 0) {
+    const advice = hasStalls ? "the failures above may hold them up" : "nothing to do";
+    const message = `Replicas of ${counted(found.length, "partition")} are moving to other brokers (${examples(found)}): ${advice}.`;
+    yield { severity: "notice", message };
+  }
+}
+
+/** In a cluster that could keep more. */
+function* single(image: MetadataImage, partitions: readonly Found[]): Iterable<ClusterProblem> {
+  const topics = new Set(
+    partitions.filter(({ partition }) => partition.replicas.length === 1).map(({ topic }) => topic),
+  );
+  if (image.brokers.size > 2 && topics.size > 0) {
+    const [first] = topics;
+    const names = topics.size === 1 ? `Topic ${first} has` : `${topics.size} topics have`;
+    const message = `${names} a single replica, and would be lost with its disk: ask for more (millrace topics alter ${first} --replication-factor 3).`;
+    yield { severity: "notice", message };
+  }
+}

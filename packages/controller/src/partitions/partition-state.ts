@@ -1,0 +1,262 @@
+// The rules of replication that the controller keeps: who may lead, who is in sync, and who else has everything that was
+// committed (KIP-966). Every change of a partition's record goes through here. Pure.
+
+import type { NodeId } from "@millrace/protocol";
+import {
+  type BrokerImage,
+  type MetadataImage,
+  minInsyncReplicas,
+  type PartitionImage,
+  topicConfig,
+} from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+
+/**
+ * The change that a command requests for a partition. An omitted field stays, or follows from the
+ * rest.
+ */
+export interface PartitionWish {
+  readonly replicas?: readonly NodeId[];
+  readonly addingReplicas?: readonly NodeId[];
+  readonly removingReplicas?: readonly NodeId[];
+  readonly replicasWithLog?: readonly NodeId[];
+  readonly isr?: readonly NodeId[];
+  /** Replicas that lack committed records from now on: out of sync, and not eligible either. */
+  readonly lost?: readonly NodeId[];
+  /** It leads if it may. */
+  readonly leader?: NodeId;
+  /** The leader gets a new epoch even if it stays: it is a new incarnation. */
+  readonly isNewLeadership?: boolean;
+  /** The partition epoch grows in any case, so that an older proposal in flight is refused. */
+  readonly isNewEpoch?: boolean;
+  /**
+   * If no other replica can lead, a live one that may lack committed records does, and those
+   * records are lost.
+   */
+  readonly isUnclean?: boolean;
+}
+
+/** The context that the rules need besides the partition. */
+export interface ReplicationRules {
+  /** Whether a node may be given partitions to lead. */
+  readonly mayLead: (nodeId: NodeId) => boolean;
+  /** Whether its disk has room for records. One without leads only what no other can. */
+  readonly hasRoom: (nodeId: NodeId) => boolean;
+  readonly minInsyncReplicas: (partition: PartitionImage) => number;
+  /** Whether the topic allows unclean elections. Default: none does. */
+  readonly allowsUnclean?: (partition: PartitionImage) => boolean;
+}
+
+/** It is there, and is going to stay. */
+export function isActive(broker: BrokerImage | undefined): boolean {
+  return broker !== undefined && !broker.isFenced && !broker.isShuttingDown;
+}
+
+/** It has room besides: it may get replicas, and be in sync. */
+export function takesRecords(broker: BrokerImage | undefined): boolean {
+  return isActive(broker) && broker?.isDiskFull === false;
+}
+
+/** @param changed a broker as it is going to be */
+export function replicationRules(image: MetadataImage, changed?: BrokerImage): ReplicationRules {
+  const broker = (nodeId: NodeId): BrokerImage | undefined =>
+    nodeId === changed?.nodeId ? changed : image.brokers.get(nodeId);
+  return {
+    mayLead: (nodeId) => isActive(broker(nodeId)),
+    hasRoom: (nodeId) => broker(nodeId)?.isDiskFull !== true,
+    minInsyncReplicas: (partition) => minInsyncReplicas(image, partition),
+    allowsUnclean: ({ topicId }) =>
+      allowsUnclean(topicConfig(image, image.topicsById.get(topicId)?.name ?? "")),
+  };
+}
+
+/** Whether a topic with these entries elects an out-of-sync replica when no other can lead. */
+export const allowsUnclean = (config: ReadonlyMap<string, string>): boolean =>
+  config.get("unclean.leader.election.enable") === "true";
+
+/** Lists the changes among `records` that make a replica lead which may lack committed records. */
+export function* uncleanElections(
+  image: MetadataImage,
+  records: readonly MetadataRecord[],
+): Iterable<{ readonly topic: string; readonly partition: number; readonly leader: NodeId }> {
+  for (const { kind, body } of records) {
+    if (kind === "partitionChange" && body.leader >= 0) {
+      const { leader, partition } = body;
+      const topic = image.topicsById.get(body.topicId);
+      const before = topic?.partitions[partition];
+      const complete = [...(before?.isr ?? []), ...(before?.eligibleLeaderReplicas ?? [])];
+      // A reassignment may hand over to a replica in the same change that adds it to the ISR.
+      const hasCaughtUp = body.isr.length > 1 || body.replicas !== null;
+      if (topic !== undefined && !complete.includes(leader) && !hasCaughtUp) {
+        yield { topic: topic.name, partition, leader };
+      }
+    }
+  }
+}
+
+export const without = (nodes: readonly NodeId[], gone: readonly NodeId[]): readonly NodeId[] =>
+  gone.length === 0 ? nodes : nodes.filter((node) => !gone.includes(node));
+
+/** The replicas that the partition has, or will have when its reassignment is done. */
+export const goalOf = ({ replicas, removingReplicas }: PartitionImage): readonly NodeId[] =>
+  without(replicas, removingReplicas);
+
+/** A partition that is being changed: one copy, because a start elects the leaders of all partitions. */
+type Draft = { -readonly [Key in keyof PartitionImage]: PartitionImage[Key] };
+
+const none: readonly NodeId[] = [];
+
+/** The partition after the change; the same object when nothing changes. */
+export function changedPartition(
+  rules: ReplicationRules,
+  before: PartitionImage,
+  wish: PartitionWish,
+): PartitionImage {
+  const next: Draft = { ...before };
+  const { isr, lost = none, replicas, replicasWithLog = before.replicasWithLog } = wish;
+  next.replicasWithLog = replicasWithLog;
+  next.isr = without(isr ?? before.isr, lost);
+  if (replicas !== undefined) {
+    const isReplica = (node: NodeId): boolean => replicas.includes(node);
+    next.replicas = replicas;
+    next.addingReplicas = wish.addingReplicas ?? none;
+    next.removingReplicas = wish.removingReplicas ?? none;
+    next.replicasWithLog = replicasWithLog.filter(isReplica);
+    next.isr = next.isr.filter(isReplica);
+  }
+  finishReassignment(rules, next);
+  const members = [...before.isr, ...before.eligibleLeaderReplicas];
+  next.eligibleLeaderReplicas = without(eligibleReplicas(rules, members, next), lost);
+  elect(rules, next, wish);
+  // An unclean election may have made the last of the new replicas the only one in sync.
+  if (finishReassignment(rules, next)) {
+    next.eligibleLeaderReplicas = eligibleReplicas(rules, next.eligibleLeaderReplicas, next);
+    elect(rules, next, {});
+  }
+  const isNewLeader = next.leader !== before.leader || wish.isNewLeadership === true;
+  if (!isNewLeader && wish.isNewEpoch !== true && isSame(before, next)) {
+    return before;
+  }
+  next.leaderEpoch += isNewLeader ? 1 : 0;
+  next.partitionEpoch += 1;
+  return next;
+}
+
+/** The record that makes the change; none when nothing changes. */
+export function partitionChanges(
+  before: PartitionImage,
+  after: PartitionImage,
+): readonly MetadataRecord[] {
+  if (after === before) {
+    return [];
+  }
+  const { replicas, replicasWithLog } = after;
+  return [
+    {
+      kind: "partitionChange",
+      body: {
+        ...after,
+        replicas: isEqual(before.replicas, replicas) ? null : replicas,
+        replicasWithLog: isEqual(before.replicasWithLog, replicasWithLog) ? null : replicasWithLog,
+      },
+    },
+  ];
+}
+
+/** The records that change every partition of the cluster as `wishOf` says; undefined leaves it as it is. */
+export function* changePartitions(
+  image: MetadataImage,
+  rules: ReplicationRules,
+  wishOf: (partition: PartitionImage) => PartitionWish | undefined,
+): Generator<MetadataRecord, void, undefined> {
+  for (const { partitions } of image.topicsById.values()) {
+    for (const partition of partitions) {
+      const wish = wishOf(partition);
+      if (wish !== undefined) {
+        yield* partitionChanges(partition, changedPartition(rules, partition, wish));
+      }
+    }
+  }
+}
+
+/** Old replicas go when all new ones are in sync, and enough of those that stay. Returns whether they went. */
+function finishReassignment(rules: ReplicationRules, next: Draft): boolean {
+  const { replicas, addingReplicas, removingReplicas, isr, replicasWithLog } = next;
+  if (addingReplicas.length === 0 && removingReplicas.length === 0) {
+    return false;
+  }
+  const finished: PartitionImage = {
+    ...next,
+    replicas: without(replicas, removingReplicas),
+    isr: without(isr, removingReplicas),
+    replicasWithLog: without(replicasWithLog, removingReplicas),
+    addingReplicas: none,
+    removingReplicas: none,
+  };
+  const isDone =
+    addingReplicas.every((node) => isr.includes(node)) &&
+    finished.isr.length >= rules.minInsyncReplicas(finished);
+  if (isDone) {
+    Object.assign(next, finished);
+  }
+  return isDone;
+}
+
+/**
+ * Replicas that left the ISR stay eligible while it is below `min.insync.replicas`: the high
+ * watermark does not move then, so they miss no committed record.
+ * @param members were in sync or eligible before
+ */
+function eligibleReplicas(
+  rules: ReplicationRules,
+  members: readonly NodeId[],
+  next: PartitionImage,
+): readonly NodeId[] {
+  const { isr, replicas } = next;
+  return isr.length >= rules.minInsyncReplicas(next)
+    ? none
+    : replicas.filter((node) => members.includes(node) && !isr.includes(node));
+}
+
+/** The leader stays while it is in sync; else one that is in sync leads, else one that is eligible. */
+function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void {
+  const { hasRoom, mayLead } = rules;
+  const { leader, replicas, isr, eligibleLeaderReplicas: eligible } = next;
+  const first = (nodes: readonly NodeId[], isFit: (node: NodeId) => boolean) => {
+    const fit = nodes.filter(isFit);
+    return fit.find(hasRoom) ?? fit[0];
+  };
+  const inSync = first(
+    [wish.leader ?? leader, leader, ...replicas],
+    (node) => isr.includes(node) && (node === leader || mayLead(node)),
+  );
+  if (inSync !== undefined) {
+    next.leader = inSync;
+    return;
+  }
+  const other =
+    first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
+    (wish.isUnclean === true || rules.allowsUnclean?.(next) === true
+      ? first(replicas, mayLead)
+      : undefined);
+  next.leader = other ?? -1;
+  if (other !== undefined) {
+    next.isr = [other];
+    next.eligibleLeaderReplicas = eligibleReplicas(rules, [...isr, ...eligible], next);
+  }
+}
+
+const isEqual = (one: readonly NodeId[], other: readonly NodeId[]): boolean =>
+  one === other ||
+  (one.length === other.length && one.every((node, index) => node === other[index]));
+
+function isSame(one: PartitionImage, other: PartitionImage): boolean {
+  return (
+    isEqual(one.replicas, other.replicas) &&
+    isEqual(one.isr, other.isr) &&
+    isEqual(one.eligibleLeaderReplicas, other.eligibleLeaderReplicas) &&
+    isEqual(one.addingReplicas, other.addingReplicas) &&
+    isEqual(one.removingReplicas, other.removingReplicas) &&
+    isEqual(one.replicasWithLog, other.replicasWithLog)
+  );
+}

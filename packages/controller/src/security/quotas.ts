@@ -1,0 +1,39 @@
+// The cluster's quotas: how much each user or client may ask of each broker. Like ACLs they are entries of the cluster's own
+// configuration, so every release reads them, and readers see by the map's identity that there was a change.
+
+import type { QuotaKey } from "@millrace/protocol";
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+
+const RESOURCE = { resourceType: "cluster", resourceName: "quotas" } as const;
+const RESOURCE_KEY = configResourceKey(RESOURCE.resourceType, RESOURCE.resourceName);
+
+/** In a quota's entity: each that has none of its own. */
+export const EACH = "*";
+
+/** The entity of a quota. */
+export interface QuotaEntity {
+  /** null matches any user. */
+  readonly user: string | null;
+  /** null: whatever the client calls itself. */
+  readonly clientId: string | null;
+}
+
+export interface Quota extends QuotaEntity {
+  readonly limits: { readonly [K in QuotaKey]?: number };
+}
+
+export type StoredQuotas = ReadonlyMap<string, string>;
+
+/** As they are stored: another map after each change; undefined: there are none. */
+export const storedQuotas = (image: MetadataImage): StoredQuotas | undefined =>
+  image.configs.get(RESOURCE_KEY);
+
+export const parseQuotas = (stored: StoredQuotas | undefined): readonly Quota[] =>
+  Array.from(stored?.values() ?? [], (text) => JSON.parse(text) as Quota);
+
+/** @param quota null: it goes */
+export const quotaRecord = (key: string, quota: Quota | null): MetadataRecord => ({
+  kind: "config",
+  body: { ...RESOURCE, key, value: quota && JSON.stringify(quota) },
+});

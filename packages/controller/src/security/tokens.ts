@@ -1,0 +1,68 @@
+// Tokens that act for a user until they end: what is kept of them. Each is an entry of its own in the cluster's configuration, so that
+// many may come and go. No request shows that configuration.
+
+import { isTokenId, type TokenRight } from "@millrace/protocol";
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import type { PasswordVerifier } from "./users.js";
+
+export interface Token {
+  readonly tokenId: string;
+  /** The user that it acts for. */
+  readonly owner: string;
+  readonly createdAtMs: number;
+  readonly expiresAtMs: number;
+  readonly verifier: PasswordVerifier;
+  /** The most that it may do; null: all that its owner may. */
+  readonly rights: readonly TokenRight[] | null;
+}
+
+const RESOURCE_TYPE = "cluster";
+const NAME_PREFIX = "token:";
+const KEY_PREFIX = configResourceKey(RESOURCE_TYPE, NAME_PREFIX);
+const KEY = "token";
+
+type Entries = ReadonlyMap<string, string>;
+/** Entries never change: a change replaces them. */
+const parsed = new WeakMap<Entries, Token>();
+
+function tokenIn(entries: Entries | undefined): Token | undefined {
+  const text = entries?.get(KEY);
+  if (entries === undefined || text === undefined) {
+    return undefined;
+  }
+  const token = parsed.get(entries) ?? (JSON.parse(text) as Token);
+  parsed.set(entries, token);
+  return token;
+}
+
+/** Also one that has ended. */
+export const findToken = (image: MetadataImage, tokenId: string): Token | undefined =>
+  isTokenId(tokenId) ? tokenIn(image.configs.get(KEY_PREFIX + tokenId)) : undefined;
+
+/** All, also those that have ended. */
+export function tokens(image: MetadataImage): Token[] {
+  const all: Token[] = [];
+  for (const [resource, entries] of image.configs) {
+    const token = resource.startsWith(KEY_PREFIX) ? tokenIn(entries) : undefined;
+    if (token !== undefined) {
+      all.push(token);
+    }
+  }
+  return all;
+}
+
+/** Whether a token is gone because of it. */
+export const endsToken = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" && body.value === null && body.resourceName.startsWith(NAME_PREFIX);
+
+/** `token` null: it goes. */
+export const tokenRecord = (tokenId: string, token: Token | null): MetadataRecord => ({
+  kind: "config",
+  body: {
+    resourceType: RESOURCE_TYPE,
+    resourceName: NAME_PREFIX + tokenId,
+    key: KEY,
+    value: token && JSON.stringify(token),
+  },
+});

@@ -1,0 +1,29 @@
+// What a socket says of its encryption.
+
+import type { Socket } from "node:net";
+import { TLSSocket } from "node:tls";
+import type { ConnectionSecurity } from "../../network.js";
+import { clientCertificateOf } from "./client-certificate.js";
+
+/** RFC 9266, section 4.2. */
+const BINDING_LABEL = "EXPORTER-Channel-Binding";
+const BINDING_BYTES = 32;
+
+/** Undefined for a socket without TLS. To be asked after the handshake. */
+export function securityOf(socket: Socket): ConnectionSecurity | undefined {
+  if (!(socket instanceof TLSSocket)) {
+    return undefined;
+  }
+  const shown = clientCertificateOf(socket);
+  const isNew = socket.getProtocol() === "TLSv1.3";
+  return {
+    channelBinding: isNew
+      ? new Uint8Array(socket.exportKeyingMaterial(BINDING_BYTES, BINDING_LABEL, Buffer.alloc(0)))
+      : undefined,
+    // At the accepting end it would speak of the client.
+    isTrusted: socket.authorized && shown === undefined,
+    ...(typeof shown === "string"
+      ? { clientCertificateProblem: shown }
+      : { clientCertificate: shown }),
+  };
+}
