@@ -1,0 +1,22 @@
+// What a protocol's adapter passes to `execute` for one request.
+
+import type { Call } from "./operation.js";
+
+export interface Exchange<Request, Response, Reply, Context extends Call = Call> {
+  /** The operation's name in the audit log and in error messages. */
+  readonly name: string;
+  readonly request: Request;
+  readonly call: Omit<Context, "access">;
+  /** Converts the operation's response to the protocol's reply. */
+  readonly encode: (response: Response) => Reply;
+  /** Returns the bytes that the reply to a fetch counts against the quota. */
+  readonly sizeOf: (reply: Reply) => number;
+  /** Converts an error to a reply. Without it `execute` throws, or rejects. */
+  readonly refuse?: (error: unknown) => Reply;
+  /** The bytes that a produce request counts against the quota; by default, its records. */
+  readonly requestBytes?: number;
+  /** The caller's later requests are answered after this one, so its delays must be short. */
+  readonly isInOrder?: boolean;
+  /** The reply precedes the write, so the request's bytes stay counted during a delay. */
+  readonly isAnsweredEarly?: boolean;
+}

@@ -1,0 +1,99 @@
+// The request pipeline of every protocol: login, quota, audit log, authorization, handler.
+
+import { MillraceError } from "@millrace/protocol";
+import type { BrokerServices } from "../broker-services.js";
+import type { Exchange } from "./exchange.js";
+import type { Call, Operation } from "./operation.js";
+import { throttled } from "./throttled.js";
+
+/**
+ * Serves a request. Unless a quota applies, the handler runs synchronously up to its first wait,
+ * and a handler that does not wait yields its reply without a promise.
+ * @throws MillraceError (also as a rejection) the error to answer with, unless `exchange.refuse`
+ *   converts it
+ */
+export function execute<Request, Response, Reply, Context extends Call = Call>(
+  broker: BrokerServices,
+  operation: Operation<Request, Response, Context>,
+  exchange: Exchange<Request, Response, Reply, Context>,
+): Reply | Promise<Reply> {
+  const { call, name, refuse } = exchange;
+  const problem = callerProblem(name, operation.authorize.callers, call.caller);
+  if (problem !== undefined) {
+    return fail(problem, refuse);
+  }
+  const allowance = broker.quotas.of(call.caller);
+  if (allowance === undefined) {
+    return reply(broker, operation, exchange);
+  }
+  const run = (): Reply | Promise<Reply> => reply(broker, operation, exchange);
+  const delayed = throttled(broker, exchange, { allowance, quota: operation.quota, run });
+  return refuse === undefined ? delayed : delayed.catch(refuse);
+}
+
+function callerProblem(
+  name: string,
+  callers: "anyone" | "nodes" | undefined,
+  { credentials, isNode }: Call["caller"],
+): MillraceError | undefined {
+  if (credentials.mustAuthenticate && callers !== "anyone") {
+    return new MillraceError(
+      "SASL_AUTHENTICATION_FAILED",
+      `${name} requires a login: log in first`,
+    );
+  }
+  return callers === "nodes" && !isNode
+    ? new MillraceError("CLUSTER_AUTHORIZATION_FAILED", `${name} is for the nodes of the cluster`)
+    : undefined;
+}
+
+function fail<Reply>(error: unknown, refuse: ((error: unknown) => Reply) | undefined): Reply {
+  if (refuse === undefined) {
+    throw error;
+  }
+  return refuse(error);
+}
+
+function reply<Request, Response, Reply, Context extends Call>(
+  broker: BrokerServices,
+  operation: Operation<Request, Response, Context>,
+  exchange: Exchange<Request, Response, Reply, Context>,
+): Reply | Promise<Reply> {
+  const { encode, refuse } = exchange;
+  try {
+    const { audit } = operation;
+    const response =
+      audit === "none"
+        ? authorized(broker, operation, exchange)
+        : broker.audit.watch(() => authorized(broker, operation, exchange), {
+            name: exchange.name,
+            asking: exchange.call.caller,
+            changes: () => audit(exchange.request, broker.controller.image),
+            bodyOf,
+          });
+    if (!(response instanceof Promise)) {
+      return encode(response);
+    }
+    const encoded = response.then(encode);
+    return refuse === undefined ? encoded : encoded.catch(refuse);
+  } catch (error) {
+    return fail(error, refuse);
+  }
+}
+
+function authorized<Request, Response, Context extends Call>(
+  broker: BrokerServices,
+  { authorize, handle }: Operation<Request, Response, Context>,
+  { call, request }: Pick<Exchange<Request, Response, unknown, Context>, "call" | "request">,
+): Response | Promise<Response> {
+  const access = broker.callers.access(call.caller, authorize);
+  if (authorize.whole !== undefined) {
+    access.demand(authorize.whole(request));
+  }
+  // The same object, because the adapter reads what the handler sets in it.
+  return handle(broker, request, Object.assign(call, { access }) as Context);
+}
+
+/** Returns the part with the error codes. Native responses wrap it, beside their records. */
+const bodyOf = (response: unknown): unknown =>
+  (response as { readonly body?: unknown } | undefined)?.body ?? response;

@@ -1,0 +1,92 @@
+// Applies a caller's quotas. Responses and reads are delayed, so a client that exceeds its quota
+// soon reaches its limit of requests in flight, and stops sending. A producer that is far beyond
+// its quota also waits before the write.
+
+import { MillraceError } from "@millrace/protocol";
+import type { BrokerServices } from "../broker-services.js";
+import type { Allowance } from "../security/quotas.js";
+import type { Caller } from "./caller.js";
+import type { Exchange } from "./exchange.js";
+import type { QuotaClass } from "./operation.js";
+
+/**
+ * Kafka's clients get their responses in request order. A heartbeat behind a longer delay would
+ * miss the shortest session timeout, 6 seconds.
+ */
+const IN_ORDER_WAIT_MAX_MS = 1_000;
+
+interface Throttling<Reply> {
+  readonly quota: QuotaClass;
+  readonly allowance: Allowance;
+  readonly run: () => Reply | Promise<Reply>;
+}
+
+/** Runs the request, at once unless it reads records, and waits as the caller's quotas require. */
+export async function throttled<Reply>(
+  { quotas, runtime }: BrokerServices,
+  exchange: Exchange<unknown, never, Reply>,
+  { allowance, quota, run }: Throttling<Reply>,
+): Promise<Reply> {
+  const { call, isInOrder = false, requestBytes = call.records.length } = exchange;
+  const { caller } = call;
+  const {
+    consumer_byte_rate: read,
+    producer_byte_rate: written,
+    request_percentage: time,
+  } = allowance;
+  const own = quotas.ofConnection(caller);
+  const isFetch = quota === "fetch";
+  const patience = isInOrder ? { maxMs: IN_ORDER_WAIT_MAX_MS } : {};
+  const onCancel = (end: () => void): (() => void) => {
+    if (!isInOrder) {
+      return caller.whenClosed(end);
+    }
+    // The client's next request would wait behind this one, so it ends the wait.
+    caller.waits.add(end);
+    return () => caller.waits.delete(end);
+  };
+  // A fetch waits before it reads, so that no records stay in memory meanwhile.
+  const turn = isFetch ? quotas.wait([read, own, time], { ...patience, onCancel }) : undefined;
+  if (turn !== undefined) {
+    const isPaid = await turn;
+    assertOpen(caller);
+    call.mayRead = isPaid || !isInOrder;
+    call.startedAtMs = runtime.clock.monotonicMs();
+  }
+  const isProduce = quota === "produce";
+  if (isProduce) {
+    const held = quotas.holdBack(caller, [written, own], requestBytes);
+    if (held !== undefined) {
+      await held;
+      assertOpen(caller);
+      call.startedAtMs = runtime.clock.monotonicMs();
+    }
+  }
+  const startMs = runtime.clock.monotonicMs();
+  const running = run();
+  time?.use(runtime.clock.monotonicMs() - startMs, startMs);
+  const reply = await running;
+  const nowMs = runtime.clock.monotonicMs();
+  if (isFetch) {
+    const sent = exchange.sizeOf(reply);
+    read?.use(sent, nowMs);
+    own?.use(sent, nowMs);
+    return reply;
+  }
+  const meters = isProduce ? [time, written, own] : [time];
+  const delay = quota === "exempt" ? undefined : quotas.wait(meters, isProduce ? {} : patience);
+  if (delay !== undefined) {
+    if (exchange.isAnsweredEarly !== true) {
+      call.letGo(0);
+    }
+    await delay;
+  }
+  return reply;
+}
+
+/** Nothing is read or written for a client that has disconnected. */
+function assertOpen(caller: Caller): void {
+  if (!caller.isOpen) {
+    throw new MillraceError("NETWORK_EXCEPTION", "the client is gone");
+  }
+}
