@@ -30,6 +30,7 @@ export {
   joinPath,
   type OpenMode,
 } from "./file-system.js";
+export { HttpBodyError, type HttpRequest, type HttpResponse } from "./http.js";
 export { type LogFields, type Logger, type LogLevel, printable, silentLogger } from "./logger.js";
 export {
   type AcceptedConnection,
@@ -40,8 +41,6 @@ export {
   type ConnectionSecurity,
   DialError,
   type DialOptions,
-  type HttpRequest,
-  type HttpResponse,
   ListenError,
   type Listener,
   type ListeningNetwork,

@@ -1,6 +1,7 @@
 // The network as clients and the broker see it: message-oriented connections (one WebSocket each), dialed or
 // accepted, and the few plain HTTP requests the same port answers. Frames are opaque here.
 
+import type { HttpRequest, HttpResponse } from "./http.js";
 import type { AbortSignalLike } from "./platform.js";
 
 /** The WebSocket sub-protocol of Millrace. */
@@ -130,23 +131,6 @@ export interface Network {
   ): Promise<Connection>;
 }
 
-export interface HttpRequest {
-  readonly method: string;
-  /** Path with query, as sent. */
-  readonly path: string;
-  /** Lower-case names. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly remoteAddress: string;
-  /** It came over TLS. */
-  readonly isEncrypted?: boolean;
-}
-
-export interface HttpResponse {
-  readonly status: number;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body: string | Uint8Array;
-}
-
 /** What a listener bounds by itself, before any message reaches the handler. */
 export interface ListenLimits {
   /** Largest message from one connection; may be raised per connection by `AcceptedConnection.setMaxFrameBytes`. */
@@ -162,7 +146,7 @@ export interface ListenLimits {
   readonly partialMessageTimeoutMs: number;
   /** Connections in all; further ones get HTTP 503. */
   readonly maxConnections: number;
-  /** Time for the HTTP request head. */
+  /** Time for a whole HTTP request, with its body. */
   readonly handshakeTimeoutMs: number;
 }
 

@@ -146,7 +146,7 @@ describe("a client that sends a byte a second", () => {
       expect(head.httpText).toContain("HTTP/1.1 408");
       expect((await unintroduced.closing()).reason).toMatch(/no hello in time|^$/);
     });
-    expect(broker.log).toContain("the request head took too long");
+    expect(broker.log).toContain("the request took too long");
     expect(broker.log).toContain("an unfinished message made no progress for 1500 ms");
   });
 

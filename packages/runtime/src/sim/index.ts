@@ -22,6 +22,7 @@ export type {
   OperationKind,
   SimDisk,
 } from "./sim-disk.js";
+export type { SimHttpOptions } from "./sim-http.js";
 export type { MachineName, SimNetwork } from "./sim-network.js";
 export type { CrashOptions, SimNode, SimRuntimeOptions } from "./sim-node.js";
 export {

@@ -17,6 +17,7 @@ import {
 import { type Address, machineOf, parseAddress } from "./address.js";
 import { knock } from "./knock.js";
 import { SimConnection } from "./sim-connection.js";
+import { SimHttpExchange, type SimHttpOptions } from "./sim-http.js";
 import { SimListener } from "./sim-listener.js";
 import type { SimNetwork } from "./sim-network.js";
 import type { SimProcess } from "./sim-process.js";
@@ -77,10 +78,7 @@ export class NetworkPort implements ListeningNetwork {
   }
 
   /** A plain HTTP request to a listener's port, as an operator's tool sends it. @throws DialError */
-  request(
-    url: string,
-    options: { method?: string; headers?: Readonly<Record<string, string>> } = {},
-  ): Promise<HttpResponse> {
+  request(url: string, options: SimHttpOptions = {}): Promise<HttpResponse> {
     const address = parseAddress(url);
     if (address === undefined) {
       return Promise.reject(new DialError("INVALID_URL", `not an address: "${url}"`));
@@ -93,10 +91,6 @@ export class NetworkPort implements ListeningNetwork {
       remoteAddress: `${process.nodeName}:${network.freePort(process.nodeName)}`,
     };
     return new Promise((resolve, reject) => {
-      const answer = (listener: SimListener, run: () => void): void => {
-        const delayMs = network.topology.drawLatencyMs(listener.process.nodeName, process.nodeName);
-        world.scheduler.schedule({ delayMs, kind: "http.answer", owner: process, run });
-      };
       knock({
         world,
         network,
@@ -104,10 +98,8 @@ export class NetworkPort implements ListeningNetwork {
         address,
         isOver: () => false,
         onListener: (listener) => {
-          Promise.resolve(listener.options.onHttpRequest(request)).then(
-            (response) => answer(listener, () => resolve(response)),
-            (error) => answer(listener, () => reject(error)),
-          );
+          const exchange = new SimHttpExchange({ world, network, client: process, listener });
+          resolve(exchange.run(request, options.body));
         },
         onRefused: () => reject(new DialError("REFUSED", `${url}: nothing listens`)),
         onUnknownHost: () => reject(new DialError("UNKNOWN_HOST", `${url}: no such machine`)),

@@ -4,6 +4,7 @@ import {
   computeContract,
   diagnosticsContract,
   fileSystemContract,
+  httpContract,
   loggerContract,
   networkContract,
   randomContract,
@@ -83,6 +84,20 @@ describe("the simulated network, between machines", () => {
       peer: server.network,
       clock: runtime.clock,
       host: "server",
+    }),
+    drive,
+  });
+});
+
+describe("the simulated listener", () => {
+  const { simulation, runtime, drive } = world();
+  httpContract(framework, {
+    create: () => ({
+      network: runtime.network,
+      peer: simulation.node("server").runtime().network,
+      clock: runtime.clock,
+      host: "server",
+      request: (url, options) => simulation.node("node").request(url, options),
     }),
     drive,
   });

@@ -1,6 +1,12 @@
 // A listening port of one process: decides about upgrades, counts its connections, closes them.
 
-import { type HttpRequest, type Listener, type ListenOptions, refusalOf } from "../index.js";
+import {
+  type AbortControllerLike,
+  type HttpRequest,
+  type Listener,
+  type ListenOptions,
+  refusalOf,
+} from "../index.js";
 import type { SimConnection } from "./sim-connection.js";
 import type { SimProcess } from "./sim-process.js";
 import { noteHandlerError, type World } from "./world.js";
@@ -17,6 +23,7 @@ export class SimListener implements Listener {
   readonly options: ListenOptions;
   readonly #world: World;
   readonly #connections = new Set<SimConnection>();
+  readonly #streams = new Set<AbortControllerLike>();
   readonly #onStop: (listener: SimListener) => void;
   readonly #emptyWaiters: (() => void)[] = [];
   #isAccepting = true;
@@ -37,7 +44,7 @@ export class SimListener implements Listener {
   }
 
   get connectionCount(): number {
-    return this.#connections.size;
+    return this.#connections.size + this.#streams.size;
   }
 
   get isAccepting(): boolean {
@@ -46,7 +53,7 @@ export class SimListener implements Listener {
 
   /** Why this connection is refused; undefined when it is welcome. */
   refusal(request: HttpRequest, isSized: boolean): Refusal | undefined {
-    if (this.#connections.size >= this.options.limits.maxConnections) {
+    if (this.connectionCount >= this.options.limits.maxConnections) {
       this.violation(request.remoteAddress, "too many connections");
       return { status: 503, reason: "too many connections" };
     }
@@ -78,6 +85,16 @@ export class SimListener implements Listener {
     connection.open(isSized ? onSizedConnection : onConnection);
   }
 
+  /** Counts a streamed response as a connection until it aborts. Returns false without room. */
+  admitStream(stream: AbortControllerLike): boolean {
+    if (!this.#isAccepting || this.connectionCount >= this.options.limits.maxConnections) {
+      return false;
+    }
+    this.#streams.add(stream);
+    stream.signal.addEventListener("abort", () => this.#streams.delete(stream));
+    return true;
+  }
+
   violation(remoteAddress: string, reason: string): void {
     this.options.onViolation?.({ remoteAddress, reason });
   }
@@ -92,6 +109,9 @@ export class SimListener implements Listener {
 
   async close(graceMs = 1000): Promise<void> {
     await this.stopAccepting();
+    for (const stream of this.#streams) {
+      stream.abort();
+    }
     for (const connection of [...this.#connections]) {
       connection.close(1001, "going away");
     }

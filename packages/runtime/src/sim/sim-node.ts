@@ -13,6 +13,7 @@ import { MachineClock, SimClock } from "./sim-clock.js";
 import { SimCompute } from "./sim-compute.js";
 import { SimDisk } from "./sim-disk.js";
 import { SimFileSystem } from "./sim-file-system.js";
+import type { SimHttpOptions } from "./sim-http.js";
 import type { SimNetwork } from "./sim-network.js";
 import { SimProcess } from "./sim-process.js";
 import { countFault, type World } from "./world.js";
@@ -141,10 +142,7 @@ export class SimNode {
   }
 
   /** A plain HTTP request from this machine: `ws://`, `http://` or `https://`. @throws DialError */
-  request(
-    url: string,
-    options: { method?: string; headers?: Readonly<Record<string, string>> } = {},
-  ): Promise<HttpResponse> {
+  request(url: string, options: SimHttpOptions = {}): Promise<HttpResponse> {
     const context = { world: this.#world, network: this.#network, process: this.#start() };
     return new NetworkPort(context).request(url, options);
   }

@@ -40,6 +40,16 @@ async function listen(
   return { listener, accepted };
 }
 
+const readsBody: ListenOptions["onHttpRequest"] = async (request) => {
+  const body = await request.readBody?.(0x10000);
+  return {
+    status: 200,
+    body: body?.length ? `${body.length} bytes` : `you asked for ${request.path}`,
+  };
+};
+
+const post = (headers: string): string => `POST / HTTP/1.1\r\nHost: x\r\n${headers}\r\n\r\n`;
+
 interface RawClient {
   readonly socket: Socket;
   text(): string;
@@ -148,7 +158,7 @@ describe("a listener and a hostile client", () => {
   });
 
   it("answers garbage, huge heads and huge bodies with 400, 431 and 413", async () => {
-    const { listener } = await listen();
+    const { listener } = await listen({}, { onHttpRequest: readsBody });
     const garbage = rawClient(listener, "\u0000\u0001\u0002 not HTTP\r\n\r\n");
     const head = rawClient(
       listener,
@@ -167,7 +177,7 @@ describe("a listener and a hostile client", () => {
   });
 
   it("answers a chunked body that grows too large with 413", async () => {
-    const { listener } = await listen({}, { onHttpRequest: () => new Promise(() => {}) });
+    const { listener } = await listen({}, { onHttpRequest: readsBody });
     const client = rawClient(
       listener,
       "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n",
@@ -176,6 +186,49 @@ describe("a listener and a hostile client", () => {
     client.socket.write(chunk.repeat(5));
     await until(nodeClock, () => client.text() !== "", "the answer");
     expect(client.text()).toContain("HTTP/1.1 413");
+  });
+
+  it("closes the connection instead of reading a body that the handler ignores", async () => {
+    const { listener } = await listen();
+    const client = rawClient(listener, post("Content-Length: 99999999"));
+    await until(nodeClock, client.isClosed, "the close");
+    expect(client.text()).toContain("HTTP/1.1 200");
+  });
+
+  it("invites a body only when it is within the limit", async () => {
+    const { listener } = await listen({}, { onHttpRequest: readsBody });
+    const small = rawClient(listener, post("Expect: 100-continue\r\nContent-Length: 2"));
+    const large = rawClient(listener, post("Expect: 100-continue\r\nContent-Length: 999999"));
+    await until(nodeClock, () => small.text().includes("100 Continue"), "the invitation");
+    small.socket.write("ab");
+    await until(nodeClock, () => small.text().includes("2 bytes") && large.isClosed(), "both");
+    expect(large.text()).toMatch(/^HTTP\/1.1 413/);
+  });
+
+  it("bounds all bodies together, and has room again when their clients are gone", async () => {
+    let failures = 0;
+    const onHttpRequest: typeof readsBody = (request) =>
+      Promise.resolve(readsBody(request)).catch((error) => {
+        failures++;
+        throw error;
+      });
+    const { listener } = await listen({ maxPartialBytes: 1500 }, { onHttpRequest });
+    const unfinished = post("Content-Length: 2000") + "a".repeat(1000);
+    const clients = [rawClient(listener, unfinished), rawClient(listener, unfinished)];
+    await until(nodeClock, () => clients.some(({ text }) => text().includes(" 503 ")), "a refusal");
+    for (const { socket } of clients) {
+      socket.destroy();
+    }
+    await until(nodeClock, () => failures === 2, "the end of both requests");
+    const next = rawClient(listener, post("Content-Length: 1000") + "a".repeat(1000));
+    await until(nodeClock, () => next.text().includes("1000 bytes"), "the response");
+  });
+
+  it("cuts a client that never finishes its body", async () => {
+    const { listener } = await listen({ handshakeTimeoutMs: 200 }, { onHttpRequest: readsBody });
+    const client = rawClient(listener, `${post("Content-Length: 2")}a`);
+    await until(nodeClock, client.isClosed, "the cut");
+    expect(client.text()).toContain("HTTP/1.1 408");
   });
 
   it("answers a failing HTTP handler with 500 and reports it", async () => {

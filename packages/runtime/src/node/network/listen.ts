@@ -13,7 +13,8 @@ import {
   SUB_PROTOCOL,
   type UpgradeRefusal,
 } from "../../network.js";
-import { answerRequest, malformedRequest, refuse, toHttpRequest } from "../http/http-answers.js";
+import { malformedRequest, refuse, toHttpRequest } from "../http/http-answers.js";
+import { HttpExchanges } from "../http/http-exchanges.js";
 import { clearInterval, clearTimeout, monotonicMs, setInterval, setTimeout } from "../real-time.js";
 import { createScratch } from "../sockets/own-socket.js";
 import { PartialMessages, TURNS_INTERVAL_MS } from "../sockets/partial-messages.js";
@@ -59,6 +60,7 @@ class NodeListener implements Listener {
   readonly #partialMessages: PartialMessages;
   readonly #connections = new Set<NodeAcceptedConnection | LengthPrefixedConnection>();
   readonly #handshakes = new PendingHandshakes();
+  readonly #exchanges: HttpExchanges;
   readonly #scratch = createScratch();
   readonly #pool = new BufferPool({ maxFreeBytes: FREE_MESSAGE_BYTES_MAX });
   readonly #sweep: NodeJS.Timeout;
@@ -75,6 +77,12 @@ class NodeListener implements Listener {
       ...options.limits,
       queuedBytes: options.queuedBytes ?? (() => 0),
       onShort: () => this.#takeTurns(),
+    });
+    this.#exchanges = new HttpExchanges({
+      limits: options.limits,
+      onHttpRequest: (request) => options.onHttpRequest(request),
+      admitStream: (socket) => this.#admitStream(socket),
+      report: (socket, reason) => this.#report(socket, reason),
     });
     this.#server = createServer({
       maxHeaderSize: MAX_HEADER_BYTES,
@@ -118,7 +126,7 @@ class NodeListener implements Listener {
   }
 
   get connectionCount(): number {
-    return this.#connections.size;
+    return this.#connections.size + this.#exchanges.streamCount;
   }
 
   stopAccepting(): Promise<void> {
@@ -169,13 +177,10 @@ class NodeListener implements Listener {
   }
 
   #serve(): void {
-    this.#server.on("request", (request, response) => {
-      void answerRequest(request, response, this.#options.onHttpRequest).then((error) => {
-        if (error !== undefined) {
-          this.#report(request.socket, `answering a request failed: ${error.message}`);
-        }
-      });
-    });
+    // With a listener for "checkContinue", Node invites a body only when the handler reads it.
+    for (const event of ["request", "checkContinue"]) {
+      this.#server.on(event, (request, response) => void this.#exchanges.serve(request, response));
+    }
     this.#server.on("upgrade", (request, socket, head) => this.#onUpgrade(request, socket, head));
     this.#server.on("clientError", (error, socket) => {
       const { status, reason } = malformedRequest(error);
@@ -244,12 +249,22 @@ class NodeListener implements Listener {
     }
   }
 
+  #admitStream(socket: Socket): boolean {
+    const refusal = this.#roomProblem();
+    if (refusal === undefined) {
+      this.#handshakes.settle(socket);
+    } else {
+      this.#report(socket, refusal.reason);
+    }
+    return refusal === undefined;
+  }
+
   /** Why no further connection is taken. */
   #roomProblem(): UpgradeRefusal | undefined {
     if (!this.#isAccepting) {
       return { status: 503, reason: "the server is going away" };
     }
-    return this.#connections.size < this.#options.limits.maxConnections
+    return this.connectionCount < this.#options.limits.maxConnections
       ? undefined
       : { status: 503, reason: "too many connections" };
   }

@@ -1,0 +1,212 @@
+// The plain HTTP requests of one listener: reads their bodies within a shared budget, and writes
+// their responses, whole or as streams with backpressure.
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { toError } from "../../errors.js";
+import {
+  bodyTooLarge,
+  failureResponse,
+  HttpBodyError,
+  type HttpResponse,
+  tooManyStreams,
+} from "../../http.js";
+import type { ListenOptions } from "../../network.js";
+import { clearTimeout, setTimeout } from "../real-time.js";
+import { toHttpRequest } from "./http-answers.js";
+
+export interface HttpExchangesOptions extends Pick<ListenOptions, "limits" | "onHttpRequest"> {
+  /** Returns whether the socket may stay open for a stream, and counts it as a connection if so. */
+  admitStream(socket: Socket): boolean;
+  report(socket: Socket, reason: string): void;
+}
+
+const defaultHeaders = {
+  "content-type": "text/plain; charset=utf-8",
+  "x-content-type-options": "nosniff",
+} as const;
+
+export class HttpExchanges {
+  readonly #options: HttpExchangesOptions;
+  /** Bytes of the bodies whose requests have no response yet. */
+  #bodyBytes = 0;
+  #streamCount = 0;
+
+  constructor(options: HttpExchangesOptions) {
+    this.#options = options;
+  }
+
+  get streamCount(): number {
+    return this.#streamCount;
+  }
+
+  /** Serves one request. Never rejects: a handler that fails gives 500 and is reported. */
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { socket } = request;
+    const abort = new AbortController();
+    response.once("close", () => response.writableFinished || abort.abort());
+    // A client that leaves in the middle of its request needs no response.
+    request.on("error", () => {});
+    try {
+      const answer = await this.#handle(request, response, abort.signal);
+      if (answer.stream === undefined || request.method === "HEAD") {
+        writeWhole(response, answer);
+      } else if (this.#options.admitStream(socket)) {
+        await this.#writeStream(response, answer, abort.signal);
+      } else {
+        writeWhole(response, tooManyStreams);
+      }
+      if (answer.stream !== undefined) {
+        abort.abort();
+      }
+    } catch (error) {
+      if (!(error instanceof HttpBodyError || abort.signal.aborted)) {
+        this.#options.report(socket, `answering a request failed: ${toError(error).message}`);
+      }
+      if (response.headersSent) {
+        response.destroy();
+      } else {
+        writeWhole(response, failureResponse(error));
+      }
+    }
+  }
+
+  async #handle(
+    request: IncomingMessage,
+    response: ServerResponse,
+    signal: AbortSignal,
+  ): Promise<HttpResponse> {
+    let heldBytes = 0;
+    let isHandled = false;
+    let body: Promise<Uint8Array> | undefined;
+    const reserve = (bytes: number): boolean => {
+      if (isHandled || this.#bodyBytes + bytes > this.#options.limits.maxPartialBytes) {
+        return false;
+      }
+      heldBytes += bytes;
+      this.#bodyBytes += bytes;
+      return true;
+    };
+    try {
+      return await this.#options.onHttpRequest({
+        ...toHttpRequest(request),
+        signal,
+        readBody: (maxBytes) => {
+          body ??= readBody(request, response, { maxBytes, reserve });
+          return body;
+        },
+      });
+    } finally {
+      isHandled = true;
+      this.#bodyBytes -= heldBytes;
+    }
+  }
+
+  async #writeStream(
+    response: ServerResponse,
+    { status, headers, body, stream }: HttpResponse,
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.#streamCount++;
+    try {
+      // The socket has left the pending handshakes, so it must not stay for another request.
+      response.writeHead(status, { ...defaultHeaders, ...headers, connection: "close" });
+      response.flushHeaders();
+      response.write(body);
+      for await (const chunk of stream ?? []) {
+        if (!signal.aborted && !response.write(chunk)) {
+          await this.#until("drain", response, signal);
+        }
+        if (signal.aborted) {
+          return;
+        }
+      }
+      response.end();
+      await this.#until("finish", response, signal);
+    } finally {
+      this.#streamCount--;
+    }
+  }
+
+  /** Waits for the client to read what was written, and cuts a client that does not. */
+  #until(event: "drain" | "finish", response: ServerResponse, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) {
+      return Promise.resolve();
+    }
+    return new Promise((resolve) => {
+      const timer = setTimeout(() => {
+        this.#options.report(response.req.socket, "the client does not read its response");
+        response.destroy();
+      }, this.#options.limits.partialMessageTimeoutMs);
+      const done = (): void => {
+        clearTimeout(timer);
+        response.off(event, done).off("close", done);
+        resolve();
+      };
+      response.once(event, done).once("close", done);
+    });
+  }
+}
+
+function readBody(
+  request: IncomingMessage,
+  response: ServerResponse,
+  { maxBytes, reserve }: { maxBytes: number; reserve(bytes: number): boolean },
+): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    const incomplete = (): void => reject(new HttpBodyError(400, "the request body is incomplete"));
+    if (Number(request.headers["content-length"] ?? 0) > maxBytes) {
+      reject(bodyTooLarge(maxBytes));
+      return;
+    }
+    if (request.destroyed) {
+      incomplete();
+      return;
+    }
+    // One growing buffer: a list of chunks would cost an object for each byte of a trickle.
+    let buffer = Buffer.alloc(0);
+    let length = 0;
+    const refuse = (error: HttpBodyError): void => {
+      request.off("data", take).pause();
+      reject(error);
+    };
+    const take = (chunk: Buffer): void => {
+      const needed = length + chunk.length;
+      if (needed > maxBytes) {
+        refuse(bodyTooLarge(maxBytes));
+        return;
+      }
+      if (needed > buffer.length) {
+        const capacity = Math.min(maxBytes, Math.max(needed, 2 * buffer.length));
+        if (!reserve(capacity - buffer.length)) {
+          refuse(new HttpBodyError(503, "too many request bodies are in flight; try again"));
+          return;
+        }
+        buffer = Buffer.concat([buffer], capacity);
+      }
+      length += chunk.copy(buffer, length);
+    };
+    request.on("data", take);
+    request.once("end", () => resolve(new Uint8Array(buffer.buffer, buffer.byteOffset, length)));
+    request.once("close", incomplete);
+    if (request.headers.expect !== undefined) {
+      response.writeContinue();
+    }
+  });
+}
+
+function writeWhole(
+  response: ServerResponse,
+  { status, headers, body, stream }: HttpResponse,
+): void {
+  const { complete, headers: sent } = response.req;
+  const hasBody = sent["transfer-encoding"] !== undefined || Number(sent["content-length"]) > 0;
+  response.writeHead(status, {
+    ...defaultHeaders,
+    ...(stream === undefined && { "content-length": Buffer.byteLength(body) }),
+    ...headers,
+    // Keeping the connection would mean reading the rest of a body of any size.
+    ...(hasBody && !complete && { connection: "close" }),
+  });
+  response.end(body);
+}
