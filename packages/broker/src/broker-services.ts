@@ -1,15 +1,13 @@
 // The broker as its handlers see it: what they may use, and nothing that changes how it runs.
 
-import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
+import type { ClusterMetadata, ControllerLink, TopicImage } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
-import type { ServerRuntime } from "@millrace/runtime";
+import type { ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
 import type { BrokerConfig } from "./broker-config.js";
 import type { GroupCoordinators } from "./coordinators/group-coordinators.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
-import type { CallConnection } from "./handlers/handler.js";
-import type { EncodedTopics } from "./handlers/metadata.js";
 import type { ByteBudget } from "./network/byte-budget.js";
 import type { ClientFacts } from "./network/client-facts.js";
 import type { BrokerWatch } from "./nodes/broker-watch.js";
@@ -61,7 +59,8 @@ export interface BrokerServices {
   readonly stats: NodeStats;
   /** Clients that are connected. */
   clients(): Iterable<ConnectedClient>;
-  readonly encodedTopics: EncodedTopics;
+  /** The cache of encoded topics for `metadata` responses. */
+  readonly encodedTopics: { of(topic: TopicImage): Uint8Array };
   /** How users prove who they are. */
   readonly logins: Logins;
   /** The permissions of the callers. */
@@ -78,7 +77,10 @@ export interface BrokerServices {
   readonly controllerLink: ControllerLink | undefined;
   readonly brokerWatch: BrokerWatch | undefined;
   /** Where a client that came by this connection reaches this node. */
-  advertisedUrl(connection: Pick<CallConnection, "host" | "security">): string;
+  advertisedUrl(caller: {
+    readonly host: string | undefined;
+    readonly security: ConnectionSecurity | undefined;
+  }): string;
   /** Largest frame a connection may send once it has said hello. */
   maxFrameBytes(): number;
 }

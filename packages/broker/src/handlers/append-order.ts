@@ -14,18 +14,21 @@ interface Destination {
 
 const keyOf = ({ partition, topicId }: Destination): string => `${topicId}:${partition}`;
 
-/** Runs `append` after all earlier appends to the destination; synchronously if none is waiting. */
-export function inAppendOrder<T>(
+/**
+ * Runs `append(batch)` after all earlier appends to the batch's target. If none is waiting, it runs
+ * synchronously and allocates nothing.
+ */
+export function inAppendOrder<Batch extends { readonly target: Destination }, T>(
   sender: Sender,
-  destination: Destination,
-  append: () => T | Promise<T>,
+  batch: Batch,
+  append: (batch: Batch) => T | Promise<T>,
 ): T | Promise<T> {
   const known = lastInLine.get(sender);
-  const before = known?.size ? known.get(keyOf(destination)) : undefined;
-  const outcome = before === undefined ? append() : before.then(append);
+  const before = known?.size ? known.get(keyOf(batch.target)) : undefined;
+  const outcome = before === undefined ? append(batch) : before.then(append.bind(undefined, batch));
   if (outcome instanceof Promise) {
     const lines = known ?? new Map<string, Promise<unknown>>();
-    const key = keyOf(destination);
+    const key = keyOf(batch.target);
     const leave = (): void => {
       if (lines.get(key) === turn) {
         lines.delete(key);

@@ -3,36 +3,42 @@
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { nodeAt } from "../operations/refused-nodes.js";
+import type { Caller } from "../requests/caller.js";
 import { mechanismFor } from "../security/cluster-secret.js";
 import { type LoginStep, lifetimeOf } from "../security/login.js";
-import type { CallConnection, Handler } from "./handler.js";
+import type { CallConnection, ConnectionOperation } from "./handler.js";
 
-export const authenticate: Handler<"authenticate"> = (broker, request, { connection }) => {
-  const { authBytes, mechanism } = request;
-  if (mechanism.startsWith("cluster-secret")) {
-    const ownProof = proveNode(broker, request, connection);
-    return { body: { authBytes: ownProof, sessionLifetimeMs: 0 } };
-  }
-  const { credentials } = connection;
-  credentials.login ??= broker.logins.begin(connection, broker.logins.ownMechanismsFor(connection));
-  const answer = (step: LoginStep) => {
-    if (step.user === undefined) {
-      return { body: { authBytes: step.authBytes, sessionLifetimeMs: 0 } };
+export const authenticate: ConnectionOperation<"authenticate"> = {
+  authorize: { callers: "anyone" },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, request, { caller }) {
+    const { authBytes, mechanism } = request;
+    if (mechanism.startsWith("cluster-secret")) {
+      const ownProof = proveNode(broker, request, caller);
+      return { body: { authBytes: ownProof, sessionLifetimeMs: 0 } };
     }
-    credentials.becomeUser(step.user);
-    const sessionLifetimeMs = lifetimeOf(step.user, broker.runtime.clock.nowMs());
-    return { body: { authBytes: step.authBytes, sessionLifetimeMs } };
-  };
-  const step = credentials.login.step(mechanism, authBytes);
-  return step instanceof Promise ? step.then(answer) : answer(step);
+    const { credentials } = caller;
+    credentials.login ??= broker.logins.begin(caller, broker.logins.ownMechanismsFor(caller));
+    const answer = (step: LoginStep) => {
+      if (step.user === undefined) {
+        return { body: { authBytes: step.authBytes, sessionLifetimeMs: 0 } };
+      }
+      credentials.becomeUser(step.user);
+      const sessionLifetimeMs = lifetimeOf(step.user, broker.runtime.clock.nowMs());
+      return { body: { authBytes: step.authBytes, sessionLifetimeMs } };
+    };
+    const step = credentials.login.step(mechanism, authBytes);
+    return step instanceof Promise ? step.then(answer) : answer(step);
+  },
 };
 
 function proveNode(
   { clusterSecret, nodeId, refusedNodes }: BrokerServices,
   request: { readonly mechanism: string; readonly authBytes: Uint8Array },
-  connection: CallConnection,
+  caller: CallConnection,
 ): Uint8Array {
-  const mechanism = mechanismFor(connection);
+  const mechanism = mechanismFor(caller);
   if (request.mechanism !== mechanism || clusterSecret === undefined) {
     throw new MillraceError(
       "UNSUPPORTED_SASL_MECHANISM",
@@ -41,13 +47,13 @@ function proveNode(
         : `the only mechanism for nodes is ${mechanism}`,
     );
   }
-  const { credentials, remoteAddress } = connection;
+  const { credentials, remoteAddress } = caller;
   if (credentials.origin !== undefined) {
     throw new MillraceError("SASL_AUTHENTICATION_FAILED", "a web page is no node");
   }
   const { proof } = credentials;
   if (proof === undefined) {
-    credentials.proof = clusterSecret.accept(request.authBytes, connection);
+    credentials.proof = clusterSecret.accept(request.authBytes, caller);
     return credentials.proof.nonce;
   }
   const name = nodeAt(remoteAddress);
@@ -66,7 +72,7 @@ function proveNode(
  * For requests that change who may log in: who finds a token must not outlast it.
  * @throws MillraceError `CLUSTER_AUTHORIZATION_FAILED`
  */
-export function assertNoToken({ credentials: { user } }: CallConnection): void {
+export function assertNoToken({ credentials: { user } }: Caller): void {
   if (user !== undefined && user.loginName !== user.name) {
     throw new MillraceError(
       "CLUSTER_AUTHORIZATION_FAILED",

@@ -2,26 +2,30 @@
 
 import type { CreatePartitionsRequest, ExtendedTopic } from "@millrace/controller";
 import type { BrokerServices } from "../broker-services.js";
+import { topicText } from "../requests/audit-texts.js";
+import { namedTopic } from "../requests/authorization.js";
 import { within } from "../within.js";
-import { type Handler, wireResult } from "./handler.js";
+import { type NativeOperation, wireResult } from "./handler.js";
 import { inParts } from "./in-parts.js";
 import { logsReady } from "./metadata-waits.js";
 
 /** Clients of Kafka's protocol may choose the replicas. */
 type Request = CreatePartitionsRequest & { readonly timeoutMs: number };
 
-export const createPartitions: Handler<"createPartitions"> = async (
-  broker,
-  request: Request,
-  { connection },
-) => {
-  const work = inParts(
-    request.topics,
-    connection,
-    (topics) => extend(broker, { ...request, topics }),
-    ({ name }) => name,
-  );
-  return { body: { topics: await within(broker.runtime.clock, request.timeoutMs, work) } };
+export const createPartitions: NativeOperation<"createPartitions"> = {
+  authorize: { topic: "alter", whole: ({ topics }) => topics.map(namedTopic) },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly ? [] : topics.map(({ name, totalCount }) => `${topicText(name)} to ${totalCount}`),
+  quota: "time",
+  async handle(broker, request: Request, { caller }) {
+    const work = inParts(
+      request.topics,
+      caller,
+      (topics) => extend(broker, { ...request, topics }),
+      ({ name }) => name,
+    );
+    return { body: { topics: await within(broker.runtime.clock, request.timeoutMs, work) } };
+  },
 };
 
 async function extend(broker: BrokerServices, { timeoutMs, topics, validateOnly }: Request) {

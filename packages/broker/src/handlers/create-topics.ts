@@ -4,37 +4,48 @@
 import type { CreatedTopic, NewTopic } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import { settingsText, topicText } from "../requests/audit-texts.js";
+import { namedTopic } from "../requests/authorization.js";
 import { within } from "../within.js";
-import { type Handler, wireResult } from "./handler.js";
+import { type NativeOperation, wireResult } from "./handler.js";
 import { inParts } from "./in-parts.js";
 import { brokersJoined, logsReady } from "./metadata-waits.js";
 
 /** Clients of Kafka's protocol may choose the replicas. */
 type Request = Omit<RequestOf<"createTopics">, "topics"> & { readonly topics: readonly NewTopic[] };
 
-export const createTopics: Handler<"createTopics"> = async (
-  broker,
-  request: Request,
-  { connection },
-) => {
-  const work = inParts(
-    request.topics,
-    connection,
-    (topics) => create(broker, { ...request, topics }),
-    ({ name }) => name,
-  );
-  const topics = await within(broker.runtime.clock, request.timeoutMs, work);
-  return {
-    body: {
-      topics: topics.map((topic) => ({
-        name: topic.name,
-        topicId: topic.topicId,
-        ...wireResult(topic),
-        partitions: topic.partitions,
-        replicationFactor: topic.replicationFactor,
-      })),
-    },
-  };
+export const createTopics: NativeOperation<"createTopics"> = {
+  authorize: { topic: "create", whole: ({ topics }) => topics.map(namedTopic) },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly
+      ? []
+      : topics.map(({ config, name }) =>
+          settingsText(
+            topicText(name),
+            Object.entries(config).map(([key, value]) => ({ key, value })),
+          ),
+        ),
+  quota: "time",
+  async handle(broker, request: Request, { caller }) {
+    const work = inParts(
+      request.topics,
+      caller,
+      (topics) => create(broker, { ...request, topics }),
+      ({ name }) => name,
+    );
+    const topics = await within(broker.runtime.clock, request.timeoutMs, work);
+    return {
+      body: {
+        topics: topics.map((topic) => ({
+          name: topic.name,
+          topicId: topic.topicId,
+          ...wireResult(topic),
+          partitions: topic.partitions,
+          replicationFactor: topic.replicationFactor,
+        })),
+      },
+    };
+  },
 };
 
 async function create(

@@ -3,9 +3,10 @@
 import { errorCode, type RequestOf, type ResponseOf, type WireErrorName } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
+import { topicIdText } from "../requests/audit-texts.js";
 import { wireErrorOf } from "../wire-error.js";
 import { within } from "../within.js";
-import type { Handler } from "./handler.js";
+import type { NativeOperation } from "./handler.js";
 import { refuseRepeats } from "./repeats.js";
 
 type Wanted = RequestOf<"deleteRecords">["partitions"][number];
@@ -16,12 +17,21 @@ const HIGH_WATERMARK = -1;
 /** Brokers that know this `metadata.version` tell their leader when they have deleted records. */
 const REPORTS_START_VERSION = 4;
 
-export const deleteRecords: Handler<"deleteRecords"> = async (broker, request) => {
-  refuseRepeats(request.partitions);
-  const partitions = await Promise.all(
-    request.partitions.map((wanted) => remove(broker, wanted, request.timeoutMs)),
-  );
-  return { body: { partitions } };
+export const deleteRecords: NativeOperation<"deleteRecords"> = {
+  authorize: { topic: "delete", whole: ({ partitions }) => partitions },
+  audit: ({ partitions }, image) =>
+    partitions.map(
+      ({ beforeOffset, partition, topicId }) =>
+        `${topicIdText(image, topicId)}-${partition} ${beforeOffset < 0 ? "all" : `before ${beforeOffset}`}`,
+    ),
+  quota: "time",
+  async handle(broker, request) {
+    refuseRepeats(request.partitions);
+    const partitions = await Promise.all(
+      request.partitions.map((wanted) => remove(broker, wanted, request.timeoutMs)),
+    );
+    return { body: { partitions } };
+  },
 };
 
 async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number): Promise<Deleted> {

@@ -2,22 +2,32 @@
 // from the commit on the topic's id is unknown to every request.
 
 import type { BrokerServices } from "../broker-services.js";
+import { topicIdText, topicText } from "../requests/audit-texts.js";
+import { topicResource } from "../requests/authorization.js";
 import { within } from "../within.js";
-import { type Handler, wireResult } from "./handler.js";
+import { type NativeOperation, wireResult } from "./handler.js";
 import { inParts } from "./in-parts.js";
 
-export const deleteTopics: Handler<"deleteTopics"> = async (
-  broker,
-  { timeoutMs, topicIds, topics: names },
-  { connection },
-) => {
-  const work = async () => [
-    ...(await inParts(names, connection, (part) => remove(broker, { names: part, topicIds: [] }))),
-    ...(await inParts(topicIds, connection, (part) =>
-      remove(broker, { names: [], topicIds: part }),
-    )),
-  ];
-  return { body: { topics: await within(broker.runtime.clock, timeoutMs, work()) } };
+export const deleteTopics: NativeOperation<"deleteTopics"> = {
+  authorize: {
+    topic: "delete",
+    whole: ({ topicIds, topics }) => [
+      ...topics.map(topicResource),
+      ...topicIds.map((topicId) => ({ topicId })),
+    ],
+  },
+  audit: ({ topicIds, topics }, image) => [
+    ...topics.map(topicText),
+    ...topicIds.map((topicId) => topicIdText(image, topicId)),
+  ],
+  quota: "time",
+  async handle(broker, { timeoutMs, topicIds, topics: names }, { caller }) {
+    const work = async () => [
+      ...(await inParts(names, caller, (part) => remove(broker, { names: part, topicIds: [] }))),
+      ...(await inParts(topicIds, caller, (part) => remove(broker, { names: [], topicIds: part }))),
+    ];
+    return { body: { topics: await within(broker.runtime.clock, timeoutMs, work()) } };
+  },
 };
 
 async function remove(

@@ -12,18 +12,28 @@ import { type BrokerConfigKey, brokerConfigKeys, configText } from "../broker-co
 import type { BrokerServices } from "../broker-services.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../topic-default-keys.js";
-import type { Handler } from "./handler.js";
+import { configResource } from "./alter-configs.js";
+import type { NativeOperation } from "./handler.js";
 
 type Resource = RequestOf<"describeConfigs">["resources"][number];
 type Described = ResponseOf<"describeConfigs">["resources"][number];
 type Entry = Described["entries"][number];
 
-export const describeConfigs: Handler<"describeConfigs"> = (broker, request) => {
-  const names = new Set(request.resources.map(({ type, name }) => `${type} ${name}`));
-  if (names.size < request.resources.length) {
-    throw new MillraceError("INVALID_REQUEST", "a resource stands twice in the request");
-  }
-  return { body: { resources: request.resources.map((resource) => describe(broker, resource)) } };
+export const describeConfigs: NativeOperation<"describeConfigs"> = {
+  authorize: {
+    topic: "describeConfigs",
+    cluster: "describeConfigs",
+    whole: ({ resources }) => resources.map(configResource),
+  },
+  audit: "none",
+  quota: "time",
+  handle(broker, request) {
+    const names = new Set(request.resources.map(({ type, name }) => `${type} ${name}`));
+    if (names.size < request.resources.length) {
+      throw new MillraceError("INVALID_REQUEST", "a resource stands twice in the request");
+    }
+    return { body: { resources: request.resources.map((resource) => describe(broker, resource)) } };
+  },
 };
 
 function describe(broker: BrokerServices, resource: Resource): Described {

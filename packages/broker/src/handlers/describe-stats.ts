@@ -8,44 +8,50 @@ import { lagOf } from "../coordinators/group-lags.js";
 import { statsSeriesNames } from "../operations/node-stats.js";
 import { isStatsInterval } from "../operations/stats-history.js";
 import type { Partition } from "../partitions/partition.js";
+import { onCluster } from "../requests/authorization.js";
 import type { Access } from "../security/access.js";
 import { shown } from "./groups.js";
-import type { Handler } from "./handler.js";
+import type { NativeOperation } from "./handler.js";
 
 type Answer = ResponseOf<"describeStats">;
 
 const CLIENTS_MAX = 1_000;
 const statesByHarm: readonly LogStatus[] = ["online", "quarantined", "offline"];
 
-export const describeStats: Handler<"describeStats"> = async (broker, request, call) => {
-  const { intervalSeconds, points } = request;
-  if (!isStatsInterval(intervalSeconds)) {
-    throw new MillraceError("INVALID_REQUEST", "intervalSeconds is 1, 10 or 60");
-  }
-  const nowMs = broker.runtime.clock.nowMs();
-  const { endedSecondsAgo, series } = broker.stats.history.read(intervalSeconds, points);
-  const items: Uint8Array[] = [];
-  const steps = call.connection.steps();
-  const topics = request.topics ? [...broker.controller.image.topicsById.values()] : [];
-  for (const topic of topics.filter(({ name }) => call.access.shows("topic", name))) {
-    items.push(encodeCbor(describeTopic(broker, topic), topicStats));
-    await steps.next();
-  }
-  return {
-    body: {
-      nodeId: broker.nodeId,
-      softwareVersion: broker.softwareVersion,
-      startedAtMs: broker.figures.platform.startedAtMs,
-      nowMs,
-      endMs: nowMs - endedSecondsAgo * 1000,
-      intervalSeconds,
-      series: statsSeriesNames.map((name, index) => ({ name, values: series[index] ?? [] })),
-      clients: request.clients ? describeClients(broker) : [],
-      groups: request.groups ? describeGroups(broker, call.access) : [],
-      topics: [],
-    },
-    items,
-  };
+export const describeStats: NativeOperation<"describeStats"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const { intervalSeconds, points } = request;
+    if (!isStatsInterval(intervalSeconds)) {
+      throw new MillraceError("INVALID_REQUEST", "intervalSeconds is 1, 10 or 60");
+    }
+    const nowMs = broker.runtime.clock.nowMs();
+    const { endedSecondsAgo, series } = broker.stats.history.read(intervalSeconds, points);
+    const items: Uint8Array[] = [];
+    const steps = call.caller.steps();
+    const topics = request.topics ? [...broker.controller.image.topicsById.values()] : [];
+    for (const topic of topics.filter(({ name }) => call.access.shows("topic", name))) {
+      items.push(encodeCbor(describeTopic(broker, topic), topicStats));
+      await steps.next();
+    }
+    return {
+      body: {
+        nodeId: broker.nodeId,
+        softwareVersion: broker.softwareVersion,
+        startedAtMs: broker.figures.platform.startedAtMs,
+        nowMs,
+        endMs: nowMs - endedSecondsAgo * 1000,
+        intervalSeconds,
+        series: statsSeriesNames.map((name, index) => ({ name, values: series[index] ?? [] })),
+        clients: request.clients ? describeClients(broker) : [],
+        groups: request.groups ? describeGroups(broker, call.access) : [],
+        topics: [],
+      },
+      items,
+    };
+  },
 };
 
 function describeClients(broker: BrokerServices): Answer["clients"] {

@@ -5,29 +5,35 @@ import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millr
 import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
+import { topicResource } from "../requests/authorization.js";
 import type { Access } from "../security/access.js";
-import type { Handler } from "./handler.js";
+import type { NativeOperation } from "./handler.js";
 
 type Described = ResponseOf<"describeTopics">["topics"][number];
 
-export const describeTopics: Handler<"describeTopics"> = async (broker, request, call) => {
-  const { topicsById, topicsByName } = broker.controller.image;
-  if (request.topics?.every((name) => topicsByName.has(name)) === false) {
-    await broker.freshMetadata.whenCurrent();
-  }
-  const wanted: readonly (TopicImage | string)[] =
-    request.topics === null
-      ? [...topicsById.values()].filter(({ name }) => call.access.shows("topic", name))
-      : [...new Set(request.topics)].map((name) => topicsByName.get(name) ?? name);
-  const items: Uint8Array[] = [];
-  const steps = call.connection.steps();
-  for (const topic of wanted) {
-    const described =
-      typeof topic === "string" ? unknown(topic) : found(broker, topic, call.access);
-    items.push(encodeCbor(described, topicDescription));
-    await steps.next();
-  }
-  return { body: { topics: [] }, items };
+export const describeTopics: NativeOperation<"describeTopics"> = {
+  authorize: { topic: "describe", whole: ({ topics }) => (topics ?? []).map(topicResource) },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const { topicsById, topicsByName } = broker.controller.image;
+    if (request.topics?.every((name) => topicsByName.has(name)) === false) {
+      await broker.freshMetadata.whenCurrent();
+    }
+    const wanted: readonly (TopicImage | string)[] =
+      request.topics === null
+        ? [...topicsById.values()].filter(({ name }) => call.access.shows("topic", name))
+        : [...new Set(request.topics)].map((name) => topicsByName.get(name) ?? name);
+    const items: Uint8Array[] = [];
+    const steps = call.caller.steps();
+    for (const topic of wanted) {
+      const described =
+        typeof topic === "string" ? unknown(topic) : found(broker, topic, call.access);
+      items.push(encodeCbor(described, topicDescription));
+      await steps.next();
+    }
+    return { body: { topics: [] }, items };
+  },
 };
 
 function found(broker: BrokerServices, topic: TopicImage, access: Access): Described {

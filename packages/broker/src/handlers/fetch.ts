@@ -14,8 +14,10 @@ import {
 import type { FetchedPartition, FetchPartition, FetchSession } from "../fetching/fetch-session.js";
 import type { WatchedPartition } from "../fetching/parked-fetches.js";
 import type { Isolation } from "../partitions/partition.js";
+import type { Steps } from "../requests/caller.js";
+import type { Call } from "../requests/operation.js";
 import { fetchAsReplica } from "./followers.js";
-import type { Answer, Call, Handler, Steps } from "./handler.js";
+import type { Answer, ConnectionOperation } from "./handler.js";
 import { fetchMetadata, isMetadataFetch } from "./nodes.js";
 import { refuseRepeats } from "./repeats.js";
 
@@ -24,41 +26,49 @@ const SESSION_ID_BOUND = 0x7fffffff;
 const WANTED_PARTITION_BYTES = 256;
 
 /** With data at hand all of it is one step, and so is what follows a wait. */
-export const fetch: Handler<"fetch"> = (broker, request, call) => {
-  if (request.replicaId !== -1) {
-    if (!call.connection.isNode) {
-      throw new MillraceError("CLUSTER_AUTHORIZATION_FAILED", "this connection is not a replica's");
+export const fetch: ConnectionOperation<"fetch"> = {
+  authorize: { topic: "read" },
+  audit: "none",
+  quota: "fetch",
+  handle(broker, request, call) {
+    if (request.replicaId !== -1) {
+      if (!call.caller.isNode) {
+        throw new MillraceError(
+          "CLUSTER_AUTHORIZATION_FAILED",
+          "this connection is not a replica's",
+        );
+      }
+      return isMetadataFetch(request)
+        ? fetchMetadata(broker, request, call)
+        : fetchAsReplica(broker, request, call);
     }
-    return isMetadataFetch(request)
-      ? fetchMetadata(broker, request, call)
-      : fetchAsReplica(broker, request, call);
-  }
-  refuseRepeats(request.partitions);
-  const outcome = broker.sessions.resolve(request, {
-    owner: call.connection,
-    nowMs: broker.runtime.clock.monotonicMs(),
-    newId: () => 1 + broker.runtime.random.below(SESSION_ID_BOUND),
-  });
-  if (!outcome.ok) {
-    throw new MillraceError(outcome.error);
-  }
-  const { session, isNew } = outcome;
-  // While it waits, nothing may keep the whole request in memory.
-  const { isolationLevel: isolation, maxBytes, maxWaitMs, minBytes } = request;
-  const wanted = session?.wanted() ?? request.partitions;
-  session?.supersede?.();
-  const answer = ({ answers, slices }: ReadPass): Answer<"fetch"> => {
-    const changed = session?.changed(answers) ?? answers;
-    const told = isNew ? answers : changed;
-    return {
-      body: { sessionId: session?.id ?? 0, partitions: told },
-      records: inOrder(told, slices),
-      release: slices.size === 0 ? undefined : () => releaseAll(slices),
+    refuseRepeats(request.partitions);
+    const outcome = broker.sessions.resolve(request, {
+      owner: call.caller,
+      nowMs: broker.runtime.clock.monotonicMs(),
+      newId: () => 1 + broker.runtime.random.below(SESSION_ID_BOUND),
+    });
+    if (!outcome.ok) {
+      throw new MillraceError(outcome.error);
+    }
+    const { session, isNew } = outcome;
+    // While it waits, nothing may keep the whole request in memory.
+    const { isolationLevel: isolation, maxBytes, maxWaitMs, minBytes } = request;
+    const wanted = session?.wanted() ?? request.partitions;
+    session?.supersede?.();
+    const answer = ({ answers, slices }: ReadPass): Answer<"fetch"> => {
+      const changed = session?.changed(answers) ?? answers;
+      const told = isNew ? answers : changed;
+      return {
+        body: { sessionId: session?.id ?? 0, partitions: told },
+        records: inOrder(told, slices),
+        release: slices.size === 0 ? undefined : () => releaseAll(slices),
+      };
     };
-  };
-  const poll = { isolation, minBytes, maxBytes, maxWaitMs, wanted, session, read: readVisible };
-  const pass = longPoll(broker, poll, call);
-  return pass instanceof Promise ? pass.then(answer) : answer(pass);
+    const poll = { isolation, minBytes, maxBytes, maxWaitMs, wanted, session, read: readVisible };
+    const pass = longPoll(broker, poll, call);
+    return pass instanceof Promise ? pass.then(answer) : answer(pass);
+  },
 };
 
 const readVisible: ReadPartition<LogSlice> = (partition, range) => partition.read(range);
@@ -76,18 +86,18 @@ export function longPoll<Slice extends LogSlice>(
 ): ReadPass<Slice> | Promise<ReadPass<Slice>> {
   const { mayRead = true } = call;
   const maxBytes = mayRead
-    ? Math.min(poll.maxBytes, broker.quotas.maxAnswerBytes(call.connection))
+    ? Math.min(poll.maxBytes, broker.quotas.maxAnswerBytes(call.caller))
     : NO_RECORDS;
   const readAll = (): ReadPass<Slice> | Promise<ReadPass<Slice>> =>
-    call.connection.inTurn(() => {
+    call.caller.inTurn(() => {
       let steps: Steps | undefined;
       const nextStep = (): Promise<void> | undefined => {
-        steps ??= call.connection.steps();
+        steps ??= call.caller.steps();
         return steps.next();
       };
       const { isolation, read, wanted } = poll;
       const { access } = call;
-      const { responses } = call.connection;
+      const { responses } = call.caller;
       const options = { wanted, maxBytes, access, isolation, read, responses };
       return new FetchReader(broker, options, nextStep).run();
     });
@@ -138,7 +148,7 @@ function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<vo
     minBytes,
     maxWaitMs,
     onCancel: (end) => {
-      const { waits } = call.connection;
+      const { waits } = call.caller;
       waits.add(end);
       if (session !== undefined) {
         session.supersede = end;

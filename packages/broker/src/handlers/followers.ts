@@ -3,47 +3,52 @@
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../fetching/replica-session.js";
-import type { Answer, Call, CallConnection, Handler } from "./handler.js";
+import type { Answer, CallConnection, ConnectionCall, ConnectionOperation } from "./handler.js";
 
-export const replicaProgress: Handler<"replicaProgress"> = (broker, request, { connection }) => {
-  const session = sessionOf(broker, connection, {
-    nodeId: request.replicaId,
-    brokerEpoch: request.replicaEpoch,
-  });
-  const startAnew = request.partitions
-    .filter((place) => session.flushed(place))
-    .map(({ topicId, partition }) => ({ topicId, partition }));
-  if (request.endFetch) {
-    session.endWait();
-  }
-  return { body: { startAnew } };
+export const replicaProgress: ConnectionOperation<"replicaProgress"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, request, { caller }) {
+    const session = sessionOf(broker, caller, {
+      nodeId: request.replicaId,
+      brokerEpoch: request.replicaEpoch,
+    });
+    const startAnew = request.partitions
+      .filter((place) => session.flushed(place))
+      .map(({ topicId, partition }) => ({ topicId, partition }));
+    if (request.endFetch) {
+      session.endWait();
+    }
+    return { body: { startAnew } };
+  },
 };
 
 /** A new incarnation says so before it fetches: nothing of the one before it counts. */
 function sessionOf(
   broker: BrokerServices,
-  connection: CallConnection,
+  caller: CallConnection,
   follower: { readonly nodeId: NodeId; readonly brokerEpoch: number },
 ): ReplicaSession {
   const { partitions, replicaSessions, newestReplicaSession } = broker;
-  const known = replicaSessions.get(connection);
+  const known = replicaSessions.get(caller);
   if (known?.nodeId === follower.nodeId && known.brokerEpoch === follower.brokerEpoch) {
     return known;
   }
   known?.close();
-  const { number } = connection;
+  const { number } = caller;
   const session = new ReplicaSession(partitions, newestReplicaSession, { ...follower, number });
-  replicaSessions.set(connection, session);
-  connection.whenClosed(() => session.close());
+  replicaSessions.set(caller, session);
+  caller.whenClosed(() => session.close());
   return session;
 }
 
 export async function fetchAsReplica(
   broker: BrokerServices,
   request: RequestOf<"fetch">,
-  call: Call,
+  call: ConnectionCall,
 ): Promise<Answer<"fetch">> {
-  const session = broker.replicaSessions.get(call.connection);
+  const session = broker.replicaSessions.get(call.caller);
   if (session?.nodeId !== request.replicaId) {
     throw new MillraceError("FETCH_SESSION_ID_NOT_FOUND", "replicaProgress comes first");
   }

@@ -4,10 +4,13 @@ import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
-import type { Access } from "../security/access.js";
+import { groupText } from "../requests/audit-texts.js";
+import { groupResource, ofGroup, topicResource } from "../requests/authorization.js";
+import type { Call } from "../requests/operation.js";
+import type { Access, Resource } from "../security/access.js";
 import { wireErrorOf } from "../wire-error.js";
 import { withClassicPartitions } from "./classic-partitions.js";
-import type { Answer, Call, Handler } from "./handler.js";
+import type { Answer, ConnectionCall, ConnectionOperation, NativeOperation } from "./handler.js";
 import { inParts } from "./in-parts.js";
 import { brokerEntries } from "./metadata.js";
 import { refuseRepeats } from "./repeats.js";
@@ -15,40 +18,73 @@ import { refuseRepeats } from "./repeats.js";
 /** The results for each group, in order. */
 const forEachGroup = <T>(
   groupIds: readonly string[],
-  { connection }: Pick<Call, "connection">,
+  { caller }: Pick<Call, "caller">,
   work: (groupId: string) => Promise<T>,
 ): Promise<readonly T[]> =>
-  inParts(groupIds, connection, (part) => Promise.all(part.map((groupId) => work(groupId))));
+  inParts(groupIds, caller, (part) => Promise.all(part.map((groupId) => work(groupId))));
 
-export const findCoordinator: Handler<"findCoordinator"> = async (broker, { groupIds }, call) => ({
-  body: {
-    coordinators: await forEachGroup(groupIds, call, async (groupId) => {
-      try {
-        const nodeId = await broker.groups.locate(groupId);
-        const url = brokerEntries(broker, call).find((entry) => entry.nodeId === nodeId)?.url ?? "";
-        return { groupId, nodeId, url, errorCode: errorCode("NONE"), errorMessage: null };
-      } catch (error) {
-        return { groupId, nodeId: -1, url: "", ...itemError(error) };
-      }
-    }),
+export const findCoordinator: NativeOperation<"findCoordinator"> = {
+  authorize: { group: "describe", whole: ({ groupIds }) => groupIds.map(groupResource) },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, { groupIds }, call) => ({
+    body: {
+      coordinators: await forEachGroup(groupIds, call, async (groupId) => {
+        try {
+          const nodeId = await broker.groups.locate(groupId);
+          const url =
+            brokerEntries(broker, call).find((entry) => entry.nodeId === nodeId)?.url ?? "";
+          return { groupId, nodeId, url, errorCode: errorCode("NONE"), errorMessage: null };
+        } catch (error) {
+          return { groupId, nodeId: -1, url: "", ...itemError(error) };
+        }
+      }),
+    },
+  }),
+};
+
+/** A pattern also matches future topics, so it needs an ACL for all names with its prefix. */
+const subscribed = (pattern: string | null | undefined): readonly Resource[] =>
+  pattern ? [topicResource(pattern.replace(/[*?].*$/, "*"))] : [];
+
+export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat"> = {
+  authorize: {
+    group: "read",
+    topic: "read",
+    whole: ({ groupId, settings }) => [
+      groupResource(groupId),
+      ...(settings?.topics ?? []).map(topicResource),
+      ...subscribed(settings?.pattern),
+    ],
   },
-});
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request, call) => ({
+    body: await broker.groups.of(request.groupId).heartbeat(request, connectionOf(call)),
+  }),
+};
 
-export const consumerGroupHeartbeat: Handler<"consumerGroupHeartbeat"> = async (
-  broker,
-  request,
-  call,
-) => ({ body: await broker.groups.of(request.groupId).heartbeat(request, connectionOf(call)) });
+export const leaveGroup: NativeOperation<"leaveGroup"> = {
+  authorize: { group: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request) => ({
+    body: await broker.groups.of(request.groupId).leave(request),
+  }),
+};
 
-export const leaveGroup: Handler<"leaveGroup"> = async (broker, request) => ({
-  body: await broker.groups.of(request.groupId).leave(request),
-});
+export const offsetCommit: ConnectionOperation<"offsetCommit"> = {
+  authorize: { group: "read", topic: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  handle: commitOffsets,
+};
 
-/** `transaction`: of a client of Kafka. The offsets count once it is committed. */
-export async function offsetCommit(
+/** @param transaction a Kafka client's transaction; the offsets count once it is committed */
+export async function commitOffsets(
   broker: BrokerServices,
   request: RequestOf<"offsetCommit">,
-  call: Call,
+  call: ConnectionCall,
   transaction?: TransactionName,
 ): Promise<Answer<"offsetCommit">> {
   refuseRepeats(request.partitions);
@@ -90,38 +126,50 @@ export const shown = <Group extends { readonly groupId: string }>(
 ): readonly Group[] => groups.filter(({ groupId }) => access.shows("group", groupId));
 
 /** Answers may be large: each waits until the client has taken those before. */
-export const offsetFetch: Handler<"offsetFetch"> = (broker, request, { access, connection }) => {
-  refuseRepeats(request.partitions ?? []);
-  return connection.inTurn(async () => {
-    const found = await broker.groups.of(request.groupId).fetchOffsets(request);
-    const partitions = found.partitions.flatMap((entry) => {
-      const problem = access.topicProblem(entry.topicId);
-      if (problem === undefined) {
-        return entry;
-      }
-      const nothing = { offset: -1, leaderEpoch: -1, metadata: null, committedAtMs: -1 };
-      const refused = { ...entry, ...nothing, progress: null, ...itemError(problem) };
-      return request.partitions === null ? [] : refused;
+export const offsetFetch: NativeOperation<"offsetFetch"> = {
+  authorize: { group: "describe", topic: "describe", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, request, { access, caller }) {
+    refuseRepeats(request.partitions ?? []);
+    return caller.inTurn(async () => {
+      const found = await broker.groups.of(request.groupId).fetchOffsets(request);
+      const partitions = found.partitions.flatMap((entry) => {
+        const problem = access.topicProblem(entry.topicId);
+        if (problem === undefined) {
+          return entry;
+        }
+        const nothing = { offset: -1, leaderEpoch: -1, metadata: null, committedAtMs: -1 };
+        const refused = { ...entry, ...nothing, progress: null, ...itemError(problem) };
+        return request.partitions === null ? [] : refused;
+      });
+      const sizes = partitions.map(
+        ({ metadata, progress }) => (metadata?.length ?? 0) + (progress?.length ?? 0),
+      );
+      caller.responses.demandRoomFor(sizes.reduce((sum, each) => sum + each, 0));
+      return { body: { partitions } };
     });
-    const sizes = partitions.map(
-      ({ metadata, progress }) => (metadata?.length ?? 0) + (progress?.length ?? 0),
-    );
-    connection.responses.demandRoomFor(sizes.reduce((sum, each) => sum + each, 0));
-    return { body: { partitions } };
-  });
+  },
 };
 
-export const listGroups: Handler<"listGroups"> = (broker, _, { access, connection }) =>
-  connection.inTurn(async () => {
-    const lists = await Promise.all(broker.groups.all().map((groups) => groups.list()));
-    return { body: { groups: lists.flatMap(({ groups }) => shown(groups, access)) } };
-  });
+export const listGroups: NativeOperation<"listGroups"> = {
+  authorize: { group: "describe" },
+  audit: "none",
+  quota: "time",
+  handle: (broker, _, { access, caller }) =>
+    caller.inTurn(async () => {
+      const lists = await Promise.all(broker.groups.all().map((groups) => groups.list()));
+      return { body: { groups: lists.flatMap(({ groups }) => shown(groups, access)) } };
+    }),
+};
 
-export const consumerGroupDescribe: Handler<"consumerGroupDescribe"> = (
-  broker,
-  { groupIds },
-  call,
-) => call.connection.inTurn(() => describeGroups(broker, groupIds, call));
+export const consumerGroupDescribe: NativeOperation<"consumerGroupDescribe"> = {
+  authorize: { group: "describe", whole: ({ groupIds }) => groupIds.map(groupResource) },
+  audit: "none",
+  quota: "time",
+  handle: (broker, { groupIds }, call) =>
+    call.caller.inTurn(() => describeGroups(broker, groupIds, call)),
+};
 
 type Described = Answer<"consumerGroupDescribe">["body"]["groups"][number];
 
@@ -161,26 +209,31 @@ async function describeGroups(
   return { body: { groups } };
 }
 
-export const deleteGroups: Handler<"deleteGroups"> = async (broker, { groupIds }, call) => {
-  const groups = await forEachGroup(groupIds, call, async (groupId) => {
-    try {
-      return await broker.groups.of(groupId).delete(groupId);
-    } catch (error) {
-      return { groupId, ...itemError(error) };
-    }
-  });
-  return { body: { groups } };
+export const deleteGroups: NativeOperation<"deleteGroups"> = {
+  authorize: { group: "delete", whole: ({ groupIds }) => groupIds.map(groupResource) },
+  audit: ({ groupIds }) => groupIds.map(groupText),
+  quota: "time",
+  async handle(broker, { groupIds }, call) {
+    const groups = await forEachGroup(groupIds, call, async (groupId) => {
+      try {
+        return await broker.groups.of(groupId).delete(groupId);
+      } catch (error) {
+        return { groupId, ...itemError(error) };
+      }
+    });
+    return { body: { groups } };
+  },
 };
 
-export function connectionOf({ connection }: Call): GroupConnection {
+export function connectionOf({ caller }: ConnectionCall): GroupConnection {
   return {
-    connection: connection.number,
-    clientId: connection.clientId,
-    clientHost: connection.remoteAddress,
-    ...(connection.keepsSessions && { keepsSessions: true }),
+    connection: caller.number,
+    clientId: caller.clientId,
+    clientHost: caller.remoteAddress,
+    ...(caller.keepsSessions && { keepsSessions: true }),
     whenClosed(callback) {
-      if (connection.isOpen) {
-        connection.whenClosed(callback);
+      if (caller.isOpen) {
+        caller.whenClosed(callback);
       } else {
         callback();
       }

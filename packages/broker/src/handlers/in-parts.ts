@@ -1,6 +1,6 @@
 // Requests that name thousands of things are served a hundred at a time, and others have their turn between.
 
-import type { CallConnection } from "./handler.js";
+import type { Caller } from "../requests/caller.js";
 
 const PART_LENGTH = 100;
 
@@ -10,7 +10,7 @@ const PART_LENGTH = 100;
  */
 export async function inParts<Item, Result>(
   items: readonly Item[],
-  connection: Pick<CallConnection, "steps">,
+  caller: Pick<Caller, "steps">,
   work: (part: readonly Item[]) => Promise<readonly Result[]>,
   nameOf?: (item: Item) => string,
 ): Promise<readonly Result[]> {
@@ -24,7 +24,7 @@ export async function inParts<Item, Result>(
     same.push(place);
     places.set(name, same);
   }
-  const steps = connection.steps();
+  const steps = caller.steps();
   const results: Result[] = [];
   const named = [...places.values()];
   for (let from = 0; from < named.length; from += PART_LENGTH) {

@@ -13,23 +13,29 @@ import {
 } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { COMMITTED, type Isolation, type Partition } from "../partitions/partition.js";
+import type { Call } from "../requests/operation.js";
 import { wireErrorOf } from "../wire-error.js";
-import type { Call, Handler } from "./handler.js";
+import type { NativeOperation } from "./handler.js";
 
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
 
-export const listOffsets: Handler<"listOffsets"> = async (broker, request, call) => {
-  const lookups = request.partitions.filter(isLookup).length;
-  if (lookups > OFFSET_LOOKUPS_MAX) {
-    throw new MillraceError(
-      "INVALID_REQUEST",
-      `${lookups} look-ups by timestamp; one request may have ${OFFSET_LOOKUPS_MAX}`,
-    );
-  }
-  // One request at a time of each connection: more of them would only take the disk from others.
-  const work = (): Promise<Listed[]> => listAll(broker, { ...request, latest: visibleEnd }, call);
-  return { body: { partitions: await (lookups > 0 ? call.connection.inTurn(work) : work()) } };
+export const listOffsets: NativeOperation<"listOffsets"> = {
+  authorize: { topic: "describe" },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const lookups = request.partitions.filter(isLookup).length;
+    if (lookups > OFFSET_LOOKUPS_MAX) {
+      throw new MillraceError(
+        "INVALID_REQUEST",
+        `${lookups} look-ups by timestamp; one request may have ${OFFSET_LOOKUPS_MAX}`,
+      );
+    }
+    // One request at a time of each connection: more of them would only take the disk from others.
+    const work = (): Promise<Listed[]> => listAll(broker, { ...request, latest: visibleEnd }, call);
+    return { body: { partitions: await (lookups > 0 ? call.caller.inTurn(work) : work()) } };
+  },
 };
 
 const isLookup = ({ timestamp }: Wanted): boolean =>
@@ -53,10 +59,10 @@ interface Question extends RequestOf<"listOffsets"> {
 export async function listAll(
   broker: BrokerServices,
   question: Question,
-  { access, connection }: Call,
+  { access, caller }: Call,
 ): Promise<Listed[]> {
   const partitions: Listed[] = [];
-  const steps = connection.steps();
+  const steps = caller.steps();
   for (const wanted of question.partitions) {
     const forbidden = access.topicProblem(wanted.topicId);
     partitions.push(

@@ -11,9 +11,10 @@ import {
   topicNameProblem,
 } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import type { Call } from "../requests/operation.js";
 import type { Access } from "../security/access.js";
 import { wireErrorOf } from "../wire-error.js";
-import type { Answer, Call, Handler } from "./handler.js";
+import type { Answer, NativeOperation } from "./handler.js";
 
 type TopicAnswer = ResponseOf<"metadata">["topics"][number];
 
@@ -42,16 +43,22 @@ export class EncodedTopics {
 
 const encodeTopic = (topic: TopicAnswer): Uint8Array => encodeCbor(topic, topicMetadata);
 
-export const metadata: Handler<"metadata"> = (broker, request, call) => {
-  const { topicsById, topicsByName } = broker.controller.image;
-  const { access } = call;
-  // The response time must not reveal whether a hidden topic exists.
-  const areKnown =
-    (request.topics ?? []).every((name) => topicsByName.has(name) && access.shows("topic", name)) &&
-    request.topicIds.every((topicId) => topicsById.has(topicId));
-  return areKnown
-    ? answerOf(broker, [...itemsOf(broker, request, access)], call)
-    : withUnknown(broker, request, call);
+export const metadata: NativeOperation<"metadata"> = {
+  authorize: { topic: "describe" },
+  audit: "none",
+  quota: "time",
+  handle(broker, request, call) {
+    const { topicsById, topicsByName } = broker.controller.image;
+    const { access } = call;
+    // The response time must not reveal whether a hidden topic exists.
+    const areKnown =
+      (request.topics ?? []).every(
+        (name) => topicsByName.has(name) && access.shows("topic", name),
+      ) && request.topicIds.every((topicId) => topicsById.has(topicId));
+    return areKnown
+      ? answerOf(broker, [...itemsOf(broker, request, access)], call)
+      : withUnknown(broker, request, call);
+  },
 };
 
 /**
@@ -64,7 +71,7 @@ async function withUnknown(
   call: Call,
 ): Promise<Answer<"metadata">> {
   await broker.freshMetadata.whenCurrent();
-  const steps = call.connection.steps();
+  const steps = call.caller.steps();
   await steps.next(true);
   const items: Uint8Array[] = [];
   for (const item of itemsOf(broker, request, call.access)) {
@@ -145,17 +152,17 @@ export function brokerEntries(
 export function urlOf(
   broker: BrokerServices,
   { nodeId, url, nodeUrl, takesPlain, listeners }: BrokerImage,
-  { connection }: Call,
+  { caller }: Call,
 ): string | null {
-  const { listenerName } = connection.credentials;
+  const { listenerName } = caller.credentials;
   const named = listeners?.find(({ name }) => name === listenerName);
   if (named !== undefined) {
     return named.url;
   }
   if (nodeId === broker.nodeId) {
-    return broker.advertisedUrl(connection);
+    return broker.advertisedUrl(caller);
   }
-  const staysPlain = takesPlain && connection.security === undefined;
+  const staysPlain = takesPlain && caller.security === undefined;
   return url ?? (staysPlain ? (nodeUrl?.replace(/^wss:/i, "ws:") ?? null) : nodeUrl);
 }
 

@@ -20,7 +20,9 @@ import { createAbortController, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { decodePlain } from "../nodes/command-codec.js";
 import { raftMessage } from "../nodes/raft-codec.js";
-import type { Answer, Call, CallConnection } from "./handler.js";
+import type { Caller } from "../requests/caller.js";
+import type { Call, Operation } from "../requests/operation.js";
+import type { Answer } from "./handler.js";
 
 /** The services of a node before its broker serves. */
 export type NodeServices = Pick<
@@ -30,44 +32,50 @@ export type NodeServices = Pick<
   Partial<Pick<BrokerServices, "refusedNodes">>;
 
 export type NodeCall = Pick<Call, "records" | "letGo"> & {
-  readonly connection: Pick<CallConnection, "whenClosed">;
+  readonly caller: Pick<Caller, "whenClosed">;
 };
 
-type NodeHandler<N extends ApiName> = (
-  node: NodeServices,
-  request: RequestOf<N>,
-  call: NodeCall,
-) => Answer<N> | Promise<Answer<N>>;
+type NodeOperation<N extends ApiName> = Operation<RequestOf<N>, Answer<N>, NodeCall, NodeServices>;
 
-export const raft: NodeHandler<"raft"> = (node, request, { records }) => {
-  const { from, to } = request;
-  // The log keeps them.
-  linkOf(node).receive({ from, to, message: raftMessage(request), batches: records.slice() });
-  return { body: {} };
+export const raft: NodeOperation<"raft"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle(node, request, { records }) {
+    const { from, to } = request;
+    // The log keeps them.
+    linkOf(node).receive({ from, to, message: raftMessage(request), batches: records.slice() });
+    return { body: {} };
+  },
 };
 
-export const envelope: NodeHandler<"envelope"> = async (broker, { command, request }) => {
-  const link = linkOf(broker);
-  if (!isCommandName(command)) {
-    throw new MillraceError(
-      "UNSUPPORTED_VERSION",
-      `the controller, node ${broker.nodeId}, does not know the command ${printable(command)}: start a newer release there first`,
-    );
-  }
-  const body = decodePlain(request);
-  const joining = command === "registerBroker" ? nameOf(body) : undefined;
-  try {
-    const { response, endOffset } = await link.submit(command, body);
-    if (joining !== undefined) {
-      broker.refusedNodes?.letIn(joining);
+export const envelope: NodeOperation<"envelope"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { command, request }) {
+    const link = linkOf(broker);
+    if (!isCommandName(command)) {
+      throw new MillraceError(
+        "UNSUPPORTED_VERSION",
+        `the controller, node ${broker.nodeId}, does not know the command ${printable(command)}: start a newer release there first`,
+      );
     }
-    return { body: { response: encodeCbor(response), endOffset } };
-  } catch (error) {
-    if (joining !== undefined) {
-      broker.refusedNodes?.refused(joining, error);
+    const body = decodePlain(request);
+    const joining = command === "registerBroker" ? nameOf(body) : undefined;
+    try {
+      const { response, endOffset } = await link.submit(command, body);
+      if (joining !== undefined) {
+        broker.refusedNodes?.letIn(joining);
+      }
+      return { body: { response: encodeCbor(response), endOffset } };
+    } catch (error) {
+      if (joining !== undefined) {
+        broker.refusedNodes?.refused(joining, error);
+      }
+      throw error;
     }
-    throw error;
-  }
+  },
 };
 
 function nameOf(registration: unknown): string {
@@ -75,19 +83,29 @@ function nameOf(registration: unknown): string {
   return `${nodeId === -1 ? "A new broker" : `Broker ${nodeId}`} at ${nodeUrl ?? "an unknown address"}`;
 }
 
-export const brokerHeartbeat: NodeHandler<"brokerHeartbeat"> = async (broker, request, call) => {
-  const link = linkOf(broker);
-  broker.brokerWatch?.heard(call.connection, request);
-  const { response } = await link.submit("brokerHeartbeat", request);
-  return { body: response as { isFenced: boolean } };
+export const brokerHeartbeat: NodeOperation<"brokerHeartbeat"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
+    const link = linkOf(broker);
+    broker.brokerWatch?.heard(call.caller, request);
+    const { response } = await link.submit("brokerHeartbeat", request);
+    return { body: response as { isFenced: boolean } };
+  },
 };
 
-export const fetchSnapshot: NodeHandler<"fetchSnapshot"> = async (broker, request, call) => {
-  const { endOffset, epoch, position } = request;
-  const { bytes, sizeBytes } = await untilClosed(call, (signal) =>
-    linkOf(broker).fetchSnapshot({ endOffset, epoch }, position, signal),
-  );
-  return { body: { sizeBytes }, records: [bytes] };
+export const fetchSnapshot: NodeOperation<"fetchSnapshot"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
+    const { endOffset, epoch, position } = request;
+    const { bytes, sizeBytes } = await untilClosed(call, (signal) =>
+      linkOf(broker).fetchSnapshot({ endOffset, epoch }, position, signal),
+    );
+    return { body: { sizeBytes }, records: [bytes] };
+  },
 };
 
 export const isMetadataFetch = ({ partitions }: RequestOf<"fetch">): boolean =>
@@ -151,11 +169,11 @@ function linkOf({ controllerLink, nodeId }: NodeServices): ControllerLink {
 
 /** Work whose signal aborts when the connection closes. */
 async function untilClosed<T>(
-  { connection }: NodeCall,
+  { caller }: NodeCall,
   work: (signal: ReturnType<typeof createAbortController>["signal"]) => Promise<T>,
 ): Promise<T> {
   const closing = createAbortController();
-  const stopListening = connection.whenClosed(() =>
+  const stopListening = caller.whenClosed(() =>
     closing.abort(new MillraceError("NETWORK_EXCEPTION")),
   );
   try {

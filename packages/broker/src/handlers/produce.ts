@@ -11,9 +11,10 @@ import {
 import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Acks, AppendRequest, Durability, Partition } from "../partitions/partition.js";
+import type { Call } from "../requests/operation.js";
 import { wireErrorOf } from "../wire-error.js";
 import { inAppendOrder } from "./append-order.js";
-import type { Answer, Call } from "./handler.js";
+import type { Answer, NativeOperation } from "./handler.js";
 import { refuseRepeats } from "./repeats.js";
 import { joinTransaction } from "./transactions.js";
 
@@ -81,7 +82,14 @@ export interface ProduceCall extends Call {
   readonly logReady?: (target: Target) => Promise<unknown> | undefined;
 }
 
-export function produce(
+export const produce: NativeOperation<"produce"> = {
+  authorize: { topic: "write" },
+  audit: "none",
+  quota: "produce",
+  handle: appendBatches,
+};
+
+export function appendBatches(
   broker: BrokerServices,
   request: RequestOf<"produce">,
   call: ProduceCall,
@@ -168,11 +176,11 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
 function appendAll(
   broker: BrokerServices,
   request: RequestOf<"produce">,
-  { access, connection, releaseRecords, logReady, records }: ProduceCall,
+  { access, caller, releaseRecords, logReady, records }: ProduceCall,
 ): Started[] {
   const isBorrowed = releaseRecords !== undefined;
   const acks = request.acks as Acks;
-  const { sender } = connection;
+  const { sender } = caller;
   const nowMs = broker.runtime.clock.nowMs();
   const { writer } = access;
   let position = 0;
@@ -185,7 +193,10 @@ function appendAll(
       broker.figures.refused("produce", error);
       return refuse(target, error, message);
     }
-    const appending = {
+    const appending: Appending = {
+      broker,
+      target,
+      logReady,
       entry: {
         batch,
         isBorrowed,
@@ -196,21 +207,27 @@ function appendAll(
         nowMs,
         keyPrefixes: access.keyPrefixes(target.topicId),
       },
-      isNode: connection.isNode,
+      isNode: caller.isNode,
     };
-    const appendNow = (): Started => append(broker, target, appending);
-    return inAppendOrder(sender, target, () => logReady?.(target)?.then(appendNow) ?? appendNow());
+    return inAppendOrder(sender, appending, appendWhenReady);
   });
 }
 
-function append(
-  broker: BrokerServices,
-  target: Target,
-  {
-    entry,
-    isNode,
-  }: { readonly entry: AppendRequest & { readonly owner: string }; readonly isNode: boolean },
-): Started {
+/** One batch on its way into the log. */
+interface Appending {
+  readonly broker: BrokerServices;
+  readonly target: Target;
+  readonly logReady: ProduceCall["logReady"];
+  readonly entry: AppendRequest & { readonly owner: string };
+  readonly isNode: boolean;
+}
+
+function appendWhenReady(appending: Appending): Started {
+  const ready = appending.logReady?.(appending.target);
+  return ready === undefined ? append(appending) : ready.then(append.bind(undefined, appending));
+}
+
+function append({ broker, entry, isNode, target }: Appending): Started {
   const lookup = broker.partitions[isNode ? "find" : "findWritable"](
     target.topicId,
     target.partition,

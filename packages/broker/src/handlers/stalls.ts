@@ -1,8 +1,13 @@
 // Another broker reports its background work that keeps failing.
 
-import type { Handler } from "./handler.js";
+import type { NativeOperation } from "./handler.js";
 
-export const reportStalls: Handler<"reportStalls"> = (broker, { nodeId, stalls }) => {
-  broker.stalls.receive(nodeId, stalls);
-  return { body: {} };
+export const reportStalls: NativeOperation<"reportStalls"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, { nodeId, stalls }) {
+    broker.stalls.receive(nodeId, stalls);
+    return { body: {} };
+  },
 };

@@ -5,19 +5,34 @@ import { type ListedTransaction, oldest } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
 import type { AppendRequest, Partition } from "../partitions/partition.js";
 import { hasJoined, isTransactional } from "../partitions/transaction-records.js";
-import type { Handler } from "./handler.js";
+import { clusterResource, groupResource, onCluster } from "../requests/authorization.js";
+import type { NativeOperation } from "./handler.js";
 import { refuseRepeats } from "./repeats.js";
 
-export const endTxn: Handler<"endTxn"> = async (broker, request, { access }) => {
-  const { committed: isCommit, offsets, producerEpoch: epoch, producerId } = request;
-  refuseRepeats(offsets?.partitions ?? []);
-  const command = { kind: "end", producerId, epoch, isCommit, owner: access.principal } as const;
-  const { nextEpoch } = await broker.groups.transactions.submit<"end">(
-    producerId,
-    command,
-    isCommit ? offsets : null,
-  );
-  return { body: { producerEpoch: nextEpoch ?? -1 } };
+export const endTxn: NativeOperation<"endTxn"> = {
+  // The coordinator checks who owns the transaction.
+  authorize: {
+    cluster: "idempotentWrite",
+    group: "read",
+    topic: "read",
+    whole: ({ offsets }) =>
+      offsets === null
+        ? [clusterResource]
+        : [clusterResource, groupResource(offsets.groupId), ...offsets.partitions],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, { access }) {
+    const { committed: isCommit, offsets, producerEpoch: epoch, producerId } = request;
+    refuseRepeats(offsets?.partitions ?? []);
+    const command = { kind: "end", producerId, epoch, isCommit, owner: access.principal } as const;
+    const { nextEpoch } = await broker.groups.transactions.submit<"end">(
+      producerId,
+      command,
+      isCommit ? offsets : null,
+    );
+    return { body: { producerEpoch: nextEpoch ?? -1 } };
+  },
 };
 
 /** Those that this node coordinates, and that have not ended. `producers`: as in `listTransactions`. */
@@ -32,23 +47,29 @@ export async function transactionsOf(
   return lists.flat();
 }
 
-export const listTransactions: Handler<"listTransactions"> = (
-  broker,
-  { producers },
-  { connection },
-) =>
-  connection.inTurn(async () => ({
-    body: { transactions: oldest(await transactionsOf(broker, producers)) },
-  }));
+export const listTransactions: NativeOperation<"listTransactions"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle: (broker, { producers }, { caller }) =>
+    caller.inTurn(async () => ({
+      body: { transactions: oldest(await transactionsOf(broker, producers)) },
+    })),
+};
 
-export const abortTransaction: Handler<"abortTransaction"> = async (broker, request) => {
-  const { producerEpoch: epoch, producerId } = request;
-  await broker.groups.transactions.submit<"abort">(producerId, {
-    kind: "abort",
-    producerId,
-    epoch,
-  });
-  return { body: {} };
+export const abortTransaction: NativeOperation<"abortTransaction"> = {
+  authorize: onCluster("alter"),
+  audit: ({ producerId }) => [`transaction of producer ${producerId}`],
+  quota: "time",
+  async handle(broker, request) {
+    const { producerEpoch: epoch, producerId } = request;
+    await broker.groups.transactions.submit<"abort">(producerId, {
+      kind: "abort",
+      producerId,
+      epoch,
+    });
+    return { body: {} };
+  },
 };
 
 /**
@@ -89,13 +110,23 @@ function headerOf(batch: Uint8Array): ReturnType<typeof readBatchHeader> | undef
   }
 }
 
-export const coordinateTxn: Handler<"coordinateTxn"> = async (broker, { command }) => ({
-  body: { answer: await broker.groups.transactions.serve(command) },
-});
+export const coordinateTxn: NativeOperation<"coordinateTxn"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, { command }) => ({
+    body: { answer: await broker.groups.transactions.serve(command) },
+  }),
+};
 
-export const writeTxnMarkers: Handler<"writeTxnMarkers"> = async (broker, request) => {
-  const { committed: isCommit, partition, producerEpoch: epoch, topicId, ...rest } = request;
-  const marker = { ...rest, epoch, isCommit };
-  await broker.groups.transactions.markHere({ partition, topicId }, marker);
-  return { body: {} };
+export const writeTxnMarkers: NativeOperation<"writeTxnMarkers"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request) {
+    const { committed: isCommit, partition, producerEpoch: epoch, topicId, ...rest } = request;
+    const marker = { ...rest, epoch, isCommit };
+    await broker.groups.transactions.markHere({ partition, topicId }, marker);
+    return { body: {} };
+  },
 };

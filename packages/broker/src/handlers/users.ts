@@ -3,12 +3,18 @@
 import { toBase64 } from "@millrace/client-core";
 import { type PasswordVerifier, userNames } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
+import { onCluster } from "../requests/authorization.js";
 import { assertNoToken } from "./authenticate.js";
-import { type Handler, wireResult } from "./handler.js";
+import { type NativeOperation, wireResult } from "./handler.js";
 
-export const describeUsers: Handler<"describeUsers"> = (broker) => ({
-  body: { users: userNames(broker.controller.image).map((name) => ({ name })) },
-});
+export const describeUsers: NativeOperation<"describeUsers"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle: (broker) => ({
+    body: { users: userNames(broker.controller.image).map((name) => ({ name })) },
+  }),
+};
 
 type WireVerifier = RequestOf<"createToken">["verifier"];
 
@@ -24,13 +30,18 @@ export const verifierToKeep = (
   ...(sha512 && { sha512: verifierToKeep(sha512) }),
 });
 
-export const alterUsers: Handler<"alterUsers"> = async (broker, request, { connection }) => {
-  assertNoToken(connection);
-  const users = request.users.map(({ change, name, sha512, verifier }) => ({
-    name,
-    change,
-    verifier: verifier && verifierToKeep(verifier, sha512),
-  }));
-  const altered = await broker.controller.submit("alterUsers", { users });
-  return { body: { users: altered.map((user) => ({ name: user.name, ...wireResult(user) })) } };
+export const alterUsers: NativeOperation<"alterUsers"> = {
+  authorize: onCluster("alter"),
+  audit: ({ users }) => users.map(({ change, name }) => `${change} user:${name}`),
+  quota: "time",
+  async handle(broker, request, { caller }) {
+    assertNoToken(caller);
+    const users = request.users.map(({ change, name, sha512, verifier }) => ({
+      name,
+      change,
+      verifier: verifier && verifierToKeep(verifier, sha512),
+    }));
+    const altered = await broker.controller.submit("alterUsers", { users });
+    return { body: { users: altered.map((user) => ({ name: user.name, ...wireResult(user) })) } };
+  },
 };

@@ -7,8 +7,10 @@ import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { assertNoToken } from "../handlers/authenticate.js";
 import { inParts } from "../handlers/in-parts.js";
+import { ruleText } from "../requests/audit-texts.js";
+import { onCluster } from "../requests/authorization.js";
 import { problemOf } from "./errors.js";
-import type { KafkaHandler, Problem } from "./handler.js";
+import type { KafkaOperation, Problem } from "./handler.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "./text-limits.js";
 
 /** "Any" in filters, in all of Kafka's enumerations. */
@@ -111,8 +113,11 @@ export const found = (image: MetadataImage, filter: Filter): readonly AclRule[] 
 
 const noProblem = { errorCode: 0, errorMessage: null };
 
-export const describeAcls: KafkaHandler<"describeAcls"> = {
-  serve(broker, filter) {
+export const describeAcls: KafkaOperation<"describeAcls"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle(broker, filter) {
     const { image } = broker.controller;
     const byResource = new Map<string, KafkaRule[]>();
     for (const rule of found(image, filter).map(kafkaRule)) {
@@ -155,19 +160,34 @@ async function create(
   }
 }
 
-export const createAcls: KafkaHandler<"createAcls"> = {
-  async serve(broker, { creations }, { connection }) {
-    assertNoToken(connection);
+function creationText(creation: RequestOf<"createAcls">["creations"][number]): string {
+  try {
+    return ruleText("add", ruleOf(creation));
+  } catch {
+    return "a rule that does not exist here";
+  }
+}
+
+export const createAcls: KafkaOperation<"createAcls"> = {
+  authorize: onCluster("alter"),
+  audit: ({ creations }) => creations.map(creationText),
+  quota: "time",
+  async handle(broker, { creations }, { caller }) {
+    assertNoToken(caller);
     const work = (part: readonly Creation[]) => create(broker, part);
-    return { results: await inParts(creations, connection, work) };
+    return { results: await inParts(creations, caller, work) };
   },
   refuse: ({ creations }, problem) => ({ results: creations.map(() => problem) }),
 };
 
-export const deleteAcls: KafkaHandler<"deleteAcls"> = {
-  async serve({ controller }, { filters }, { connection }) {
-    assertNoToken(connection);
-    const steps = connection.steps();
+export const deleteAcls: KafkaOperation<"deleteAcls"> = {
+  authorize: onCluster("alter"),
+  audit: ({ filters }, image) =>
+    filters.flatMap((filter) => found(image, filter).map((rule) => ruleText("remove", rule))),
+  quota: "time",
+  async handle({ controller }, { filters }, { caller }) {
+    assertNoToken(caller);
+    const steps = caller.steps();
     const filterResults = [];
     for (const filter of filters) {
       const rules = found(controller.image, filter);

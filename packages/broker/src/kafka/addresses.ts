@@ -1,8 +1,8 @@
 // Where Kafka's clients reach the brokers: host and port of the addresses that Millrace's clients are told.
 
 import type { BrokerServices } from "../broker-services.js";
-import type { Call } from "../handlers/handler.js";
 import { brokerEntries } from "../handlers/metadata.js";
+import type { Call } from "../requests/operation.js";
 
 export interface BrokerAddress {
   readonly nodeId: number;

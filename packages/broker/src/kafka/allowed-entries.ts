@@ -1,25 +1,33 @@
-// Serves what the caller may touch, and puts the refusals of the rest into its response, each at its place.
+// Authorizes the entries of a Kafka request one by one. The handler gets the permitted entries, and
+// the response gets each refusal at its entry's position.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { type KafkaRight, kafkaRights } from "../security/rights.js";
 import { problemOf } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./handler.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 type Lists = Readonly<Record<string, readonly unknown[] | null>>;
-type Answer<N extends ApiName> = ResponseInput<N> | undefined;
 
-/** @throws MillraceError when the caller may not do it at all */
-export function serveAllowed<N extends ApiName>(
+/** Returns the operation with a handler that applies `authorize.entries` first. */
+export function withEntryChecks<N extends ApiName>(
+  operation: KafkaOperation<N>,
+): KafkaOperation<N> {
+  return operation.authorize.entries === undefined
+    ? operation
+    : {
+        ...operation,
+        handle: (broker, request, call) => serveAllowed(broker, operation, request, call),
+      };
+}
+
+function serveAllowed<N extends ApiName>(
   broker: BrokerServices,
-  { handler, name, request }: { name: N; handler: KafkaHandler<N>; request: RequestOf<N> },
+  operation: KafkaOperation<N>,
+  request: RequestOf<N>,
   call: KafkaCall,
-): Answer<N> | Promise<Answer<N>> {
-  const { entries = [], whole }: KafkaRight<N> = kafkaRights[name];
-  if (whole !== undefined) {
-    call.access.demand(whole(request));
-  }
+): KafkaAnswer<N> | Promise<KafkaAnswer<N>> {
+  const { entries = [] } = operation.authorize;
   const allowed: Record<string, readonly unknown[]> = {};
   /** By the response's list: the refusal of each entry; undefined: it is served. */
   const places: Record<string, (readonly unknown[] | undefined)[]> = {};
@@ -36,7 +44,7 @@ export function serveAllowed<N extends ApiName>(
         refusals.push(undefined);
       } else {
         const alone: Fields = { ...(request as Fields), ...nothing, [list]: [entry] };
-        const answer = handler.refuse(
+        const answer = operation.refuse(
           alone as RequestOf<N>,
           problemOf(problem),
           call.version,
@@ -48,9 +56,9 @@ export function serveAllowed<N extends ApiName>(
     });
   }
   if (isAllowed) {
-    return handler.serve(broker, request, call);
+    return operation.handle(broker, request, call);
   }
-  const complete = (answer: Answer<N>): Answer<N> => {
+  const complete = (answer: KafkaAnswer<N>): KafkaAnswer<N> => {
     if (answer === undefined) {
       // There is no response to say it in.
       call.disconnect("a request with acks=0 names a forbidden topic: add an ACL for it");
@@ -66,6 +74,6 @@ export function serveAllowed<N extends ApiName>(
     return completed as ResponseInput<N>;
   };
   const rest: Fields = { ...(request as Fields), ...allowed };
-  const answer = handler.serve(broker, rest as RequestOf<N>, call);
+  const answer = operation.handle(broker, rest as RequestOf<N>, call);
   return answer instanceof Promise ? answer.then(complete) : complete(answer);
 }

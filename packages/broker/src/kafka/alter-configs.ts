@@ -5,9 +5,10 @@ import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { alterConfigs as alterNatively } from "../handlers/alter-configs.js";
-import { resourceTypes } from "./config-entries.js";
+import { settingsText, topicText } from "../requests/audit-texts.js";
+import { configResource, resourceTypes } from "./config-entries.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler, Problem } from "./handler.js";
+import type { KafkaCall, KafkaOperation, Problem } from "./handler.js";
 import { ask } from "./native.js";
 
 type Request = RequestOf<"incrementalAlterConfigs">;
@@ -67,7 +68,7 @@ async function alter(
     })),
   }));
   const request = { resources: changes, validateOnly };
-  const by = { name: "alterConfigs", handler: alterNatively, request } as const;
+  const by = { name: "alterConfigs", handler: alterNatively.handle, request } as const;
   const altered = changes.length === 0 ? [] : (await ask(by, { broker, call })).resources;
   const results = new Map(topics.map((topic, index) => [topic, altered[index]]));
   return {
@@ -89,8 +90,34 @@ const refuse = ({ resources }: RequestOf<"alterConfigs">, problem: Problem) => (
   })),
 });
 
-export const incrementalAlterConfigs: KafkaHandler<"incrementalAlterConfigs"> = {
-  serve: alter,
+interface Configured {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly configs: readonly {
+    readonly name: string;
+    readonly value: string | null;
+    readonly configOperation?: number;
+  }[];
+}
+
+const changeText = ({ configs, resourceName, resourceType }: Configured): string =>
+  settingsText(
+    resourceType === resourceTypes.topic ? topicText(resourceName) : `broker:${resourceName}`,
+    configs.map(({ configOperation, name: key, value }) => ({
+      key,
+      value: configOperation === DELETE ? null : value,
+    })),
+  );
+
+export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs"> = {
+  authorize: {
+    topic: "alterConfigs",
+    cluster: "alterConfigs",
+    entries: [{ list: "resources", answers: "responses", resource: configResource }],
+  },
+  audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
+  quota: "time",
+  handle: alter,
   refuse,
 };
 
@@ -114,8 +141,15 @@ function replacement(
   };
 }
 
-export const alterConfigs: KafkaHandler<"alterConfigs"> = {
-  serve(broker, { resources, validateOnly }, call) {
+export const alterConfigs: KafkaOperation<"alterConfigs"> = {
+  authorize: {
+    topic: "alterConfigs",
+    cluster: "alterConfigs",
+    entries: [{ list: "resources", answers: "responses", resource: configResource }],
+  },
+  audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
+  quota: "time",
+  handle(broker, { resources, validateOnly }, call) {
     const changes = resources.map((resource) => replacement(broker, resource));
     return alter(broker, { resources: changes, validateOnly }, call);
   },

@@ -2,7 +2,7 @@
 
 import { apis, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 
 type ServedApi = ResponseInput<"apiVersions">["apiKeys"][number];
 
@@ -45,7 +45,7 @@ function features(version: number) {
   };
 }
 
-export function apiVersions(names: () => Iterable<string>): KafkaHandler<"apiVersions"> {
+export function apiVersions(names: () => Iterable<string>): KafkaOperation<"apiVersions"> {
   const served = (): ServedApi[] =>
     [...names()].map((name) => {
       const { key, versions } = apis[name as keyof typeof apis];
@@ -53,7 +53,10 @@ export function apiVersions(names: () => Iterable<string>): KafkaHandler<"apiVer
       return { apiKey: key, minVersion, maxVersion: versions.max };
     });
   return {
-    serve(broker, request, call) {
+    authorize: { callers: "anyone" },
+    audit: "none",
+    quota: "exempt",
+    handle(broker, request, call) {
       const { clientSoftwareName: name, clientSoftwareVersion: version } = request;
       const isElsewhere =
         (request.clusterId !== null && request.clusterId !== broker.clusterId) ||
@@ -64,8 +67,8 @@ export function apiVersions(names: () => Iterable<string>): KafkaHandler<"apiVer
       if (call.version >= 3 && !(softwareName.test(name) && softwareName.test(version))) {
         return { errorCode: errorCode("INVALID_REQUEST"), apiKeys: [] };
       }
-      const { clientId } = call.connection;
-      call.connection.introduce({ clientId, software: `${name} ${version}`.trim() });
+      const { clientId } = call.caller;
+      call.caller.introduce({ clientId, software: `${name} ${version}`.trim() });
       return { errorCode: 0, apiKeys: served(), ...features(call.version) };
     },
     refuse: (_, problem) => ({ errorCode: problem.errorCode, apiKeys: [] }),

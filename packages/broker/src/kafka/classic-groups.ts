@@ -3,8 +3,9 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { connectionOf, leaveGroup as leaveNatively } from "../handlers/groups.js";
+import { ofGroup } from "../requests/authorization.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 import { ask } from "./native.js";
 import { cut } from "./text-limits.js";
 
@@ -22,8 +23,11 @@ const noBytes = new Uint8Array(0);
 /** Bytes that outlive their request: they are views of its message. */
 const kept = (bytes: Uint8Array): Uint8Array => Uint8Array.from(bytes);
 
-export const joinGroup: KafkaHandler<"joinGroup"> = {
-  async serve(broker, request, call) {
+export const joinGroup: KafkaOperation<"joinGroup"> = {
+  authorize: { group: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
     const { groupId, groupInstanceId, memberId, protocolType, sessionTimeoutMs } = request;
     if (request.protocols.length > PROTOCOLS_MAX) {
       throw new MillraceError("INVALID_REQUEST", `more than ${PROTOCOLS_MAX} protocols`);
@@ -35,7 +39,7 @@ export const joinGroup: KafkaHandler<"joinGroup"> = {
         memberId,
         instanceId: groupInstanceId,
         clientPrefix:
-          cut(groupInstanceId ?? call.connection.clientId ?? "", MEMBER_PREFIX_MAX) || undefined,
+          cut(groupInstanceId ?? call.caller.clientId ?? "", MEMBER_PREFIX_MAX) || undefined,
         sessionTimeoutMs,
         // Version 0 lacks it, and kafkajs writes 0 when its user says nothing.
         rebalanceTimeoutMs:
@@ -80,8 +84,11 @@ const notJoined = (errorCode: number, memberId: string, version: number) => ({
 
 const MEMBER_ID_REQUIRED = 79;
 
-export const syncGroup: KafkaHandler<"syncGroup"> = {
-  async serve(broker, { assignments, groupId, groupInstanceId, ...request }, call) {
+export const syncGroup: KafkaOperation<"syncGroup"> = {
+  authorize: { group: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { assignments, groupId, groupInstanceId, ...request }, call) {
     const synced = await broker.groups.of(groupId).syncClassic(
       {
         ...request,
@@ -96,8 +103,11 @@ export const syncGroup: KafkaHandler<"syncGroup"> = {
   refuse: (_, { errorCode }) => ({ errorCode, assignment: noBytes }),
 };
 
-export const heartbeat: KafkaHandler<"heartbeat"> = {
-  async serve(broker, { groupId, groupInstanceId, ...request }, call) {
+export const heartbeat: KafkaOperation<"heartbeat"> = {
+  authorize: { group: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { groupId, groupInstanceId, ...request }, call) {
     await broker.groups
       .of(groupId)
       .heartbeatClassic({ ...request, groupId, instanceId: groupInstanceId }, connectionOf(call));
@@ -108,8 +118,11 @@ export const heartbeat: KafkaHandler<"heartbeat"> = {
 
 const LISTS_MEMBERS_FROM = 3;
 
-export const leaveGroup: KafkaHandler<"leaveGroup"> = {
-  async serve(broker, { groupId, memberId, members }, call) {
+export const leaveGroup: KafkaOperation<"leaveGroup"> = {
+  authorize: { group: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { groupId, memberId, members }, call) {
     const hasList = call.version >= LISTS_MEMBERS_FROM;
     const leaving = hasList ? members : [{ memberId, groupInstanceId: null }];
     const request = {
@@ -121,7 +134,7 @@ export const leaveGroup: KafkaHandler<"leaveGroup"> = {
       isRestarting: false,
     };
     const left = await ask(
-      { name: "leaveGroup", handler: leaveNatively, request },
+      { name: "leaveGroup", handler: leaveNatively.handle, request },
       { broker, call },
     );
     const results = left.members.map((member) => ({

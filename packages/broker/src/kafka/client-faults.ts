@@ -7,7 +7,7 @@ import type { KafkaCall } from "./handler.js";
 
 const FIRST_FETCH_VERSION = 12;
 
-const mayBePlatformatic1 = ({ connection: { facts } }: KafkaCall): boolean =>
+const mayBePlatformatic1 = ({ caller: { facts } }: KafkaCall): boolean =>
   facts.software === "" || facts.software.startsWith("platformatic-kafka 1.");
 
 /** Whether a produce response may name the new leader (KIP-951). That client cannot decode it. */

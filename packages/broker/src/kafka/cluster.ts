@@ -6,7 +6,7 @@ import { urlOf } from "../handlers/metadata.js";
 import { hostAndPort } from "./addresses.js";
 import { authorizedOperations } from "./authorized-operations.js";
 import { KafkaRefusal } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 
 const BROKERS = 1;
 const CONTROLLERS = 2;
@@ -23,8 +23,11 @@ export function registeredBrokers(broker: BrokerServices, call: KafkaCall) {
   });
 }
 
-export const describeCluster: KafkaHandler<"describeCluster"> = {
-  serve(broker, { endpointType, includeClusterAuthorizedOperations, includeFencedBrokers }, call) {
+export const describeCluster: KafkaOperation<"describeCluster"> = {
+  authorize: {},
+  audit: "none",
+  quota: "time",
+  handle(broker, { endpointType, includeClusterAuthorizedOperations, includeFencedBrokers }, call) {
     if (endpointType !== BROKERS) {
       const code =
         endpointType === CONTROLLERS ? MISMATCHED_ENDPOINT_TYPE : UNSUPPORTED_ENDPOINT_TYPE;

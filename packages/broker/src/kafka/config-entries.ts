@@ -5,6 +5,8 @@ import { topicConfigKeys } from "@millrace/storage";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../broker-config.js";
 import type { BrokerServices } from "../broker-services.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
+import { clusterResource, topicResource } from "../requests/authorization.js";
+import type { Resource } from "../security/access.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../topic-default-keys.js";
 import { brokerAddresses } from "./addresses.js";
 import type { KafkaCall } from "./handler.js";
@@ -18,6 +20,13 @@ export const resourceTypes = {
   clientMetrics: 16,
   group: 32,
 } as const;
+
+/** Returns the resource whose ACLs cover a configuration. */
+export const configResource = (entry: {
+  readonly resourceType: number;
+  readonly resourceName: string;
+}): Resource =>
+  entry.resourceType === resourceTypes.topic ? topicResource(entry.resourceName) : clusterResource;
 
 /** Kafka's `ConfigSource`. Its clients fail on a number that they do not know. */
 const sources = { topic: 1, broker: 4, default: 5 } as const;
@@ -130,7 +139,7 @@ function derivedEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] 
   const retentionHours = Math.min(INT32_MAX, Math.ceil(retentionMs / HOUR_MS));
   const { host = "", port } =
     brokerAddresses(broker, call).find((one) => one.nodeId === nodeId) ?? {};
-  const transport = call.connection.security === undefined ? "PLAINTEXT" : "SSL";
+  const transport = call.caller.security === undefined ? "PLAINTEXT" : "SSL";
   const protocol = broker.logins.isRequired ? `SASL_${transport}` : transport;
   const listener = `${protocol}://${host.includes(":") ? `[${host}]` : host}:${port}`;
   return [

@@ -21,13 +21,14 @@ import {
   type Timer,
 } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { CallConnection, Steps } from "../handlers/handler.js";
+import type { CallConnection } from "../handlers/handler.js";
 import type { ByteBudget, ConnectionBudgets } from "../network/byte-budget.js";
 import { ClientFacts } from "../network/client-facts.js";
 import { OutputGate } from "../network/output-gate.js";
 import type { Peer } from "../network/peer.js";
 import type { FairScheduler, Worker } from "../network/turns.js";
 import { Sender } from "../partitions/sender.js";
+import type { Steps } from "../requests/caller.js";
 import { wireErrorOf } from "../wire-error.js";
 import { type Answered, apiOfKey, isForStrangers, serve, servedApi } from "./dispatch.js";
 import type { KafkaCall } from "./handler.js";
@@ -366,7 +367,7 @@ export class KafkaConnection implements ConnectionEvents, CallConnection, Worker
 
   #callOf(received: Received): Omit<KafkaCall, "access"> {
     return {
-      connection: this,
+      caller: this,
       version: received.header.apiVersion,
       startedAtMs: received.atMs,
       records: noBytes,

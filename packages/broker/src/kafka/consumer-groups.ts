@@ -6,7 +6,8 @@ import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol
 import { randomUuid } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { connectionOf } from "../handlers/groups.js";
-import type { KafkaHandler } from "./handler.js";
+import { groupResource, topicResource } from "../requests/authorization.js";
+import type { KafkaOperation } from "./handler.js";
 import { subscriptionAfter } from "./subscriptions.js";
 
 type Heartbeat = RequestOf<"consumerGroupHeartbeat">;
@@ -43,8 +44,18 @@ function byTopic(entries: readonly Partitions[]): Partitions[] {
 const countOf = (entries: readonly Partitions[]): number =>
   entries.reduce((sum, { partitions }) => sum + partitions.length, 0);
 
-export const consumerGroupHeartbeat: KafkaHandler<"consumerGroupHeartbeat"> = {
-  async serve(broker, request, call) {
+export const consumerGroupHeartbeat: KafkaOperation<"consumerGroupHeartbeat"> = {
+  authorize: {
+    group: "read",
+    topic: "read",
+    whole: ({ groupId, subscribedTopicNames }) => [
+      groupResource(groupId),
+      ...(subscribedTopicNames ?? []).map(topicResource),
+    ],
+  },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
     const { groupId, memberEpoch, topicPartitions } = request;
     const intervalMs = broker.config["group.consumer.heartbeat.interval.ms"];
     if (groupId === "") {

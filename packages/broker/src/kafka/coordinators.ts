@@ -3,9 +3,10 @@
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { findCoordinator as findNatively } from "../handlers/groups.js";
+import { groupResource } from "../requests/authorization.js";
 import { hostAndPort } from "./addresses.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 
 const TRANSACTION = 1;
 
@@ -18,7 +19,7 @@ async function find(
     const message = "only groups and transactions have a coordinator";
     return keys.map((key) => nowhere(key, errorCode("INVALID_REQUEST"), message));
   }
-  const { body } = await findNatively(broker, { groupIds: keys }, call);
+  const { body } = await findNatively.handle(broker, { groupIds: keys }, call);
   return body.coordinators.map((found) =>
     found.errorCode === 0
       ? {
@@ -41,8 +42,16 @@ const nowhere = (key: string, code: number, errorMessage: string | null) => ({
   errorMessage,
 });
 
-export const findCoordinator: KafkaHandler<"findCoordinator"> = {
-  async serve(broker, { coordinatorKeys, key, keyType }, call) {
+export const findCoordinator: KafkaOperation<"findCoordinator"> = {
+  authorize: {
+    group: "describe",
+    // Only the keys of groups need a permission.
+    whole: ({ coordinatorKeys, key, keyType }) =>
+      keyType === 0 ? (key === "" ? coordinatorKeys : [key]).map(groupResource) : [],
+  },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { coordinatorKeys, key, keyType }, call) {
     if (call.version >= 4) {
       return { coordinators: await find(broker, { keys: coordinatorKeys, keyType }, call) };
     }

@@ -6,12 +6,13 @@ import type { BrokerServices } from "../broker-services.js";
 import {
   brokerConfigEntries,
   type ConfigEntry,
+  configResource,
   groupConfigEntries,
   resourceTypes,
   topicConfigEntries,
 } from "./config-entries.js";
 import { problemOf } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { topicOf } from "./topics.js";
 
 type Resource = RequestOf<"describeConfigs">["resources"][number];
@@ -65,8 +66,15 @@ const nothing = ({ resourceName, resourceType }: Resource) => ({
   configs: [],
 });
 
-export const describeConfigs: KafkaHandler<"describeConfigs"> = {
-  async serve(broker, { includeDocumentation, includeSynonyms, resources }, call) {
+export const describeConfigs: KafkaOperation<"describeConfigs"> = {
+  authorize: {
+    topic: "describeConfigs",
+    cluster: "describeConfigs",
+    entries: [{ list: "resources", answers: "results", resource: configResource }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { includeDocumentation, includeSynonyms, resources }, call) {
     const describe = (resource: Resource) => {
       try {
         const entries = selected(entriesOf(broker, resource, call), resource.configurationKeys);
@@ -87,7 +95,7 @@ export const describeConfigs: KafkaHandler<"describeConfigs"> = {
     if (distinct.size > NAMES_MAX) {
       throw new MillraceError("INVALID_REQUEST", `describe at most ${NAMES_MAX} resources at once`);
     }
-    const steps = call.connection.steps();
+    const steps = call.caller.steps();
     const results = [];
     for (const resource of distinct.values()) {
       results.push(describe(resource));

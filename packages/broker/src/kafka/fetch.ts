@@ -9,7 +9,7 @@ import { longPoll, releaseAll } from "../handlers/fetch.js";
 import { COMMITTED, type Isolation, type Partition } from "../partitions/partition.js";
 import { dropsAbortedRecords } from "./client-faults.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 type Wanted = RequestOf<"fetch">["partitions"][number];
@@ -132,8 +132,11 @@ function wantedPartition(
   };
 }
 
-export const fetch: KafkaHandler<"fetch"> = {
-  async serve(broker, request, call) {
+export const fetch: KafkaOperation<"fetch"> = {
+  authorize: { topic: "read" },
+  audit: "none",
+  quota: "fetch",
+  async handle(broker, request, call) {
     if (request.sessionEpoch > 0) {
       // An incremental request names only what has changed. The client starts over with all.
       return { errorCode: errorCode("FETCH_SESSION_ID_NOT_FOUND"), responses: [] };

@@ -14,9 +14,11 @@ import {
   consumerGroupDescribe as describeNatively,
   shown,
 } from "../handlers/groups.js";
+import { groupText, topicText } from "../requests/audit-texts.js";
+import { groupResource, namedTopic } from "../requests/authorization.js";
 import { authorizedOperations } from "./authorized-operations.js";
 import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { translated, UNKNOWN_TOPIC } from "./topics.js";
 
 const NOT_FOUND = errorCode("GROUP_ID_NOT_FOUND");
@@ -43,8 +45,11 @@ function filterOf(wanted: readonly string[]): (value: string) => boolean {
   return (value) => names.size === 0 || names.has(value.toLowerCase());
 }
 
-export const listGroups: KafkaHandler<"listGroups"> = {
-  serve(broker, { statesFilter, typesFilter }, { access }) {
+export const listGroups: KafkaOperation<"listGroups"> = {
+  authorize: { group: "describe" },
+  audit: "none",
+  quota: "time",
+  handle(broker, { statesFilter, typesFilter }, { access }) {
     const hasState = filterOf(statesFilter);
     const hasType = filterOf(typesFilter);
     const all = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
@@ -70,7 +75,8 @@ async function describeAll(
   groupIds: readonly string[],
   call: KafkaCall,
 ): Promise<readonly Described[]> {
-  return (await describeNatively(broker, { groupIds: [...new Set(groupIds)] }, call)).body.groups;
+  return (await describeNatively.handle(broker, { groupIds: [...new Set(groupIds)] }, call)).body
+    .groups;
 }
 
 /** Partitions with the names of their topics; those of deleted topics are left out. */
@@ -162,8 +168,14 @@ const nothing = (groupId: string, code: number): OldGroup => ({
   members: [],
 });
 
-export const describeGroups: KafkaHandler<"describeGroups"> = {
-  async serve(broker, { groups, includeAuthorizedOperations }, call) {
+export const describeGroups: KafkaOperation<"describeGroups"> = {
+  authorize: {
+    group: "describe",
+    entries: [{ list: "groups", answers: "groups", resource: groupResource }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { groups, includeAuthorizedOperations }, call) {
     const described = await describeAll(broker, groups, call);
     return {
       groups: described
@@ -196,8 +208,14 @@ function subscriptionOf(broker: BrokerServices, groupId: string, member: Describ
   };
 }
 
-export const consumerGroupDescribe: KafkaHandler<"consumerGroupDescribe"> = {
-  async serve(broker, { groupIds, includeAuthorizedOperations }, call) {
+export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe"> = {
+  authorize: {
+    group: "describe",
+    entries: [{ list: "groupIds", answers: "groups", resource: groupResource }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
     const described = await describeAll(broker, groupIds, call);
     return {
       groups: described.map((group) => {
@@ -248,10 +266,16 @@ const unknown = (groupId: string) => ({
   members: [],
 });
 
-export const deleteGroups: KafkaHandler<"deleteGroups"> = {
-  async serve(broker, { groupsNames }, call) {
+export const deleteGroups: KafkaOperation<"deleteGroups"> = {
+  authorize: {
+    group: "delete",
+    entries: [{ list: "groupsNames", answers: "results", resource: groupResource }],
+  },
+  audit: ({ groupsNames }) => [...new Set(groupsNames)].map(groupText),
+  quota: "time",
+  async handle(broker, { groupsNames }, call) {
     const request = { groupIds: [...new Set(groupsNames)] };
-    const { groups } = (await deleteNatively(broker, request, call)).body;
+    const { groups } = (await deleteNatively.handle(broker, request, call)).body;
     return {
       results: groups.map(({ groupId, errorCode: code }) => ({
         groupId,
@@ -288,8 +312,18 @@ function topicsInUse(broker: BrokerServices, group: Described): ReadonlySet<stri
   );
 }
 
-export const offsetDelete: KafkaHandler<"offsetDelete"> = {
-  async serve(broker, { groupId, topics }, call) {
+export const offsetDelete: KafkaOperation<"offsetDelete"> = {
+  authorize: {
+    group: "delete",
+    topic: "read",
+    whole: ({ groupId, topics }) => [groupResource(groupId), ...topics.map(namedTopic)],
+  },
+  audit: ({ groupId, topics }) => [
+    groupText(groupId),
+    ...topics.map(({ name }) => topicText(name)),
+  ],
+  quota: "time",
+  async handle(broker, { groupId, topics }, call) {
     for (;;) {
       const [group] = await describeAll(broker, [groupId], call);
       if (group === undefined || group.errorCode !== 0) {

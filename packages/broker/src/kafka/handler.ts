@@ -3,10 +3,12 @@
 // metadata.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
-import type { BrokerServices } from "../broker-services.js";
-import type { Call } from "../handlers/handler.js";
+import type { ConnectionCall } from "../handlers/handler.js";
+import type { Authorization } from "../requests/authorization.js";
+import type { Operation } from "../requests/operation.js";
+import type { Resource } from "../security/access.js";
 
-export interface KafkaCall extends Call {
+export interface KafkaCall extends ConnectionCall {
   /** The version of the request and of its response. */
   readonly version: number;
   /** Calls back once when the response's records are no longer read. */
@@ -26,17 +28,24 @@ export interface Problem {
   readonly errorMessage: string;
 }
 
-type MaybePromise<T> = T | Promise<T>;
+/** A list of a request whose entries are authorized one by one. */
+interface Entries<N extends ApiName> {
+  readonly list: keyof RequestOf<N> & string;
+  /** The list of the response that holds their results. */
+  readonly answers: keyof ResponseInput<N> & string;
+  /** Returns undefined for an entry that needs no permission here. */
+  readonly resource: (entry: never) => Resource | undefined;
+}
 
-export interface KafkaHandler<N extends ApiName> {
-  /** undefined: the client expects no response. */
-  serve(
-    broker: BrokerServices,
-    request: RequestOf<N>,
-    call: KafkaCall,
-  ): MaybePromise<ResponseInput<N> | undefined>;
+/** Undefined: the client expects no response. */
+export type KafkaAnswer<N extends ApiName> = ResponseInput<N> | undefined;
+
+/** An API that both protocols have needs the same permissions in both. */
+export interface KafkaOperation<N extends ApiName>
+  extends Operation<RequestOf<N>, KafkaAnswer<N>, KafkaCall> {
+  readonly authorize: Authorization<RequestOf<N>> & { readonly entries?: readonly Entries<N>[] };
   /**
-   * Returns the response for an error that `serve` threw, because Kafka has no error for a whole
+   * Returns the response for an error that `handle` threw, because Kafka has no error for a whole
    * request.
    */
   refuse(request: RequestOf<N>, problem: Problem, version: number): ResponseInput<N>;

@@ -1,6 +1,7 @@
 // Log directories for Kafka's tools. A broker has exactly one.
 
-import type { KafkaHandler } from "./handler.js";
+import { onCluster } from "../requests/authorization.js";
+import type { KafkaOperation } from "./handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 /** The directory's name for clients. They are not told its path. */
@@ -8,8 +9,11 @@ export const LOG_DIRECTORY = "data";
 const REPLICA_NOT_AVAILABLE = 9;
 const LOG_DIR_NOT_FOUND = 57;
 
-export const describeLogDirs: KafkaHandler<"describeLogDirs"> = {
-  serve(broker, { topics }) {
+export const describeLogDirs: KafkaOperation<"describeLogDirs"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle(broker, { topics }) {
     const wanted =
       topics && new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
     const found = new Map<string, { partitionIndex: number; partitionSize: number }[]>();
@@ -43,8 +47,11 @@ export const describeLogDirs: KafkaHandler<"describeLogDirs"> = {
 };
 
 /** Moves nothing. The rollback file of `kafka-reassign-partitions` names the one directory. */
-export const alterReplicaLogDirs: KafkaHandler<"alterReplicaLogDirs"> = {
-  serve: (broker, { dirs }) => ({
+export const alterReplicaLogDirs: KafkaOperation<"alterReplicaLogDirs"> = {
+  authorize: onCluster("alter"),
+  audit: "none",
+  quota: "time",
+  handle: (broker, { dirs }) => ({
     results: dirs.flatMap(({ path, topics }) =>
       topics.map(({ name, partitions }) => {
         const topicId = topicOf(broker, name)?.topicId;

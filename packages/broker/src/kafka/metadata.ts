@@ -10,7 +10,7 @@ import type { CallConnection } from "../handlers/handler.js";
 import { brokerAddresses } from "./addresses.js";
 import { authorizedOperations } from "./authorized-operations.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 const CREATION_TIMEOUT_MS = 10_000;
@@ -53,7 +53,7 @@ async function create(
     config: {},
   }));
   const request = { topics, validateOnly: false, timeoutMs: CREATION_TIMEOUT_MS };
-  const { body } = await createTopics(broker, request, call);
+  const { body } = await createTopics.handle(broker, request, call);
   return new Map(body.topics.map((topic) => [topic.name, kafkaCode(topic.errorCode)]));
 }
 
@@ -61,14 +61,10 @@ async function create(
 const explained = new WeakSet<CallConnection>();
 
 /** The client only hears that there is no such topic, and tries again for a while. */
-function explainMissing(
-  { runtime }: BrokerServices,
-  topic: string,
-  { connection }: KafkaCall,
-): void {
-  if (!explained.has(connection)) {
-    explained.add(connection);
-    const { clientId } = connection;
+function explainMissing({ runtime }: BrokerServices, topic: string, { caller }: KafkaCall): void {
+  if (!explained.has(caller)) {
+    explained.add(caller);
+    const { clientId } = caller;
     runtime.logger.warn(
       { topic: printable(topic), clientId: printable(clientId ?? "") },
       "a Kafka client expects a topic that does not exist to be created: create it, or start the broker with --set auto.create.topics.enable=true",
@@ -76,8 +72,11 @@ function explainMissing(
   }
 }
 
-export const metadata: KafkaHandler<"metadata"> = {
-  async serve(broker, request, call) {
+export const metadata: KafkaOperation<"metadata"> = {
+  authorize: { topic: "describe" },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
     const { image } = broker.controller;
     const wantsAll = request.topics === null || (call.version === 0 && request.topics.length === 0);
     const { access } = call;

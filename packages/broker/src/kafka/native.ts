@@ -1,24 +1,32 @@
-// Asks a native handler what a Kafka client wants to know. The request passes through the native schema, so what the native
-// protocol refuses (a group id of 300 characters, a negative offset) is refused here as well.
+// Passes a translated Kafka request to a native handler. The Kafka operation has been authorized,
+// audited and throttled already. The native schema validates the request, so both protocols refuse
+// the same values, such as a group id of 300 characters or a negative offset.
 
 import {
   type ApiName,
-  encodeRequest,
+  apis,
   isMillraceError,
   MillraceError,
   type RequestOf,
   type ResponseOf,
+  type Schema,
 } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import type { Call, Handler } from "../handlers/handler.js";
+import type { ConnectionCall, ConnectionOperation } from "../handlers/handler.js";
+
+interface NativeRequest<N extends ApiName> {
+  readonly name: N;
+  readonly handler: ConnectionOperation<N>["handle"];
+  readonly request: RequestOf<N>;
+}
 
 /** @throws MillraceError `INVALID_REQUEST`, and what the handler throws */
 export async function ask<N extends ApiName>(
-  { name, handler, request }: { name: N; handler: Handler<N>; request: RequestOf<N> },
-  { broker, call }: { readonly broker: BrokerServices; readonly call: Call },
+  { name, handler, request }: NativeRequest<N>,
+  { broker, call }: { readonly broker: BrokerServices; readonly call: ConnectionCall },
 ): Promise<ResponseOf<N>> {
   try {
-    encodeRequest(name, 0, request);
+    (apis[name].request as Schema<unknown>).toWire(request);
   } catch (error) {
     throw isMillraceError(error) ? new MillraceError("INVALID_REQUEST", error.reason) : error;
   }

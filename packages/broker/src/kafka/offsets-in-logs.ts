@@ -11,8 +11,10 @@ import type { BrokerServices } from "../broker-services.js";
 import { deleteRecords as deleteNatively } from "../handlers/delete-records.js";
 import { listAll } from "../handlers/list-offsets.js";
 import type { Isolation, Partition } from "../partitions/partition.js";
+import { topicText } from "../requests/audit-texts.js";
+import { namedTopic, topicResource } from "../requests/authorization.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
 
 /** The last stable offset or the high watermark. Kafka's clients read markers, and so reach it. */
@@ -28,8 +30,14 @@ const nativeTimestamps: ReadonlyMap<number, number> = new Map([
   [-6, Number.MAX_SAFE_INTEGER],
 ]);
 
-export const listOffsets: KafkaHandler<"listOffsets"> = {
-  serve: async (broker, { isolationLevel, topics }, call) => ({
+export const listOffsets: KafkaOperation<"listOffsets"> = {
+  authorize: {
+    topic: "describe",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: "none",
+  quota: "time",
+  handle: async (broker, { isolationLevel, topics }, call) => ({
     topics: await translated(broker, topics, {
       ask: (topicId, { partitionIndex, currentLeaderEpoch, timestamp }) => ({
         topicId,
@@ -40,7 +48,7 @@ export const listOffsets: KafkaHandler<"listOffsets"> = {
       request: async (partitions) => {
         await Promise.all(partitions.flatMap((entry) => logReady(broker, entry) ?? []));
         const question = { isolationLevel, partitions, latest };
-        return await call.connection.inTurn(() => listAll(broker, question, call));
+        return await call.caller.inTurn(() => listAll(broker, question, call));
       },
       answer: ({ partition, errorCode: code, timestamp, offset, leaderEpoch }) => ({
         partitionIndex: partition,
@@ -67,8 +75,20 @@ type EpochQuestion = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partit
 type EpochAnswer = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
 
 /** Consumers ask it after a change of leaders: what they read beyond the response was lost (KIP-320). */
-export const offsetForLeaderEpoch: KafkaHandler<"offsetForLeaderEpoch"> = {
-  serve: async (broker, { topics }) => ({
+export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch"> = {
+  authorize: {
+    topic: "describe",
+    entries: [
+      {
+        list: "topics",
+        answers: "topics",
+        resource: (entry: { readonly topic: string }) => topicResource(entry.topic),
+      },
+    ],
+  },
+  audit: "none",
+  quota: "time",
+  handle: async (broker, { topics }) => ({
     topics: await Promise.all(
       topics.map(async ({ topic, partitions }) => {
         const topicId = topicOf(broker, topic)?.topicId;
@@ -120,8 +140,20 @@ async function epochEnd(
   return { partition, errorCode: 0, leaderEpoch: epoch, endOffset };
 }
 
-export const deleteRecords: KafkaHandler<"deleteRecords"> = {
-  serve: async (broker, { topics, timeoutMs }, call) => ({
+export const deleteRecords: KafkaOperation<"deleteRecords"> = {
+  authorize: {
+    topic: "delete",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: ({ topics }) =>
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map(
+        ({ offset, partitionIndex }) =>
+          `${topicText(name)}-${partitionIndex} ${offset < 0 ? "all" : `before ${offset}`}`,
+      ),
+    ),
+  quota: "time",
+  handle: async (broker, { topics, timeoutMs }, call) => ({
     topics: await translated(broker, topics, {
       ask: (topicId, { partitionIndex, offset }) => ({
         topicId,
@@ -129,7 +161,7 @@ export const deleteRecords: KafkaHandler<"deleteRecords"> = {
         beforeOffset: offset,
       }),
       request: async (partitions) =>
-        (await deleteNatively(broker, { partitions, timeoutMs }, call)).body.partitions,
+        (await deleteNatively.handle(broker, { partitions, timeoutMs }, call)).body.partitions,
       answer: ({ partition, errorCode: code, lowWatermark }) => ({
         partitionIndex: partition,
         errorCode: kafkaCode(code),

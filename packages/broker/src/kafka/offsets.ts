@@ -5,13 +5,14 @@ import { errorCode } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
 import {
-  offsetCommit as commitNatively,
+  commitOffsets as commitNatively,
   offsetFetch as fetchNatively,
 } from "../handlers/groups.js";
-import type { Handler } from "../handlers/handler.js";
+import type { ConnectionOperation } from "../handlers/handler.js";
 import { listOffsets } from "../handlers/list-offsets.js";
+import { namedTopic, ofGroup } from "../requests/authorization.js";
 import { kafkaCode, problemOf } from "./errors.js";
-import type { KafkaCall, KafkaHandler, Problem } from "./handler.js";
+import type { KafkaCall, KafkaOperation, Problem } from "./handler.js";
 import { ask } from "./native.js";
 import { identifierProblem } from "./text-limits.js";
 import { topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
@@ -43,7 +44,7 @@ async function definite(
     const request = { isolationLevel: 0, partitions: [wanted] };
     const { body } =
       leader === broker.nodeId
-        ? await listOffsets(broker, request, call)
+        ? await listOffsets.handle(broker, request, call)
         : await broker.nodes.request(leader, "listOffsets", request, { channel: "control" });
     return { ...entry, committedOffset: body.partitions[0]?.offset ?? entry.committedOffset };
   };
@@ -83,7 +84,7 @@ export async function commitOffsets(
   const topics = request.topics.every(isDefinite)
     ? request.topics
     : await Promise.all(request.topics.map((topic) => definite(broker, topic, call)));
-  const handler: Handler<"offsetCommit"> = (_, commit) =>
+  const handler: ConnectionOperation<"offsetCommit">["handle"] = (_, commit) =>
     commitNatively(broker, commit, call, transaction);
   return await translated(broker, topics, {
     ask: (topicId, { partitionIndex: partition, ...committed }) => ({
@@ -125,8 +126,16 @@ export const refusedOffsets = (
   })),
 });
 
-export const offsetCommit: KafkaHandler<"offsetCommit"> = {
-  serve: async (broker, request, call) => ({
+export const offsetCommit: KafkaOperation<"offsetCommit"> = {
+  authorize: {
+    group: "read",
+    topic: "read",
+    whole: ofGroup,
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request, call) => ({
     topics: await commitOffsets(broker, request, { call }),
   }),
   refuse: refusedOffsets,
@@ -168,7 +177,7 @@ async function committed(
   });
   const request = { groupId, partitions: wanted ?? null, withProgress: requireStable };
   const { partitions } = await ask(
-    { name: "offsetFetch", handler: fetchNatively, request },
+    { name: "offsetFetch", handler: fetchNatively.handle, request },
     { broker, call },
   );
   const found = new Map<string, Map<number, ReturnType<typeof nothing>>>();
@@ -204,15 +213,18 @@ async function committed(
 
 const LISTS_GROUPS_FROM = 8;
 
-export const offsetFetch: KafkaHandler<"offsetFetch"> = {
-  async serve(broker, request, call) {
+export const offsetFetch: KafkaOperation<"offsetFetch"> = {
+  authorize: { group: "describe", topic: "describe" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
     if (call.version < LISTS_GROUPS_FROM) {
       const { groupId: _, ...answer } = await committed(broker, request, call);
       return answer;
     }
     const { requireStable } = request;
     const groups: Group[] = [];
-    const steps = call.connection.steps();
+    const steps = call.caller.steps();
     for (const group of request.groups) {
       await steps.next();
       try {

@@ -4,8 +4,9 @@ import { errorCode } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { ListedTransaction } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
+import { namedTopic, onCluster } from "../requests/authorization.js";
 import { problemOf } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 import { compileRegex } from "./regular-expressions.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
@@ -30,8 +31,11 @@ const knownStates = [
 ];
 
 /** Lists the transactional ids that this broker coordinates. */
-export const listTransactions: KafkaHandler<"listTransactions"> = {
-  async serve(broker, request, { connection }) {
+export const listTransactions: KafkaOperation<"listTransactions"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, { caller }) {
     const { durationFilter, producerIdFilters, stateFilters, transactionalIdPattern } = request;
     const matches = transactionalIdPattern
       ? await compileRegex(transactionalIdPattern)
@@ -39,7 +43,7 @@ export const listTransactions: KafkaHandler<"listTransactions"> = {
     const producerIds = new Set(producerIdFilters);
     const wantedStates = new Set(stateFilters);
     const openedBefore = broker.runtime.clock.nowMs() - durationFilter;
-    const steps = connection.steps();
+    const steps = caller.steps();
     const found = [];
     for (const coordinator of broker.groups.allTransactions()) {
       for (const each of await coordinator.submit<"list">({ kind: "list", allIds: true })) {
@@ -97,8 +101,11 @@ async function describe(broker: BrokerServices, transactionalId: string) {
   };
 }
 
-export const describeTransactions: KafkaHandler<"describeTransactions"> = {
-  serve: async (broker, { transactionalIds }) => ({
+export const describeTransactions: KafkaOperation<"describeTransactions"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle: async (broker, { transactionalIds }) => ({
     transactionStates: await Promise.all(
       transactionalIds.map((id) =>
         describe(broker, id).catch((error: unknown) => nothing(id, problemOf(error).errorCode)),
@@ -110,8 +117,14 @@ export const describeTransactions: KafkaHandler<"describeTransactions"> = {
   }),
 };
 
-export const describeProducers: KafkaHandler<"describeProducers"> = {
-  serve: (broker, { topics }) => ({
+export const describeProducers: KafkaOperation<"describeProducers"> = {
+  authorize: {
+    topic: "read",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: "none",
+  quota: "time",
+  handle: (broker, { topics }) => ({
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => {

@@ -11,11 +11,12 @@ import {
 } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import type { Answer } from "../handlers/handler.js";
-import { produce as produceNatively } from "../handlers/produce.js";
+import { appendBatches } from "../handlers/produce.js";
+import { topicResource } from "../requests/authorization.js";
 import { brokerAddresses } from "./addresses.js";
 import { readsLeaderHints } from "./client-faults.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { logReady, topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
 type Produced = Pick<
@@ -105,7 +106,7 @@ function append(
     const produced = answer.body.partitions[0] ?? refused(errorCode("UNKNOWN_SERVER_ERROR"));
     return produced.errorCode === 0 ? produced : asKafkaRefuses(broker, produced, { target, call });
   };
-  const answer = produceNatively(broker, body, {
+  const answer = appendBatches(broker, body, {
     ...call,
     records,
     logReady: () => logReady(broker, target),
@@ -133,8 +134,22 @@ function answerOf(topic: Topic, produced: Produced, leaders: Set<number> | undef
   };
 }
 
-export const produce: KafkaHandler<"produce"> = {
-  async serve(broker, request, call) {
+export const produce: KafkaOperation<"produce"> = {
+  authorize: {
+    topic: "write",
+    // The handler checks the topics that are named by id.
+    entries: [
+      {
+        list: "topicData",
+        answers: "responses",
+        resource: ({ name }: { readonly name: string }) =>
+          name === "" ? undefined : topicResource(name),
+      },
+    ],
+  },
+  audit: "none",
+  quota: "produce",
+  async handle(broker, request, call) {
     if (![0, 1, -1].includes(request.acks)) {
       throw new MillraceError("INVALID_REQUIRED_ACKS");
     }

@@ -2,16 +2,27 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { initProducerId as initNatively } from "../handlers/init-producer-id.js";
-import type { KafkaHandler } from "./handler.js";
+import { clusterResource, transactionResource } from "../requests/authorization.js";
+import type { KafkaOperation } from "./handler.js";
 import { takeOver } from "./transactions.js";
 
-export const initProducerId: KafkaHandler<"initProducerId"> = {
-  async serve(broker, request, call) {
+export const initProducerId: KafkaOperation<"initProducerId"> = {
+  authorize: {
+    cluster: "idempotentWrite",
+    transactionalId: "write",
+    whole: ({ transactionalId: id }) => [
+      clusterResource,
+      ...(id === null ? [] : [transactionResource(id)]),
+    ],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
     const { producerEpoch, producerId, transactionalId } = request;
     if (transactionalId === null) {
       const own = { transactionTimeoutMs: 0, groupId: null };
       const plain = { transactionalId, producerId, producerEpoch, ...own };
-      const { body } = await initNatively(broker, plain, call);
+      const { body } = await initNatively.handle(broker, plain, call);
       return { errorCode: 0, ...body };
     }
     if (transactionalId === "") {

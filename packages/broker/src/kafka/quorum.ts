@@ -6,8 +6,9 @@ import { NO_UUID } from "@millrace/kafka-protocol";
 import type { ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { describeQuorum as describeNatively } from "../handlers/quorum.js";
+import { onCluster } from "../requests/authorization.js";
 import { registeredBrokers } from "./cluster.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { UNKNOWN_TOPIC } from "./topics.js";
 
 /** Returns the controller's view; this broker's own if the controller cannot be reached. */
@@ -15,7 +16,7 @@ async function quorumOf(
   broker: BrokerServices,
   call: KafkaCall,
 ): Promise<ResponseOf<"describeQuorum">> {
-  const { body: own } = await describeNatively(broker, {}, call);
+  const { body: own } = await describeNatively.handle(broker, {}, call);
   if (own.controllerId < 0 || own.controllerId === broker.nodeId) {
     return own;
   }
@@ -36,8 +37,11 @@ const unknown = {
   observers: [],
 };
 
-export const describeQuorum: KafkaHandler<"describeQuorum"> = {
-  async serve(broker, { topics }, call) {
+export const describeQuorum: KafkaOperation<"describeQuorum"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, { topics }, call) {
     const { controllerId, endOffset, term, voters } = await quorumOf(broker, call);
     const { image, storedOffset } = broker.controller;
     const nowMs = broker.runtime.clock.nowMs();

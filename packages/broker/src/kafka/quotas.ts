@@ -5,8 +5,10 @@ import { EACH, type QuotaEntity } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, type QuotaKey, quotaKeys } from "@millrace/protocol";
 import { describeClientQuotas as describeNatively } from "../handlers/quotas.js";
+import { quotaText } from "../requests/audit-texts.js";
+import { onCluster } from "../requests/authorization.js";
 import { problemOf } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 import { ask } from "./native.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "./text-limits.js";
 
@@ -79,10 +81,13 @@ function matches(
   return areMet && (!strict || entity.length === components.length);
 }
 
-export const describeClientQuotas: KafkaHandler<"describeClientQuotas"> = {
-  async serve(broker, filter, call) {
+export const describeClientQuotas: KafkaOperation<"describeClientQuotas"> = {
+  authorize: onCluster("describeConfigs"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, filter, call) {
     const { quotas } = await ask(
-      { name: "describeClientQuotas", handler: describeNatively, request: {} },
+      { name: "describeClientQuotas", handler: describeNatively.handle, request: {} },
       { broker, call },
     );
     const all = quotas.map((quota) => ({ entity: kafkaEntity(quota), values: quota.limits }));
@@ -92,8 +97,23 @@ export const describeClientQuotas: KafkaHandler<"describeClientQuotas"> = {
   refuse: (_, problem) => ({ ...problem, entries: null }),
 };
 
-export const alterClientQuotas: KafkaHandler<"alterClientQuotas"> = {
-  async serve({ controller }, { entries, validateOnly }) {
+export const alterClientQuotas: KafkaOperation<"alterClientQuotas"> = {
+  authorize: onCluster("alterConfigs"),
+  audit: ({ entries, validateOnly }) =>
+    validateOnly
+      ? []
+      : entries.map(({ entity, ops }) => {
+          const nameOf = (type: string): string | null => {
+            const part = entity.find(({ entityType }) => entityType === type);
+            return part === undefined ? null : (part.entityName ?? EACH);
+          };
+          return quotaText(
+            { user: nameOf("user"), clientId: nameOf("client-id") },
+            ops.map(({ key, remove, value }) => ({ key, value: remove ? null : value })),
+          );
+        }),
+  quota: "time",
+  async handle({ controller }, { entries, validateOnly }) {
     const alter = async ({ entity, ops }: (typeof entries)[number]) => {
       try {
         const quota = { ...entityOf(entity), changes: ops.map(changeOf) };

@@ -7,8 +7,10 @@ import {
   alterPartitionReassignments as alterNatively,
   electLeaders as electNatively,
 } from "../handlers/replicas.js";
+import { topicText } from "../requests/audit-texts.js";
+import { onCluster } from "../requests/authorization.js";
 import { kafkaCode } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 import { ask } from "./native.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
@@ -31,14 +33,20 @@ function byTopic<Entry extends { readonly name: string }, Result>(
 
 type Elected = NativeResponseOf<"electLeaders">["partitions"][number];
 
-export const electLeaders: KafkaHandler<"electLeaders"> = {
-  async serve(broker, { electionType, timeoutMs, topicPartitions }, call) {
+export const electLeaders: KafkaOperation<"electLeaders"> = {
+  authorize: onCluster("alter"),
+  audit: ({ electionType, topicPartitions }) => [
+    electionType === 0 ? "preferred" : "unclean",
+    ...(topicPartitions ?? []).map(({ topic }) => topicText(topic)),
+  ],
+  quota: "time",
+  async handle(broker, { electionType, timeoutMs, topicPartitions }, call) {
     const request = {
       electionType: electionType === UNCLEAN ? "unclean" : "preferred",
       topics: topicPartitions?.map(({ partitions, topic: name }) => ({ name, partitions })) ?? null,
       timeoutMs,
     } as const;
-    const by = { name: "electLeaders", handler: electNatively, request } as const;
+    const by = { name: "electLeaders", handler: electNatively.handle, request } as const;
     const { partitions } = await ask(by, { broker, call });
     const result = (elected: Elected) => ({
       partitionId: elected.partition,
@@ -78,8 +86,11 @@ const changesReplicationFactor = (
   replicas !== null &&
   replicas.length !== partition.replicas.length - partition.removingReplicas.length;
 
-export const alterPartitionReassignments: KafkaHandler<"alterPartitionReassignments"> = {
-  async serve(broker, { allowReplicationFactorChange, timeoutMs, topics }, call) {
+export const alterPartitionReassignments: KafkaOperation<"alterPartitionReassignments"> = {
+  authorize: onCluster("alter"),
+  audit: ({ topics }) => topics.map(({ name }) => topicText(name)),
+  quota: "time",
+  async handle(broker, { allowReplicationFactorChange, timeoutMs, topics }, call) {
     const isRefused = (name: string, { partitionIndex, replicas }: Reassignment): boolean =>
       !allowReplicationFactorChange &&
       changesReplicationFactor(topicOf(broker, name)?.partitions[partitionIndex], replicas);
@@ -103,7 +114,11 @@ export const alterPartitionReassignments: KafkaHandler<"alterPartitionReassignme
       })),
       timeoutMs,
     };
-    const by = { name: "alterPartitionReassignments", handler: alterNatively, request } as const;
+    const by = {
+      name: "alterPartitionReassignments",
+      handler: alterNatively.handle,
+      request,
+    } as const;
     const { partitions: altered } = await ask(by, { broker, call });
     const results = new Map(altered.map((one) => [`${one.name} ${one.partition}`, one]));
     return {
@@ -130,8 +145,11 @@ export const alterPartitionReassignments: KafkaHandler<"alterPartitionReassignme
   refuse: (_, problem) => ({ ...problem, responses: [] }),
 };
 
-export const listPartitionReassignments: KafkaHandler<"listPartitionReassignments"> = {
-  serve(broker, { topics }) {
+export const listPartitionReassignments: KafkaOperation<"listPartitionReassignments"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle(broker, { topics }) {
     const { topicsByName } = broker.controller.image;
     const wanted = topics?.flatMap(({ name, partitionIndexes }) => {
       const partitions = topicsByName.get(name)?.partitions ?? [];

@@ -5,7 +5,7 @@ import { errorCode, MillraceError } from "@millrace/protocol";
 import type { Credentials } from "../handlers/handler.js";
 import { type LoginStep, lifetimeOf } from "../security/login.js";
 import { problemOf } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 
 /** After version 0 of the handshake the mechanism's messages follow without a header. */
 const WRAPS_TOKENS_FROM = 1;
@@ -24,15 +24,18 @@ export async function loginStep(credentials: Credentials, token: Uint8Array): Pr
   return step;
 }
 
-export const saslHandshake: KafkaHandler<"saslHandshake"> = {
-  serve(broker, { mechanism }, call) {
-    const mechanisms = broker.logins.mechanismsFor(call.connection);
+export const saslHandshake: KafkaOperation<"saslHandshake"> = {
+  authorize: { callers: "anyone" },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, { mechanism }, call) {
+    const mechanisms = broker.logins.mechanismsFor(call.caller);
     if (!mechanisms.includes(mechanism)) {
       const offered = mechanisms.join(" or ");
       call.logRefusal(`this connection cannot log in by ${mechanism}: give the client ${offered}`);
       return { errorCode: errorCode("UNSUPPORTED_SASL_MECHANISM"), mechanisms };
     }
-    call.connection.credentials.login = broker.logins.begin(call.connection, [mechanism]);
+    call.caller.credentials.login = broker.logins.begin(call.caller, [mechanism]);
     if (call.version < WRAPS_TOKENS_FROM) {
       call.expectBareTokens();
     }
@@ -41,10 +44,13 @@ export const saslHandshake: KafkaHandler<"saslHandshake"> = {
   refuse: (_, problem) => ({ errorCode: problem.errorCode, mechanisms: [] }),
 };
 
-export const saslAuthenticate: KafkaHandler<"saslAuthenticate"> = {
-  async serve(broker, { authBytes }, call) {
+export const saslAuthenticate: KafkaOperation<"saslAuthenticate"> = {
+  authorize: { callers: "anyone" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { authBytes }, call) {
     try {
-      const step = await loginStep(call.connection.credentials, authBytes);
+      const step = await loginStep(call.caller.credentials, authBytes);
       const answer = { errorCode: 0, errorMessage: null, authBytes: step.authBytes };
       if (step.user === undefined) {
         return answer;

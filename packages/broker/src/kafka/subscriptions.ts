@@ -29,14 +29,14 @@ const matchers = new WeakMap<CallConnection, Matcher>();
 async function matchingTopics(
   broker: BrokerServices,
   source: string,
-  { access, connection }: KafkaCall,
+  { access, caller }: KafkaCall,
 ): Promise<string[]> {
-  let matcher = matchers.get(connection);
+  let matcher = matchers.get(caller);
   if (matcher?.source !== source) {
     matcher = { source, test: await compileRegex(source), known: new Map() };
-    matchers.set(connection, matcher);
+    matchers.set(caller, matcher);
   }
-  const steps = connection.steps();
+  const steps = caller.steps();
   const results = new Map<string, boolean>();
   for (const { isInternal, name } of [...broker.controller.image.topicsByName.values()]) {
     const known = matcher.known.get(name);

@@ -7,9 +7,11 @@ import { randomUuid } from "@millrace/runtime";
 import { createPartitions as createPartitionsNatively } from "../handlers/create-partitions.js";
 import { createTopics as createTopicsNatively } from "../handlers/create-topics.js";
 import { deleteTopics as deleteTopicsNatively } from "../handlers/delete-topics.js";
+import { settingsText, topicIdText, topicText } from "../requests/audit-texts.js";
+import { namedTopic, topicResource } from "../requests/authorization.js";
 import { topicConfigEntries } from "./config-entries.js";
 import { kafkaCode, problemOf } from "./errors.js";
-import type { KafkaHandler, Problem } from "./handler.js";
+import type { KafkaOperation, Problem } from "./handler.js";
 import { ask } from "./native.js";
 
 type Wished = RequestOf<"createTopics">["topics"][number];
@@ -56,12 +58,26 @@ function byName(topics: readonly Wished[]): Map<string, NativeTopic | Problem> {
   return found;
 }
 
-export const createTopics: KafkaHandler<"createTopics"> = {
-  async serve(broker, { topics, timeoutMs, validateOnly }, call) {
+export const createTopics: KafkaOperation<"createTopics"> = {
+  authorize: {
+    topic: "create",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly
+      ? []
+      : topics.map(({ configs, name }) =>
+          settingsText(
+            topicText(name),
+            configs.map(({ name: key, value }) => ({ key, value })),
+          ),
+        ),
+  quota: "time",
+  async handle(broker, { topics, timeoutMs, validateOnly }, call) {
     const wishes = byName(topics);
     const valid = [...wishes.values()].filter((wish) => "name" in wish);
     const request = { topics: valid, validateOnly, timeoutMs };
-    const by = { name: "createTopics", handler: createTopicsNatively, request } as const;
+    const by = { name: "createTopics", handler: createTopicsNatively.handle, request } as const;
     const created = valid.length === 0 ? [] : (await ask(by, { broker, call })).topics;
     const results = new Map(created.map((topic) => [topic.name, topic]));
     return {
@@ -91,15 +107,34 @@ export const createTopics: KafkaHandler<"createTopics"> = {
   }),
 };
 
-export const deleteTopics: KafkaHandler<"deleteTopics"> = {
-  async serve(broker, { topicNames, topics, timeoutMs }, call) {
+export const deleteTopics: KafkaOperation<"deleteTopics"> = {
+  authorize: {
+    topic: "delete",
+    entries: [
+      { list: "topicNames", answers: "responses", resource: topicResource },
+      {
+        list: "topics",
+        answers: "responses",
+        resource: (entry: { readonly name: string | null; readonly topicId: string }) =>
+          entry.name === null ? { topicId: entry.topicId } : topicResource(entry.name),
+      },
+    ],
+  },
+  audit: ({ topicNames, topics }, image) => [
+    ...topicNames.map(topicText),
+    ...topics.map(({ name, topicId }) =>
+      name === null ? topicIdText(image, topicId) : topicText(name),
+    ),
+  ],
+  quota: "time",
+  async handle(broker, { topicNames, topics, timeoutMs }, call) {
     const names = topics.flatMap(({ name }) => name ?? []);
     const topicIds = topics.flatMap(({ name, topicId }): TopicId[] =>
       name === null ? [topicId] : [],
     );
     const request = { topics: [...topicNames, ...names], topicIds, timeoutMs };
     const { topics: deleted } = await ask(
-      { name: "deleteTopics", handler: deleteTopicsNatively, request },
+      { name: "deleteTopics", handler: deleteTopicsNatively.handle, request },
       { broker, call },
     );
     // In the order asked. The next one is the last.
@@ -125,8 +160,15 @@ export const deleteTopics: KafkaHandler<"deleteTopics"> = {
   }),
 };
 
-export const createPartitions: KafkaHandler<"createPartitions"> = {
-  async serve(broker, { topics, timeoutMs, validateOnly }, call) {
+export const createPartitions: KafkaOperation<"createPartitions"> = {
+  authorize: {
+    topic: "alter",
+    entries: [{ list: "topics", answers: "results", resource: namedTopic }],
+  },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly ? [] : topics.map(({ count, name }) => `${topicText(name)} to ${count}`),
+  quota: "time",
+  async handle(broker, { topics, timeoutMs, validateOnly }, call) {
     const request = {
       topics: topics.map(({ assignments, count, name }) => ({
         name,
@@ -137,7 +179,7 @@ export const createPartitions: KafkaHandler<"createPartitions"> = {
       timeoutMs,
     };
     const { topics: extended } = await ask(
-      { name: "createPartitions", handler: createPartitionsNatively, request },
+      { name: "createPartitions", handler: createPartitionsNatively.handle, request },
       { broker, call },
     );
     return {

@@ -11,8 +11,14 @@ import {
 } from "@millrace/protocol";
 import { EPOCH_MAX, type TopicPartitions, type TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
+import {
+  clusterResource,
+  groupResource,
+  namedTopic,
+  transactionResource,
+} from "../requests/authorization.js";
 import { problemOf } from "./errors.js";
-import type { KafkaCall, KafkaHandler } from "./handler.js";
+import type { KafkaCall, KafkaOperation } from "./handler.js";
 import { commitOffsets, refusedOffsets } from "./offsets.js";
 import { topicOf, UNKNOWN_TOPIC } from "./topics.js";
 
@@ -70,7 +76,7 @@ export async function takeOver(
     newId,
     ...request,
     owner: call.access.principal,
-    clientId: call.connection.clientId,
+    clientId: call.caller.clientId,
   });
 }
 
@@ -159,8 +165,22 @@ const announce = (
 const ADD_PARTITIONS = { fenced: 2, abortable: 5 };
 const LISTS_TRANSACTIONS_FROM = 4;
 
-export const addPartitionsToTxn: KafkaHandler<"addPartitionsToTxn"> = {
-  async serve(broker, request, call) {
+export const addPartitionsToTxn: KafkaOperation<"addPartitionsToTxn"> = {
+  // The handler checks each topic.
+  authorize: {
+    cluster: "idempotentWrite",
+    transactionalId: "write",
+    topic: "write",
+    whole: ({ transactions, v3AndBelowTransactionalId: id }) => [
+      clusterResource,
+      ...(id === ""
+        ? transactions.map((each) => transactionResource(each.transactionalId))
+        : [transactionResource(id)]),
+    ],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
     if (call.version < LISTS_TRANSACTIONS_FROM) {
       const { v3AndBelowProducerEpoch: epoch, v3AndBelowProducerId: producerId } = request;
       const name = nameOf(producerId, epoch);
@@ -205,8 +225,20 @@ async function offsetsOf(
   return [{ topicId: topic?.topicId ?? "", partitions: [broker.groups.partitionOf(groupId)] }];
 }
 
-export const addOffsetsToTxn: KafkaHandler<"addOffsetsToTxn"> = {
-  async serve(broker, { groupId, producerEpoch, producerId, transactionalId }, call) {
+export const addOffsetsToTxn: KafkaOperation<"addOffsetsToTxn"> = {
+  authorize: {
+    cluster: "idempotentWrite",
+    transactionalId: "write",
+    group: "read",
+    whole: ({ groupId, transactionalId: id }) => [
+      clusterResource,
+      transactionResource(id),
+      groupResource(groupId),
+    ],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { groupId, producerEpoch, producerId, transactionalId }, call) {
     const name = nameOf(producerId, producerEpoch);
     const partitions = await offsetsOf(broker, groupId);
     await coordinated(call, { fenced: 2, abortable: 4 }, () =>
@@ -217,8 +249,17 @@ export const addOffsetsToTxn: KafkaHandler<"addOffsetsToTxn"> = {
   refuse: (_, problem) => ({ errorCode: problem.errorCode }),
 };
 
-export const txnOffsetCommit: KafkaHandler<"txnOffsetCommit"> = {
-  async serve(broker, request, call) {
+export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit"> = {
+  authorize: {
+    transactionalId: "write",
+    group: "read",
+    topic: "read",
+    whole: ({ groupId, transactionalId: id }) => [transactionResource(id), groupResource(groupId)],
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
     const { groupId, producerEpoch, producerId } = request;
     if (request.topics.length === 0) {
       // The client may commit for none of those that it named.
@@ -237,8 +278,15 @@ export const txnOffsetCommit: KafkaHandler<"txnOffsetCommit"> = {
 
 const GIVES_EPOCHS_FROM = 5;
 
-export const endTxn: KafkaHandler<"endTxn"> = {
-  async serve(broker, { committed: isCommit, transactionalId, ...request }, call) {
+export const endTxn: KafkaOperation<"endTxn"> = {
+  authorize: {
+    cluster: "idempotentWrite",
+    transactionalId: "write",
+    whole: ({ transactionalId: id }) => [clusterResource, transactionResource(id)],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { committed: isCommit, transactionalId, ...request }, call) {
     const name = nameOf(request.producerId, request.producerEpoch);
     const owner = call.access.principal;
     return await coordinated(call, { fenced: 2, abortable: 4 }, async () => {

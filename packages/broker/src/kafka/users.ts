@@ -12,11 +12,12 @@ import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { assertNoToken } from "../handlers/authenticate.js";
+import { onCluster } from "../requests/authorization.js";
 import type { Verifier } from "../security/scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM, scramHash } from "../security/scram-hashes.js";
 import { credentialFor, storedCredentials } from "../security/user-credentials.js";
 import { KafkaRefusal, problemOf } from "./errors.js";
-import type { KafkaHandler } from "./handler.js";
+import type { KafkaOperation } from "./handler.js";
 
 /** By Kafka's number. */
 const mechanisms: ReadonlyMap<number, string> = new Map([
@@ -42,8 +43,11 @@ function credentialsOf(image: MetadataImage, user: string): Map<string, Verifier
   );
 }
 
-export const describeUserScramCredentials: KafkaHandler<"describeUserScramCredentials"> = {
-  serve({ controller: { image } }, { users }) {
+export const describeUserScramCredentials: KafkaOperation<"describeUserScramCredentials"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle({ controller: { image } }, { users }) {
     const wanted = users?.length ? users.map(({ name }) => name) : userNames(image);
     const results = [...new Set(wanted)].map((user) => {
       const credentials = credentialsOf(image, user);
@@ -162,11 +166,17 @@ function byUser({ deletions, upsertions }: Request): Map<string, Alteration[]> {
   return users;
 }
 
-export const alterUserScramCredentials: KafkaHandler<"alterUserScramCredentials"> = {
-  async serve(broker, request, { connection }) {
-    assertNoToken(connection);
+export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredentials"> = {
+  authorize: onCluster("alter"),
+  audit: ({ deletions, upsertions }) => [
+    ...deletions.map(({ name }) => `deleteCredential user:${name}`),
+    ...upsertions.map(({ name }) => `setPassword user:${name}`),
+  ],
+  quota: "time",
+  async handle(broker, request, { caller }) {
+    assertNoToken(caller);
     const results = [];
-    const steps = connection.steps();
+    const steps = caller.steps();
     for (const [user, alterations] of byUser(request)) {
       try {
         await alter(broker, user, alterations);

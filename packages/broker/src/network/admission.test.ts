@@ -1,9 +1,14 @@
 import { apis } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import { type Caller, mayCall, refusalOf } from "./admission.js";
+import { type ConnectionState, mayCall, refusalOf } from "./admission.js";
 
-const client: Caller = { hasSaidHello: true, standing: "client", isStopping: false, fits: true };
-const call = (apiKey: number, caller: Partial<Caller> = {}, apiVersion = 0) =>
+const client: ConnectionState = {
+  hasSaidHello: true,
+  standing: "client",
+  isStopping: false,
+  fits: true,
+};
+const call = (apiKey: number, caller: Partial<ConnectionState> = {}, apiVersion = 0) =>
   refusalOf({ apiKey, apiVersion }, { ...client, ...caller })?.error;
 
 describe("who may call an API", () => {

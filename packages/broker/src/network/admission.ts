@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import { wireErrorOf } from "../wire-error.js";
 
-export interface Caller {
+export interface ConnectionState {
   readonly hasSaidHello: boolean;
   /** The standing "stranger" means that the connection must still authenticate. */
   readonly standing: "stranger" | "client" | "node";
@@ -34,7 +34,7 @@ export interface Refusal {
 /** Why the request is not served; undefined: it is. */
 export function refusalOf(
   { apiKey, apiVersion }: Pick<RequestFrame, "apiKey" | "apiVersion">,
-  caller: Caller,
+  caller: ConnectionState,
 ): Refusal | undefined {
   if (caller.refusal !== undefined) {
     return { ...wireErrorOf(caller.refusal), isFatal: true };
@@ -79,7 +79,7 @@ export function refusalOf(
 
 /** Nodes may call what clients may. */
 export function mayCall(
-  standing: Caller["standing"],
+  standing: ConnectionState["standing"],
   { caller }: Pick<ApiDefinition<unknown, unknown>, "caller">,
 ): boolean {
   return (

@@ -24,8 +24,9 @@ import {
   type Timer,
 } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { Call, CallConnection, Steps } from "../handlers/handler.js";
+import type { CallConnection, ConnectionCall } from "../handlers/handler.js";
 import { Sender } from "../partitions/sender.js";
+import type { Steps } from "../requests/caller.js";
 import { wireErrorOf } from "../wire-error.js";
 import { refusalOf } from "./admission.js";
 import { type ByteBudget, type ConnectionBudgets, noRoom } from "./byte-budget.js";
@@ -317,8 +318,8 @@ export class ClientConnection implements ConnectionEvents, CallConnection, Worke
     const api = apiName(frame.apiKey) as ApiName;
     const { correlationId, body, records } = frame;
     let held: Promise<unknown> | undefined;
-    const call: Omit<Call, "access"> = {
-      connection: this,
+    const call: Omit<ConnectionCall, "access"> = {
+      caller: this,
       startedAtMs: received.atMs,
       records,
       releaseRecords: received.letGo,

@@ -1,4 +1,4 @@
-// From an API's name to its handler: the one table. An API that is in the protocol but not here does not compile.
+// The native protocol's adapter: decodes a request, executes its operation, encodes the response.
 
 import {
   type ApiName,
@@ -12,120 +12,17 @@ import {
 } from "@millrace/protocol";
 import { type Logger, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import { alterAcls, checkAccess, describeAcls } from "../handlers/acls.js";
-import { alterConfigs } from "../handlers/alter-configs.js";
-import { authenticate } from "../handlers/authenticate.js";
-import { createPartitions } from "../handlers/create-partitions.js";
-import { createTopics } from "../handlers/create-topics.js";
-import { deleteRecords } from "../handlers/delete-records.js";
-import { deleteTopics } from "../handlers/delete-topics.js";
-import { describeCluster } from "../handlers/describe-cluster.js";
-import { describeConfigs } from "../handlers/describe-configs.js";
-import { describeStats } from "../handlers/describe-stats.js";
-import { describeTopics } from "../handlers/describe-topics.js";
-import { fetch } from "../handlers/fetch.js";
-import { replicaProgress } from "../handlers/followers.js";
-import {
-  consumerGroupDescribe,
-  consumerGroupHeartbeat,
-  deleteGroups,
-  findCoordinator,
-  leaveGroup,
-  listGroups,
-  offsetCommit,
-  offsetFetch,
-} from "../handlers/groups.js";
-import type { Answer, Call, Handler } from "../handlers/handler.js";
-import { hello } from "../handlers/hello.js";
-import { initProducerId } from "../handlers/init-producer-id.js";
-import { listOffsets } from "../handlers/list-offsets.js";
-import { metadata } from "../handlers/metadata.js";
-import { brokerHeartbeat, envelope, fetchSnapshot, raft } from "../handlers/nodes.js";
-import { produce } from "../handlers/produce.js";
-import { alterVoters, describeQuorum, upgradeCluster } from "../handlers/quorum.js";
-import { alterClientQuotas, describeClientQuotas } from "../handlers/quotas.js";
-import {
-  alterPartitionReassignments,
-  drainBroker,
-  electLeaders,
-  unregisterBroker,
-} from "../handlers/replicas.js";
-import { reportStalls } from "../handlers/stalls.js";
-import { createToken, describeTokens, revokeToken } from "../handlers/tokens.js";
-import {
-  abortTransaction,
-  coordinateTxn,
-  endTxn,
-  listTransactions,
-  writeTxnMarkers,
-} from "../handlers/transactions.js";
-import { alterUsers, describeUsers } from "../handlers/users.js";
-import { audited, type ChangesOf } from "../operations/audited-requests.js";
-import { type Right, rights } from "../security/rights.js";
+import type { Answer, ConnectionCall, ConnectionOperation } from "../handlers/handler.js";
+import { nativeOperations } from "../handlers/native-operations.js";
+import { execute } from "../requests/execute.js";
 import { wireErrorOf } from "../wire-error.js";
-import { throttled } from "./throttled.js";
 
-const handlers: { readonly [N in ApiName]: Handler<N> } = {
-  produce,
-  fetch,
-  listOffsets,
-  metadata,
-  hello,
-  authenticate,
-  createTopics,
-  deleteTopics,
-  deleteRecords,
-  initProducerId,
-  endTxn,
-  listTransactions,
-  abortTransaction,
-  coordinateTxn,
-  writeTxnMarkers,
-  describeConfigs,
-  createPartitions,
-  alterConfigs,
-  electLeaders,
-  alterPartitionReassignments,
-  drainBroker,
-  unregisterBroker,
-  describeCluster,
-  describeQuorum,
-  alterVoters,
-  upgradeCluster,
-  describeTopics,
-  describeStats,
-  describeClientQuotas,
-  alterClientQuotas,
-  describeUsers,
-  alterUsers,
-  createToken,
-  revokeToken,
-  describeTokens,
-  describeAcls,
-  alterAcls,
-  checkAccess,
-  findCoordinator,
-  consumerGroupHeartbeat,
-  leaveGroup,
-  offsetCommit,
-  offsetFetch,
-  listGroups,
-  consumerGroupDescribe,
-  deleteGroups,
-  replicaProgress,
-  reportStalls,
-  envelope,
-  brokerHeartbeat,
-  fetchSnapshot,
-  raft,
-};
-
-export interface Dispatched {
-  readonly api: ApiName;
+export interface Dispatched<N extends ApiName = ApiName> {
+  readonly api: N;
   readonly correlationId: number;
   /** Not yet read by the API's schema. */
   readonly body: CborItem;
-  readonly call: Omit<Call, "access">;
+  readonly call: Omit<ConnectionCall, "access">;
 }
 
 /** A frame to send. */
@@ -137,53 +34,23 @@ export interface Reply {
   readonly isBounded: boolean;
 }
 
+/** Returns the bytes of a reply of either protocol. */
+export const sizeOf = ({
+  chunks,
+}: {
+  readonly chunks: readonly Uint8Array[] | undefined;
+}): number => chunks?.reduce((sum, { length }) => sum + length, 0) ?? 0;
+
 /**
- * Runs the handler up to its first wait, synchronously, and returns the response's frame when it is there.
+ * Runs the handler synchronously up to its first wait, and returns the response's frame.
  * @throws MillraceError (also as a rejection) the error to answer with
  */
-export function dispatch(
+export function dispatch<N extends ApiName>(
   broker: BrokerServices,
-  { api, body, call, correlationId }: Dispatched,
+  { api, body, call, correlationId }: Dispatched<N>,
 ): Reply | Promise<Reply> {
-  const request = body.as(apis[api].request, "body");
-  const answer = (): Reply | Promise<Reply> => run(api, broker, { request, call, correlationId });
-  const allowance = broker.quotas.of(call.connection);
-  return allowance === undefined
-    ? answer()
-    : throttled(broker, {
-        api,
-        allowance,
-        call,
-        isInOrder: false,
-        bytes: call.records.length,
-        isWritten: !("acks" in request) || request.acks !== 0,
-        run: answer,
-      });
-}
-
-function run<N extends ApiName>(
-  api: N,
-  broker: BrokerServices,
-  {
-    request,
-    call: begun,
-    correlationId,
-  }: {
-    readonly request: RequestOf<N>;
-    readonly call: Omit<Call, "access">;
-    readonly correlationId: number;
-  },
-): Reply | Promise<Reply> {
-  const handler: Handler<N> = handlers[api];
-  const right: Right<typeof request> = rights[api];
-  const access = broker.callers.access(begun.connection, right);
-  const call: Call = Object.assign(begun, { access });
-  const work = (): Answer<N> | Promise<Answer<N>> => {
-    if (right.whole !== undefined) {
-      access.demand(right.whole(request));
-    }
-    return handler(broker, request, call);
-  };
+  const operation: ConnectionOperation<N> = nativeOperations[api];
+  const request = body.as(apis[api].request, "body") as RequestOf<N>;
   const encode = ({ body, items, records, release }: Answer<N>): Reply => {
     broker.figures.answered(api, broker.runtime.clock.monotonicMs() - call.startedAtMs);
     return {
@@ -195,17 +62,8 @@ function run<N extends ApiName>(
       isBounded: records !== undefined,
     };
   };
-  const changes = audited[api] as ChangesOf<typeof request> | undefined;
-  const answer =
-    changes === undefined
-      ? work()
-      : broker.audit.watch(work, {
-          name: api,
-          asking: call.connection,
-          changes: () => changes(request, broker.controller.image),
-          bodyOf: ({ body }) => body,
-        });
-  return answer instanceof Promise ? answer.then(encode) : encode(answer);
+  const isAnsweredEarly = api === "produce" && (request as RequestOf<"produce">).acks === 0;
+  return execute(broker, operation, { name: api, request, call, encode, sizeOf, isAnsweredEarly });
 }
 
 /** The response to a request that failed. The log has it, too. */

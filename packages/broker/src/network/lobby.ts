@@ -149,7 +149,7 @@ export class Lobby {
     const call: NodeCall = {
       records: frame.records,
       letGo: () => undefined,
-      connection: {
+      caller: {
         whenClosed: (callback) => {
           visitor.closeCallbacks.add(callback);
           return () => visitor.closeCallbacks.delete(callback);
@@ -203,11 +203,12 @@ export class Lobby {
   }
 }
 
+/** The pipeline needs a running broker. The lobby serves these to authenticated nodes only. */
 const handlers = {
-  raft,
-  envelope,
-  brokerHeartbeat,
-  fetchSnapshot,
+  raft: raft.handle,
+  envelope: envelope.handle,
+  brokerHeartbeat: brokerHeartbeat.handle,
+  fetchSnapshot: fetchSnapshot.handle,
   fetch: fetchMetadata,
   describeCluster: (member: LobbyMember): Answer<"describeCluster"> => ({
     body: describe(member),

@@ -4,7 +4,7 @@ import { MillraceError } from "@millrace/protocol";
 import type { Credentials } from "../handlers/handler.js";
 import type { AcceptingProof } from "../security/cluster-secret.js";
 import type { Login, User } from "../security/login.js";
-import type { Caller } from "./admission.js";
+import type { ConnectionState } from "./admission.js";
 
 export interface PeerOptions {
   readonly origin: string | undefined;
@@ -26,7 +26,7 @@ export class Peer implements Credentials {
   readonly origin: string | undefined;
   proof: AcceptingProof | undefined;
   login: Login | undefined;
-  standing: Caller["standing"];
+  standing: ConnectionState["standing"];
   /** Undefined: it has not logged in. */
   user: User | undefined;
   readonly #options: PeerOptions;

@@ -4,7 +4,7 @@
 // dear requests, or many such connections, cost the others a turn or two.
 
 import type { Clock } from "@millrace/runtime";
-import type { Steps } from "../handlers/handler.js";
+import type { Steps } from "../requests/caller.js";
 
 /** How long the loop works before it looks at its sockets again. */
 const TURN_MS = 10;

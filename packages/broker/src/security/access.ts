@@ -1,5 +1,4 @@
-// The permissions of one request's caller. All requests of both protocols pass here: what each
-// needs stands in rights.ts.
+// The permissions of one request's caller. Each operation declares what it needs in `authorize`.
 
 import {
   ANONYMOUS,
@@ -46,7 +45,7 @@ const errors: { readonly [T in ResourceType]: WireErrorName } = {
   transactionalId: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
 };
 
-export interface Caller {
+export interface Subject {
   readonly principal: string;
   /** Undefined: it may do everything. */
   readonly permissions: Pick<Permissions, "may" | "on"> | undefined;
@@ -55,12 +54,12 @@ export interface Caller {
 }
 
 export class Access {
-  readonly #lookUp: () => Caller;
+  readonly #lookUp: () => Subject;
   readonly #operations: Operations;
   readonly #image: MetadataImage;
-  #caller: Caller;
+  #caller: Subject;
 
-  constructor(lookUp: () => Caller, operations: Operations, image: MetadataImage) {
+  constructor(lookUp: () => Subject, operations: Operations, image: MetadataImage) {
     this.#lookUp = lookUp;
     this.#operations = operations;
     this.#image = image;
@@ -212,7 +211,7 @@ function lackOf({ lacking, name, operation, principal, type }: Wish): string {
 const quoted = (word: string): string =>
   /^[\w.:@+-]+$/.test(word) ? word : `'${printable(word).replaceAll("'", "'\\''")}'`;
 
-interface Known extends Caller {
+interface Known extends Subject {
   readonly permissions: Permissions;
   /** The stored rules that it was made of: they are replaced when they change. */
   readonly own: ReadonlyMap<string, string> | undefined;
@@ -233,7 +232,7 @@ export interface Identity {
   };
 }
 
-const node: Caller = { principal: "a node of the cluster", permissions: undefined };
+const node: Subject = { principal: "a node of the cluster", permissions: undefined };
 
 /** Knows the permissions of each principal, as the committed metadata have them now. */
 export class Callers {
@@ -254,7 +253,7 @@ export class Callers {
     return this.#know(this.#controller.image, principal).permissions;
   }
 
-  #callerOf(image: MetadataImage, { credentials, isNode }: Identity): Caller {
+  #callerOf(image: MetadataImage, { credentials, isNode }: Identity): Subject {
     if (isNode) {
       return node;
     }
@@ -264,7 +263,7 @@ export class Callers {
     return rights ? { principal, permissions: narrowed(owner.permissions, rights), rights } : owner;
   }
 
-  #principalOf(image: MetadataImage, principal: string): Caller {
+  #principalOf(image: MetadataImage, principal: string): Subject {
     if (!areAclsEnforced(image)) {
       return { principal, permissions: undefined };
     }

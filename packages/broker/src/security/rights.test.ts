@@ -16,6 +16,8 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
+import { nativeOperations } from "../handlers/native-operations.js";
+import { kafkaOperations } from "../kafka/kafka-operations.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import {
   BROKER_URL,
@@ -28,7 +30,6 @@ import {
 import { createUsers, logIn, logInByKafka } from "../testing/users.js";
 import { WireClient } from "../testing/wire-client.js";
 import type { Operations, ResourceType } from "./access.js";
-import { kafkaRights, rights } from "./rights.js";
 
 const TOPIC = "orders";
 const GROUP = "billing";
@@ -479,7 +480,7 @@ describe("the rights of the native protocol", () => {
         const stranger = await WireClient.open(world.clientRuntime.network, BROKER_URL);
         const body = requests[name](await prepare()) as never;
         expect((await stranger.request(name, body)).error, name).toBe("ILLEGAL_SASL_STATE");
-        await expectRights(running, { name, needs: rights[name] }, async () => {
+        await expectRights(running, { name, needs: nativeOperations[name].authorize }, async () => {
           const place = await prepare();
           const records = name === "produce" ? place.batch : undefined;
           const answer = await alice.request(name, requests[name](place) as never, records);
@@ -515,12 +516,16 @@ describe("the rights of Kafka's protocol", () => {
         const { max } = kafkaApis[name].versions;
         // Up to version 12 of produce topics have names, and then ids.
         for (const version of name === "produce" ? [12, max] : [max]) {
-          await expectRights(running, { name, needs: kafkaRights[name] }, async () => {
-            const asked = kafkaRequests[name](await prepare()) as RequestInput<typeof name>;
-            const answer = await alice.request(name, asked, version);
-            const isShown = name === "describeCluster" || (shownBy[name]?.(answer) ?? true);
-            return !isRefused(answer) && isShown;
-          });
+          await expectRights(
+            running,
+            { name, needs: kafkaOperations[name].authorize },
+            async () => {
+              const asked = kafkaRequests[name](await prepare()) as RequestInput<typeof name>;
+              const answer = await alice.request(name, asked, version);
+              const isShown = name === "describeCluster" || (shownBy[name]?.(answer) ?? true);
+              return !isRefused(answer) && isShown;
+            },
+          );
         }
       }
       expect(Object.keys(kafkaRequests)).toHaveLength(Object.keys(kafkaApis).length - 3);
