@@ -2,84 +2,35 @@
 // listener until it is stopped or its storage fails. The broker owns neither the controller nor the
 // data directory: the caller closes them after the broker has stopped.
 
-import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
 import { FRAME_OVERHEAD_BYTES } from "@millrace/protocol";
-import { type Logger, randomUuid, type ServerRuntime } from "@millrace/runtime";
-import { type StallMonitor, withStallMonitor } from "@millrace/runtime/internal";
-import type { Log, LogManager } from "@millrace/storage";
-import { type BrokerConfig, effectiveBrokerConfig } from "./broker-config.js";
+import type { Logger } from "@millrace/runtime";
+import { withStallMonitor } from "@millrace/runtime/internal";
+import type { Log } from "@millrace/storage";
+import { effectiveBrokerConfig } from "./broker-config.js";
+import type { BrokerOptions, MonitoredOptions } from "./broker-options.js";
 import type { BrokerServices } from "./broker-services.js";
-import { GroupAges } from "./coordinators/group-ages.js";
-import { GroupCoordinators } from "./coordinators/group-coordinators.js";
-import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "./fetching/fetch-session.js";
-import { ParkedFetches } from "./fetching/parked-fetches.js";
-import { EncodedTopics } from "./handlers/metadata.js";
+import { createServices, type Registered, register } from "./create-services.js";
+import { auditFeature } from "./features/audit.js";
+import { clientsFeature } from "./features/clients.js";
+import type { Feature, WaitFor } from "./features/feature.js";
+import { groupsFeature } from "./features/groups.js";
+import { membershipFeature } from "./features/membership.js";
+import { monitoringFeature } from "./features/monitoring.js";
+import { partitionsFeature } from "./features/partitions.js";
+import { storageFeature } from "./features/storage.js";
 import { KafkaConnection } from "./kafka/connection.js";
-import { ByteBudget } from "./network/byte-budget.js";
 import { ClientConnection } from "./network/connection.js";
 import { Connections } from "./network/connections.js";
-import type { BrokerListener } from "./network/listener.js";
-import { BrokerWatch } from "./nodes/broker-watch.js";
-import { FreshMetadata } from "./nodes/fresh-metadata.js";
-import { type NodeRequests, noNodes } from "./nodes/node-requests.js";
 import { clientUrls } from "./nodes/node-url.js";
-import { Audit } from "./operations/audit.js";
-import { BrokerFigures, type ProcessFigures, unknownProcess } from "./operations/broker-figures.js";
 import { CaughtUp } from "./operations/caught-up.js";
-import {
-  ClusterStalls,
-  describeStall,
-  STALL_REPORT_INTERVAL_MS,
-} from "./operations/cluster-stalls.js";
+import { describeStall } from "./operations/cluster-stalls.js";
 import type { BrokerStatus, Health } from "./operations/health.js";
 import { Housekeeping } from "./operations/housekeeping.js";
-import { metricsText } from "./operations/metrics.js";
-import { NodeStats } from "./operations/node-stats.js";
-import { RefusedNodes } from "./operations/refused-nodes.js";
-import { missingLogs, Registration } from "./operations/registration.js";
-import { PartitionSet } from "./partitions/partition-set.js";
-import { ProducerIds } from "./partitions/producer-ids.js";
-import { Replication } from "./replication/replication.js";
-import { Callers } from "./security/access.js";
-import type { ClusterSecret } from "./security/cluster-secret.js";
-import { type LoginSettings, Logins } from "./security/logins.js";
-import { Quotas } from "./security/quotas.js";
+import { MetricsText } from "./operations/metrics-text.js";
 import { within } from "./within.js";
 
-const SWEEP_INTERVAL_MS = 10_000;
-const RETRY_INTERVAL_MS = 2_000;
-const STATS_INTERVAL_MS = 1_000;
-const DISK_INTERVAL_MS = 1_000;
-/** How long connections have to take their last answers. */
+/** The time that connections get to read their last responses. */
 const CLOSE_GRACE_MS = 1000;
-
-export interface BrokerOptions extends LoginSettings {
-  readonly runtime: ServerRuntime;
-  readonly logs: LogManager;
-  readonly controller: ClusterMetadata;
-  readonly config: BrokerConfig;
-  readonly listener: BrokerListener;
-  readonly softwareVersion: string;
-  /** The address advertised to nodes and clients. Default: the address that each client used. */
-  readonly advertisedUrl?: string | undefined;
-  readonly rack?: string | undefined;
-  /** The metrics, shared with the parts that start before the broker. */
-  readonly figures?: BrokerFigures | undefined;
-  /** Reads what the platform says of this process. */
-  readonly readProcess?: (() => ProcessFigures) | undefined;
-  /** Other nodes that hold it may join. */
-  readonly clusterSecret?: ClusterSecret | undefined;
-  /** Asks other nodes. Default: there are none. */
-  readonly nodes?: NodeRequests | undefined;
-  /** Where other nodes reach this one; null: as they know it. */
-  readonly nodeUrl?: string | null | undefined;
-  /** The metadata service for other nodes. Default: there are none. */
-  readonly controllerLink?: ControllerLink | undefined;
-}
-
-interface MonitoredOptions extends BrokerOptions {
-  readonly runtime: ServerRuntime & { readonly stalls: StallMonitor };
-}
 
 export class Broker {
   /** Resolves when the broker had to stop by itself: its storage failed. Never rejects. */
@@ -89,124 +40,49 @@ export class Broker {
   readonly #services: BrokerServices;
   readonly #housekeeping: Housekeeping;
   readonly #connections: Connections;
+  readonly #features: readonly Feature[];
   readonly #startedAtMs: number;
   #currentStatus: BrokerStatus = "starting";
-  /** Others lead now, as far as there are others. */
+  /** The broker has handed its leaderships to other brokers, if there are any. */
   #hasResigned = false;
   #maxFrameBytes = 0;
   #stopping: Promise<void> | undefined;
-  readonly #groupAges = new GroupAges();
   readonly #caughtUp: CaughtUp;
 
-  private constructor(
-    options: MonitoredOptions,
-    partitions: PartitionSet,
-    registration: Registration,
-  ) {
-    const { runtime, config, controller, logs, listener, nodes = noNodes } = options;
+  private constructor(options: MonitoredOptions, registered: Registered) {
+    const { runtime, controller, logs, listener } = options;
     this.#options = options;
     this.#logger = runtime.logger.child({ component: "broker", nodeId: logs.nodeId });
     this.#caughtUp = new CaughtUp(controller);
     this.#startedAtMs = runtime.clock.monotonicMs();
     this.#housekeeping = new Housekeeping({ ...runtime, logger: this.#logger });
-    const figures = options.figures ?? new BrokerFigures();
-    const responses = new ByteBudget(config["queued.max.response.bytes"]);
-    const freshMetadata = new FreshMetadata(runtime.clock, controller);
-    const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
-    this.#services = {
-      runtime,
-      nodeId: logs.nodeId,
-      clusterId: logs.clusterId,
-      softwareVersion: options.softwareVersion,
-      config,
-      controller,
-      freshMetadata,
-      partitions,
-      registration,
-      refusedNodes: new RefusedNodes(runtime.clock),
-      stalls: new ClusterStalls({
-        clock: runtime.clock,
-        monitor: runtime.stalls,
-        controller,
-        nodes,
-      }),
-      sessions: new FetchSessions({
-        maxSessions: config["max.incremental.fetch.session.cache.slots"],
-        maxPartitions: ALL_SESSIONS_PARTITIONS_MAX,
-        evictionMs: config["min.incremental.fetch.session.eviction.ms"],
-      }),
-      replicaSessions: new WeakMap(),
-      newestReplicaSession: { number: 0 },
-      parkedFetches: new ParkedFetches(runtime.clock),
-      producerIds: new ProducerIds(controller),
-      groups: GroupCoordinators.start({ runtime, controller, partitions, config, nodes }),
-      responses,
-      figures,
-      stats: this.#createStats({ figures, partitions, responses }),
-      clients: () => this.#connections,
-      encodedTopics: new EncodedTopics({ controller, partitions }),
-      advertisedUrl: ({ host, security }) =>
-        listener.advertisedUrl(host, { isEncrypted: security !== undefined }),
-      callers: new Callers(controller),
-      quotas: new Quotas(runtime.clock, controller),
-      logins: new Logins({ ...options, figures, freshMetadata, watch: audit }),
-      audit,
-      clusterSecret: options.clusterSecret,
-      nodes,
-      controllerLink: options.controllerLink,
-      brokerWatch: options.controllerLink && new BrokerWatch({ runtime, controller }),
+    this.#services = createServices(options, registered, {
+      connections: () => this.#connections,
       maxFrameBytes: () => this.#maxFrameBytes,
-    };
+    });
     this.#connections = new Connections({
       broker: this.#services,
       logger: this.#logger,
       isStopping: () => !this.#isServing,
     });
+    const context = { ...this.#services, logs, status: () => this.#currentStatus };
+    this.#features = [
+      clientsFeature(context, this.#connections, listener),
+      groupsFeature(context),
+      auditFeature(context),
+      storageFeature(context),
+      membershipFeature(context),
+      partitionsFeature(context),
+      monitoringFeature(context),
+    ];
     this.failed = logs.failed.then((failure) => this.#fail(failure));
   }
 
   /** Registers, gives every partition its log, and serves. */
   static async start(given: BrokerOptions): Promise<Broker> {
-    const options = { ...given, config: effectiveBrokerConfig(given.config) };
-    const { logs, controller, config, nodes } = options;
-    const runtime = withStallMonitor(options.runtime);
-    const incarnationId = randomUuid(runtime.random);
-    const registration = new Registration({
-      clock: runtime.clock,
-      controller,
-      nodes: options.nodes ?? noNodes,
-      logger: runtime.logger,
-      stalls: runtime.stalls,
-      sessionTimeoutMs: config["broker.session.timeout.ms"],
-      createRequest: () => ({
-        nodeId: logs.nodeId,
-        incarnationId,
-        directoryId: logs.directoryId,
-        url: options.advertisedUrl ?? null,
-        nodeUrl: options.listener.secured(
-          options.nodeUrl ?? controller.image.brokers.get(logs.nodeId)?.nodeUrl ?? null,
-        ),
-        takesPlain: options.listener.takesPlain,
-        listeners: options.listener.namedUrls,
-        rack: options.rack ?? null,
-        softwareVersion: options.softwareVersion,
-        isAfterUncleanStop: !logs.wasCleanShutdown,
-        isDiskFull: controller.image.brokers.size > 1 && logs.isDiskFull,
-        missingLogs: missingLogs(controller, logs),
-      }),
-    });
-    await registration.begin();
-    const lagMaxMs = config["replica.lag.time.max.ms"];
-    const replication =
-      nodes && new Replication({ runtime, controller, nodes, incarnationId, lagMaxMs });
-    const partitions = await PartitionSet.open({
-      runtime,
-      logs,
-      controller,
-      replication,
-      topicDefaults: config.topicDefaults,
-    });
-    const broker = new Broker({ ...options, runtime }, partitions, registration);
+    const config = effectiveBrokerConfig(given.config);
+    const options = { ...given, config, runtime: withStallMonitor(given.runtime) };
+    const broker = new Broker(options, await register(options));
     broker.#run();
     return broker;
   }
@@ -219,7 +95,7 @@ export class Broker {
     return this.#options.listener.url;
   }
 
-  /** A broker that stops serves until others lead: its clients have nowhere else to go, and the nodes must hear of it. */
+  /** A stopping broker serves until others lead, because its clients have no other leader yet. */
   get #isServing(): boolean {
     const status = this.#currentStatus;
     return status === "running" || (status === "stopping" && !this.#hasResigned);
@@ -250,7 +126,7 @@ export class Broker {
     };
   }
 
-  /** Resolves when a topic's logs are there, or with why some are not. */
+  /** Resolves when a topic's logs exist, or with the reason why some do not. */
   async whenTopicReady(topicId: string): Promise<string | undefined> {
     return (await this.#services.partitions.whenReady(topicId))?.message;
   }
@@ -265,83 +141,20 @@ export class Broker {
     return this.#stopping;
   }
 
-  #createStats(parts: Pick<BrokerServices, "figures" | "partitions" | "responses">): NodeStats {
-    const { listener, readProcess = () => unknownProcess, runtime } = this.#options;
-    const { figures, partitions, responses } = parts;
-    const options = {
-      figures,
-      traffic: partitions.traffic,
-      readProcess,
-      levels: () => ({
-        connections: listener.connectionCount,
-        requestQueueBytes: this.#connections.queuedBytes,
-        responseQueueBytes: responses.usedBytes,
-      }),
-    };
-    return new NodeStats(options, runtime.clock.monotonicMs());
-  }
-
   async #metrics(withPartitions: boolean): Promise<string> {
-    const { responses } = this.#services;
-    const source = {
-      ...this.#options,
-      ...this.#services,
-      status: this.#currentStatus,
-      stallCount: this.#options.runtime.stalls.list().length,
-      connections: this.#options.listener.connectionCount,
-      requestQueueBytes: this.#connections.queuedBytes,
-      responseQueueBytes: responses.usedBytes,
-      groups: await this.#groupAges.figures(this.#services),
-    };
-    return metricsText(source, withPartitions);
+    const text = new MetricsText();
+    for (const feature of this.#features) {
+      await feature.metrics?.(text, { withPartitions });
+    }
+    return text.toString();
   }
 
   #run(): void {
-    const { config, logs, runtime } = this.#options;
     this.#adjustFrameLimit();
     this.#services.partitions.onChange(() => this.#adjustFrameLimit());
-    this.#housekeeping.start({
-      name: "retention",
-      intervalMs: config["log.retention.check.interval.ms"],
-      run: () => logs.applyRetention(runtime.clock.nowMs(), this.#stableOffsets()),
-    });
-    this.#housekeeping.start({
-      name: "log cleaner",
-      intervalMs: config["log.cleaner.backoff.ms"],
-      run: () => this.#cleanLogs(),
-    });
-    this.#housekeeping.start({
-      name: "idle connections",
-      intervalMs: Math.min(SWEEP_INTERVAL_MS, config["connections.max.idle.ms"]),
-      run: () => this.#connections.sweep(runtime.clock.monotonicMs()),
-    });
-    if (!this.#services.registration.isDone) {
-      this.#housekeeping.start({
-        name: "registration",
-        intervalMs: RETRY_INTERVAL_MS,
-        run: () => this.#services.registration.attempt(),
-      });
+    for (const task of this.#features.flatMap(({ timers = [] }) => timers)) {
+      this.#housekeeping.start(task);
     }
-    this.#housekeeping.start({
-      name: "room for records",
-      intervalMs: DISK_INTERVAL_MS,
-      run: () => this.#services.registration.reportDisk(this.#options.logs.isDiskFull),
-    });
-    this.#housekeeping.start({
-      name: "missing logs",
-      intervalMs: RETRY_INTERVAL_MS,
-      run: () => this.#services.partitions.retryMissing(),
-    });
-    this.#housekeeping.start({
-      name: "statistics",
-      intervalMs: STATS_INTERVAL_MS,
-      run: () => this.#services.stats.take(runtime.clock.monotonicMs()),
-    });
-    this.#housekeeping.start({
-      name: "stall reports",
-      intervalMs: STALL_REPORT_INTERVAL_MS,
-      run: () => this.#services.stalls.publish(),
-    });
     this.#currentStatus = "running";
     this.#services.logins.warnOfGaps();
     this.#options.listener.serve({
@@ -354,29 +167,8 @@ export class Broker {
       health: () => this.health(),
       metrics: (withPartitions) => this.#metrics(withPartitions),
       guards: this.#services,
+      routes: this.#features.flatMap(({ routes = [] }) => routes),
       otherUrls: (name) => clientUrls(this.#options.controller.image, name),
-    });
-  }
-
-  /**
-   * Uncommitted records are neither expired nor superseded. A log without a partition here waits
-   * for the metadata.
-   */
-  #stableOffsets(): (log: Log) => number {
-    const stable = new Map<Log, number>();
-    for (const { log, lastStableOffset } of this.#services.partitions) {
-      stable.set(log, lastStableOffset);
-    }
-    return (log) => stable.get(log) ?? log.logStartOffset;
-  }
-
-  async #cleanLogs(): Promise<void> {
-    const { config, logs, runtime } = this.#options;
-    await logs.cleaner.clean({
-      nowMs: runtime.clock.nowMs(),
-      stableOffsetOf: this.#stableOffsets(),
-      dedupeBufferBytes: config["log.cleaner.dedupe.buffer.size"],
-      maxBytesPerSecond: config["log.cleaner.io.max.bytes.per.second"],
     });
   }
 
@@ -405,16 +197,16 @@ export class Broker {
       this.#hasResigned = true;
     }
     await listener.stopAccepting();
-    this.#services.parkedFetches.close();
-    const groups = this.#services.groups.close();
-    const idle = this.#connections.whenIdle();
-    const wait = (work: Promise<void>, problem: string): Promise<void> =>
+    for (const feature of this.#features) {
+      feature.drain?.();
+    }
+    const waitFor: WaitFor = (work, problem) =>
       within(runtime.clock, timeoutMs, work).catch(() => this.#logger.warn({}, problem));
-    await wait(idle, "requests in flight were not answered in time");
+    await waitFor(this.#connections.whenIdle(), "requests in flight were not answered in time");
     await listener.close(hasFailed ? 0 : CLOSE_GRACE_MS);
-    await wait(groups, "changes of groups were not written in time");
-    await wait(this.#services.audit.close(), "timed out flushing the audit log");
-    await this.#options.logs.cleaner.stop();
+    for (const feature of this.#features) {
+      await feature.close?.(waitFor);
+    }
     await this.#housekeeping.stop();
     this.#services.registration.stop();
     await this.#services.partitions.close();
@@ -424,7 +216,7 @@ export class Broker {
     }
   }
 
-  /** Nothing more may be acknowledged. */
+  /** The broker must acknowledge nothing after a storage failure. */
   #fail(failure: { path: string; message: string; cause: unknown }): Error {
     this.#currentStatus = "failed";
     this.#logger.fatal(

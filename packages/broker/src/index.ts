@@ -2,7 +2,7 @@
  * A Millrace broker: partitions as their leader, the request handlers, the listener and its limits.
  * @packageDocumentation
  */
-export { Broker, type BrokerOptions } from "./broker.js";
+export { Broker } from "./broker.js";
 export {
   type BrokerConfig,
   type BrokerConfigKey,
@@ -13,6 +13,7 @@ export {
   isBrokerConfigKey,
   parseBrokerConfig,
 } from "./broker-config.js";
+export type { BrokerOptions } from "./broker-options.js";
 export {
   BrokerListener,
   type BrokerListenerOptions,

@@ -15,16 +15,14 @@ import {
   type UpgradeRefusal,
 } from "@millrace/runtime";
 import { type BrokerConfig, effectiveBrokerConfig } from "../broker-config.js";
+import type { BrokerServices } from "../broker-services.js";
+import { dashboardRoutes } from "../http/dashboard-routes.js";
+import { isOpenToAll, monitoringRoutes, withoutNames } from "../http/monitoring-routes.js";
+import type { Route, Site } from "../http/route.js";
+import { RouteTable } from "../http/route-table.js";
 import { NODE_QUERY, RUNNING_QUERY } from "../nodes/node-url.js";
 import type { BrokerFigures, RefusalCause } from "../operations/broker-figures.js";
 import type { Health } from "../operations/health.js";
-import { answerHttp, type HttpSources } from "../operations/http.js";
-import {
-  type HttpGuards,
-  isOpenToAll,
-  loginProblem,
-  withoutNames,
-} from "../operations/http-login.js";
 import { hostProblem } from "../security/host.js";
 import { originProblem } from "../security/origin.js";
 import { UNAUTHENTICATED_MAX } from "./connections.js";
@@ -81,9 +79,14 @@ export interface ConnectionAcceptor {
   metrics(withPartitions: boolean): Promise<string>;
   /** Where clients reach the cluster's other brokers. */
   otherUrls(listenerName?: string): readonly string[];
-  /** The access checks for plain HTTP requests. */
-  readonly guards: HttpGuards;
+  /** The services through which HTTP requests log in and run their operations. */
+  readonly guards: BrokerServices;
+  /** The HTTP routes of the broker's features. */
+  readonly routes?: readonly Route[];
 }
+
+/** These routes respond while the broker starts. */
+const listenerRoutes: readonly Route[] = [...monitoringRoutes, ...dashboardRoutes];
 
 /** Connections of nodes beyond `connections.max`. */
 const NODE_SEATS = 1000;
@@ -105,6 +108,7 @@ export class BrokerListener {
   /** The main port first. */
   readonly #ports: Listener[] = [];
   #door: ConnectionAcceptor | undefined;
+  #routes = new RouteTable(listenerRoutes);
   #lobby: Lobby | undefined;
   /** Why the request that is refused right now is; undefined: for the runtime's own reasons. */
   #refusal: RefusalCause | undefined;
@@ -196,6 +200,7 @@ export class BrokerListener {
 
   /** From now on connections are let in. */
   serve(door: ConnectionAcceptor): void {
+    this.#routes = new RouteTable([...listenerRoutes, ...(door.routes ?? [])]);
     this.#door = door;
     this.#lobby?.close();
     this.#lobby = undefined;
@@ -278,12 +283,7 @@ export class BrokerListener {
     if (!isNode && this.#door?.hasSeat() === false) {
       return { status: 503, reason: "too many connections" };
     }
-    // The page that one broker serves talks to all of them.
-    const others = origin === undefined ? [] : (this.#door?.otherUrls(named?.name) ?? []);
-    const problem = originProblem(origin, {
-      ownHosts: [...this.#ownHosts(), ...others.flatMap(hostOf)],
-      allowedOrigins: this.#options.allowedOrigins,
-    });
+    const problem = this.#originProblem(origin, named);
     if (problem !== undefined) {
       this.#refusal = "origin";
       this.#logger.warn(
@@ -292,6 +292,15 @@ export class BrokerListener {
       );
     }
     return problem;
+  }
+
+  #originProblem(origin: string | undefined, named: NamedListener | undefined): string | undefined {
+    // The page that one broker serves talks to all of them.
+    const others = origin === undefined ? [] : (this.#door?.otherUrls(named?.name) ?? []);
+    return originProblem(origin, {
+      ownHosts: [...this.#ownHosts(), ...others.flatMap(hostOf)],
+      allowedOrigins: this.#options.allowedOrigins,
+    });
   }
 
   async #answer(request: HttpRequest, named: NamedListener | undefined): Promise<HttpResponse> {
@@ -304,20 +313,25 @@ export class BrokerListener {
       return { status: 421, body: `${problem}\n` };
     }
     const door = this.#door;
-    const health = (): Health => door?.health() ?? healthWhileStarting();
-    const sources: HttpSources = {
+    const health = (): Health => {
+      if (door === undefined) {
+        return healthWhileStarting();
+      }
+      return isOpenToAll(door.guards) ? door.health() : withoutNames(door.health());
+    };
+    const site: Site = {
       health,
       metrics: door && ((withPartitions) => door.metrics(withPartitions)),
       page,
       url: named?.url ?? this.advertisedUrl(host, request),
       otherUrls: door?.otherUrls(named?.name) ?? [],
     };
-    const isOpen = this.#options.requiresLogin !== true;
-    if (door === undefined || (isOpen && isOpenToAll(door.guards))) {
-      return answerHttp(request, sources);
-    }
-    const refusal = await loginProblem(request, door.guards);
-    return refusal ?? answerHttp(request, { ...sources, health: () => withoutNames(health()) });
+    return await this.#routes.serve(request, {
+      site,
+      broker: door?.guards,
+      listenerName: named?.name,
+      originProblem: () => this.#originProblem(request.headers["origin"], named),
+    });
   }
 
   #ownHosts(): string[] {

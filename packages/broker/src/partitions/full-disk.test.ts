@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { answerHttp } from "../operations/http.js";
 import {
   batchOf,
   createTopic,
@@ -84,18 +83,13 @@ describe("a broker that starts on a full disk without its reserve", () => {
 
 describe("a disk that others have filled", () => {
   it("is named by /health once a record was refused, which still answers 200, and until a minute after the last", () =>
-    World.run(async ({ world, client, running }) => {
+    World.run(async ({ world, client }) => {
       const topicId = await createTopic(client, "t");
       const { disk } = world.simulation.node("broker");
       const health = async () => {
-        const request = { method: "GET", path: "/health", headers: {}, remoteAddress: "" };
-        const { status, body } = await answerHttp(request, {
-          health: () => running.broker.health(),
-          metrics: undefined,
-          page: undefined,
-          url: "",
-          otherUrls: [],
-        });
+        const { status, body } = await world.simulation
+          .node("client")
+          .request("http://broker:9092/health");
         return [status, JSON.parse(String(body)).disk];
       };
       disk.setCapacity(disk.usedBytes);

@@ -1,7 +1,6 @@
 import { expect, it } from "vitest";
 import { batchOf, createTopic, produce } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
-import { answerHttp } from "./http.js";
 
 it("/caughtupz waits for a restarted broker's replicas, and /readyz does not", () =>
   SimulatedCluster.run(async (cluster) => {
@@ -11,12 +10,9 @@ it("/caughtupz waits for a restarted broker's replicas, and /readyz does not", (
     const batch = batchOf(cluster.simulation.node("client").runtime(), ["missed"]);
     await produce(await cluster.client(leader), topicId, batch);
 
-    const { broker } = await cluster.start(2);
-    const statusOf = async (path: string) => {
-      const request = { method: "GET", path, headers: {}, remoteAddress: "127.0.0.1" };
-      const sources = { health: () => broker.health(), url: "", otherUrls: [] };
-      return (await answerHttp(request, sources as never)).status;
-    };
+    await cluster.start(2);
+    const statusOf = async (path: string) =>
+      (await cluster.simulation.node("client").request(`http://node-2:9092${path}`)).status;
     expect([await statusOf("/readyz"), await statusOf("/caughtupz")]).toEqual([200, 503]);
     await cluster.simulation.sleep(2000);
     expect(await statusOf("/caughtupz")).toBe(200);

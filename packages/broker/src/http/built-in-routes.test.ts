@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
-import type { Health } from "./health.js";
-import { answerHttp, type HttpSources } from "./http.js";
+import type { Health } from "../operations/health.js";
+import { dashboardRoutes } from "./dashboard-routes.js";
+import { monitoringRoutes } from "./monitoring-routes.js";
+import type { Site } from "./route.js";
+import { RouteTable } from "./route-table.js";
 
-const sources: HttpSources = {
+const site: Site = {
   health: () => ({ status: "running", version: "1.2.3" }) as Health,
   metrics: undefined,
   page: ({ path }) => (path === "/" ? { status: 200, body: "<!doctype html>" } : undefined),
@@ -10,10 +13,10 @@ const sources: HttpSources = {
   otherUrls: [],
 };
 
-const get = (path: string, change: Partial<HttpSources> = {}, accept = "text/html") =>
-  answerHttp(
+const get = (path: string, change: Partial<Site> = {}, accept = "text/html") =>
+  new RouteTable([...monitoringRoutes, ...dashboardRoutes]).serve(
     { method: "GET", path, headers: { accept }, remoteAddress: "1.2.3.4" },
-    { ...sources, ...change },
+    { site: { ...site, ...change }, broker: undefined },
   );
 
 test("the page may reach every broker of the cluster, and nothing else", async () => {

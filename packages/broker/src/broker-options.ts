@@ -1,0 +1,40 @@
+// What a broker is started with.
+
+import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
+import type { ServerRuntime } from "@millrace/runtime";
+import type { StallMonitor } from "@millrace/runtime/internal";
+import type { LogManager } from "@millrace/storage";
+import type { BrokerConfig } from "./broker-config.js";
+import type { BrokerListener } from "./network/listener.js";
+import type { NodeRequests } from "./nodes/node-requests.js";
+import type { BrokerFigures, ProcessFigures } from "./operations/broker-figures.js";
+import type { ClusterSecret } from "./security/cluster-secret.js";
+import type { LoginSettings } from "./security/logins.js";
+
+export interface BrokerOptions extends LoginSettings {
+  readonly runtime: ServerRuntime;
+  readonly logs: LogManager;
+  readonly controller: ClusterMetadata;
+  readonly config: BrokerConfig;
+  readonly listener: BrokerListener;
+  readonly softwareVersion: string;
+  /** The address advertised to nodes and clients. Default: the address that each client used. */
+  readonly advertisedUrl?: string | undefined;
+  readonly rack?: string | undefined;
+  /** The metrics, shared with the parts that start before the broker. */
+  readonly figures?: BrokerFigures | undefined;
+  /** Reads the CPU and memory usage of this process. */
+  readonly readProcess?: (() => ProcessFigures) | undefined;
+  /** The secret with which other nodes may join. */
+  readonly clusterSecret?: ClusterSecret | undefined;
+  /** Sends requests to other nodes. Default: there are none. */
+  readonly nodes?: NodeRequests | undefined;
+  /** The address for other nodes; null keeps the registered one. */
+  readonly nodeUrl?: string | null | undefined;
+  /** The metadata service for other nodes. Default: there are none. */
+  readonly controllerLink?: ControllerLink | undefined;
+}
+
+export interface MonitoredOptions extends BrokerOptions {
+  readonly runtime: ServerRuntime & { readonly stalls: StallMonitor };
+}

@@ -1,0 +1,61 @@
+// Client connections: the sweep of idle ones, and the metrics of connections and requests.
+
+import { apis } from "@millrace/protocol";
+import type { Connections } from "../network/connections.js";
+import type { BrokerListener } from "../network/listener.js";
+import type { BrokerFigures } from "../operations/broker-figures.js";
+import type { MetricsText } from "../operations/metrics-text.js";
+import type { Feature, FeatureContext } from "./feature.js";
+
+const SWEEP_INTERVAL_MS = 10_000;
+
+export function clientsFeature(
+  broker: FeatureContext,
+  connections: Connections,
+  listener: BrokerListener,
+): Feature {
+  const { config, figures, responses, runtime } = broker;
+  return {
+    timers: [
+      {
+        name: "idle connections",
+        intervalMs: Math.min(SWEEP_INTERVAL_MS, config["connections.max.idle.ms"]),
+        run: () => connections.sweep(runtime.clock.monotonicMs()),
+      },
+    ],
+    metrics(text) {
+      text.add("millrace_connections", listener.connectionCount);
+      text.add("millrace_request_queue_bytes", connections.queuedBytes);
+      text.add("millrace_response_queue_bytes", responses.usedBytes);
+      addTraffic(text, broker);
+      addRequests(text, figures);
+    },
+    drain: () => broker.parkedFetches.close(),
+  };
+}
+
+function addTraffic(text: MetricsText, { figures, quotas }: FeatureContext): void {
+  text.add("millrace_connections_opened_total", figures.openedConnections);
+  text.add("millrace_failed_logins_total", figures.failedLogins);
+  for (const { clientId: client_id, ms, user } of quotas.waits.values()) {
+    text.add("millrace_throttled_seconds_total", ms / 1000, { user, client_id });
+  }
+  for (const [reason, count] of Object.entries(figures.refusedConnections)) {
+    text.add("millrace_connections_refused_total", count, { reason });
+  }
+  text.add("millrace_received_bytes_total", figures.receivedBytes);
+  text.add("millrace_sent_bytes_total", figures.sentBytes);
+}
+
+function addRequests(text: MetricsText, figures: BrokerFigures): void {
+  for (const api of Object.keys(apis) as (keyof typeof apis)[]) {
+    text.add("millrace_requests_total", figures.requests[api], { api });
+  }
+  for (const [key, count] of figures.errors) {
+    const [api = "", code = ""] = key.split(" ");
+    text.add("millrace_request_errors_total", count, { api, code });
+  }
+  for (const [api, histogram] of Object.entries(figures.durations)) {
+    text.addDurations("millrace_request_duration_seconds", histogram, { api });
+  }
+}

@@ -1,0 +1,41 @@
+// The broker's view of itself: statistics for the dashboard, stalled work, and process metrics.
+
+import type { BrokerFigures } from "../operations/broker-figures.js";
+import { STALL_REPORT_INTERVAL_MS } from "../operations/cluster-stalls.js";
+import type { MetricsText } from "../operations/metrics-text.js";
+import type { Feature, FeatureContext } from "./feature.js";
+
+const STATS_INTERVAL_MS = 1_000;
+
+export function monitoringFeature(broker: FeatureContext): Feature {
+  const { figures, runtime, softwareVersion: version, stalls, stats } = broker;
+  return {
+    timers: [
+      {
+        name: "statistics",
+        intervalMs: STATS_INTERVAL_MS,
+        run: () => stats.take(runtime.clock.monotonicMs()),
+      },
+      { name: "stall reports", intervalMs: STALL_REPORT_INTERVAL_MS, run: () => stalls.publish() },
+    ],
+    metrics(text) {
+      text.add("millrace_build_info", 1, { version, node_version: figures.platform.nodeVersion });
+      text.add("millrace_ready", broker.status() === "running" ? 1 : 0);
+      text.add("millrace_stalled_operations", runtime.stalls?.list().length ?? 0);
+      addProcess(text, figures);
+    },
+  };
+}
+
+function addProcess(text: MetricsText, { platform }: BrokerFigures): void {
+  text.add("millrace_event_loop_stalls_total", platform.loopStalls);
+  text.add("millrace_event_loop_utilization_ratio", platform.loopUtilization);
+  text.add("process_cpu_seconds_total", platform.cpuSeconds);
+  text.add("process_resident_memory_bytes", platform.residentBytes);
+  text.add("process_open_fds", platform.openFiles);
+  text.add("process_start_time_seconds", platform.startedAtMs / 1000);
+  text.add("nodejs_eventloop_lag_p99_seconds", platform.loopDelayP99Ms / 1000);
+  text.add("nodejs_heap_size_used_bytes", platform.heapUsedBytes);
+  const { gcCount: count, gcSeconds: seconds } = platform;
+  text.addSummary("nodejs_gc_duration_seconds", { count, seconds });
+}

@@ -1,0 +1,118 @@
+// Topics and their replicas: retries for logs that could not be created, and their metrics.
+
+import { minInsyncReplicas, type PartitionImage } from "@millrace/controller";
+import type { MetricsText } from "../operations/metrics-text.js";
+import type { Partition } from "../partitions/partition.js";
+import type { PartitionSet } from "../partitions/partition-set.js";
+import type { Feature, FeatureContext } from "./feature.js";
+
+const RETRY_INTERVAL_MS = 2_000;
+const partitionStates = ["online", "quarantined", "offline"] as const;
+
+export const partitionsFeature = (broker: FeatureContext): Feature => ({
+  timers: [
+    {
+      name: "missing logs",
+      intervalMs: RETRY_INTERVAL_MS,
+      run: () => broker.partitions.retryMissing(),
+    },
+  ],
+  metrics(text, { withPartitions }) {
+    addTopics(text, broker);
+    addReplicas(text, broker);
+    addFollowers(text, broker);
+    if (withPartitions) {
+      addPartitions(text, broker.partitions);
+    }
+  },
+});
+
+function addTopics(text: MetricsText, { config, controller, partitions }: FeatureContext): void {
+  const topics = [...controller.image.topicsById.values()];
+  const areShown = topics.length <= config["metrics.topics.max"];
+  text.add("millrace_metrics_topics_omitted", areShown ? 0 : topics.length);
+  if (!areShown) {
+    return;
+  }
+  const rows = topics.map(({ name, partitions: images, topicId }) => {
+    const hosted = images.flatMap(({ partition }) => partitions.hosted(topicId, partition) ?? []);
+    return {
+      labels: { topic: name },
+      count: images.length,
+      traffic: hosted[0]?.traffic,
+      sizeBytes: hosted.reduce((sum, { log }) => sum + log.sizeBytes, 0),
+    };
+  });
+  for (const { labels, traffic } of rows) {
+    text.add("millrace_topic_appended_records_total", traffic?.appendedRecords ?? 0, labels);
+  }
+  for (const { labels, traffic } of rows) {
+    text.add("millrace_topic_appended_bytes_total", traffic?.appendedBytes ?? 0, labels);
+  }
+  for (const { labels, traffic } of rows) {
+    text.add("millrace_topic_fetched_bytes_total", traffic?.fetchedBytes ?? 0, labels);
+  }
+  for (const { labels, sizeBytes } of rows) {
+    text.add("millrace_topic_size_bytes", sizeBytes, labels);
+  }
+  for (const { count, labels } of rows) {
+    text.add("millrace_topic_partitions", count, labels);
+  }
+}
+
+function addReplicas(text: MetricsText, { controller, partitions }: FeatureContext): void {
+  const states = { online: 0, quarantined: 0, offline: 0 };
+  for (const { log } of partitions) {
+    states[log.state] += 1;
+  }
+  for (const state of partitionStates) {
+    text.add("millrace_partitions", states[state], { state });
+  }
+  const images: PartitionImage[] = [];
+  for (const topic of controller.image.topicsById.values()) {
+    images.push(...topic.partitions);
+  }
+  const led = images.filter(({ leader }) => leader === controller.nodeId);
+  const underReplicated = led.filter(({ isr, replicas }) => isr.length < replicas.length);
+  const underMinimum = led.filter(
+    (partition) => partition.isr.length < minInsyncReplicas(controller.image, partition),
+  );
+  text.add("millrace_under_replicated_partitions", underReplicated.length);
+  text.add("millrace_under_min_isr_partitions", underMinimum.length);
+  const brokers = [...controller.image.brokers.values()];
+  text.add("millrace_fenced_brokers", brokers.filter(({ isFenced }) => isFenced).length);
+  text.add("millrace_leader_elections_total", controller.changes.elections);
+  text.add("millrace_leaderless_partitions", images.filter(({ leader }) => leader < 0).length);
+}
+
+function addFollowers(text: MetricsText, { controller, partitions }: FeatureContext): void {
+  const { changes, image, nodeId: self } = controller;
+  text.add("millrace_isr_changes_total", changes.isrShrinks, { change: "shrink" });
+  text.add("millrace_isr_changes_total", changes.isrExpansions, { change: "expand" });
+  const others = [...image.brokers.keys()].filter((nodeId) => nodeId !== self);
+  const worst = new Map(others.map((nodeId) => [nodeId, 0]));
+  for (const { leader } of partitions) {
+    for (const [nodeId, records] of leader?.lags() ?? []) {
+      worst.set(nodeId, Math.max(worst.get(nodeId) ?? 0, records));
+    }
+  }
+  for (const [follower, records] of worst) {
+    text.add("millrace_replica_lag_records", records, { follower });
+  }
+}
+
+const partitionMarks = [
+  ["millrace_partition_start_offset", (partition: Partition) => partition.logStartOffset],
+  ["millrace_partition_end_offset", ({ log }: Partition) => log.logEndOffset],
+  ["millrace_partition_flushed_offset", ({ log }: Partition) => log.syncedOffset],
+  ["millrace_partition_high_watermark", (partition: Partition) => partition.highWatermark],
+] as const;
+
+function addPartitions(text: MetricsText, partitions: PartitionSet): void {
+  for (const [name, read] of partitionMarks) {
+    for (const partition of partitions) {
+      const labels = { topic: partition.topic, partition: partition.partition };
+      text.add(name, read(partition), labels);
+    }
+  }
+}

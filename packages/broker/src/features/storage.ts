@@ -1,0 +1,64 @@
+// Retention, compaction and the metrics of the data directory.
+
+import type { Log } from "@millrace/storage";
+import type { MetricsText } from "../operations/metrics-text.js";
+import type { Feature, FeatureContext } from "./feature.js";
+
+export function storageFeature(broker: FeatureContext): Feature {
+  const { config, logs, runtime } = broker;
+  return {
+    timers: [
+      {
+        name: "retention",
+        intervalMs: config["log.retention.check.interval.ms"],
+        run: () => logs.applyRetention(runtime.clock.nowMs(), stableOffsets(broker)),
+      },
+      {
+        name: "log cleaner",
+        intervalMs: config["log.cleaner.backoff.ms"],
+        run: () =>
+          logs.cleaner.clean({
+            nowMs: runtime.clock.nowMs(),
+            stableOffsetOf: stableOffsets(broker),
+            dedupeBufferBytes: config["log.cleaner.dedupe.buffer.size"],
+            maxBytesPerSecond: config["log.cleaner.io.max.bytes.per.second"],
+          }),
+      },
+    ],
+    metrics: (text) => addStorage(text, broker),
+    close: () => logs.cleaner.stop(),
+  };
+}
+
+/**
+ * Uncommitted records are neither expired nor superseded. A log without a partition here waits for
+ * the metadata.
+ */
+function stableOffsets({ partitions }: FeatureContext): (log: Log) => number {
+  const stable = new Map<Log, number>();
+  for (const { log, lastStableOffset } of partitions) {
+    stable.set(log, lastStableOffset);
+  }
+  return (log) => stable.get(log) ?? log.logStartOffset;
+}
+
+function addStorage(text: MetricsText, { figures, logs }: FeatureContext): void {
+  for (const [way, histogram] of Object.entries(figures.commits)) {
+    text.addDurations("millrace_commit_duration_seconds", histogram, { way });
+  }
+  const { cleaner, isDiskFull, scrubTotals } = logs;
+  const usedBytes = logs.logs().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  text.add("millrace_commits_waiting", figures.commitsWaiting);
+  text.add("millrace_storage_used_bytes", usedBytes);
+  text.add("millrace_storage_free_bytes", figures.platform.diskFreeBytes);
+  text.add("millrace_storage_capacity_bytes", figures.platform.diskCapacityBytes);
+  text.add("millrace_storage_full", isDiskFull ? 1 : 0);
+  for (const [source, bytes] of Object.entries(figures.readBytes)) {
+    text.add("millrace_read_bytes_total", bytes, { source });
+  }
+  text.add("millrace_scrub_verified_bytes_total", scrubTotals.verifiedBytes);
+  text.add("millrace_scrub_damages_total", scrubTotals.damages);
+  text.add("millrace_cleaner_removed_bytes_total", cleaner.totals.removedBytes);
+  const lastPassSeconds = Math.max(0, cleaner.totals.lastPassMs) / 1000;
+  text.add("millrace_cleaner_last_pass_timestamp_seconds", lastPassSeconds);
+}

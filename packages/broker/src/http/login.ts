@@ -1,0 +1,57 @@
+// Logins over HTTP: Basic authentication (RFC 7617), over TLS or loopback only.
+
+import { fromBase64 } from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
+import type { HttpRequest } from "@millrace/runtime";
+import type { User } from "../security/login.js";
+import type { Logins } from "../security/logins.js";
+
+const COLON = 0x3a;
+
+/** Addresses in 127.0.0.0/8, and ::1, never leave the machine. */
+const isConfidential = ({ isEncrypted, remoteAddress }: HttpRequest): boolean =>
+  isEncrypted === true || remoteAddress === "::1" || /^(::ffff:)?127\./.test(remoteAddress);
+
+/** Returns the error for a request that needs a login. It asks for no password in plain text. */
+export const loginRequired = (request: HttpRequest): MillraceError =>
+  isConfidential(request)
+    ? new MillraceError(
+        "SASL_AUTHENTICATION_FAILED",
+        "this request requires a login: send a user name and a password by Basic authentication",
+      )
+    : new MillraceError(
+        "CLUSTER_AUTHORIZATION_FAILED",
+        "this request requires a login, which the broker accepts only over https://",
+      );
+
+/**
+ * Returns the user of the request's credentials; undefined if it has none.
+ * @throws MillraceError for credentials that are malformed, wrong, or sent in plain text
+ */
+export async function authenticate(
+  request: HttpRequest,
+  logins: Pick<Logins, "byPassword">,
+): Promise<User | undefined> {
+  const { authorization } = request.headers;
+  if (authorization === undefined) {
+    return undefined;
+  }
+  const credentials = decodeBasic(authorization);
+  const colon = credentials?.indexOf(COLON) ?? -1;
+  if (credentials === undefined || colon < 0 || !isConfidential(request)) {
+    throw loginRequired(request);
+  }
+  // The message of SASL PLAIN: an empty identity, the name and the password, separated by NUL.
+  const message = Uint8Array.of(0, ...credentials);
+  message[1 + colon] = 0;
+  return await logins.byPassword(message, { remoteAddress: `${request.remoteAddress}:0` });
+}
+
+function decodeBasic(authorization: string): Uint8Array | undefined {
+  const [, encoded] = /^Basic +([A-Za-z0-9+/=]+)$/i.exec(authorization) ?? [];
+  try {
+    return encoded === undefined ? undefined : fromBase64(encoded);
+  } catch {
+    return undefined;
+  }
+}

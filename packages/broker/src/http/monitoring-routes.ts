@@ -1,0 +1,75 @@
+// Health probes and metrics. The probes are public. Metrics name topics and groups, so they require
+// the permission to describe the cluster.
+
+import type { HttpResponse } from "@millrace/runtime";
+import type { BrokerServices } from "../broker-services.js";
+import type { Health } from "../operations/health.js";
+import { METRICS_CONTENT_TYPE, MetricsText } from "../operations/metrics-text.js";
+import { onCluster } from "../requests/authorization.js";
+import { json, text } from "./responses.js";
+import { operationRoute, type Route, type RouteRequest } from "./route.js";
+
+const anonymous = { isNode: false, credentials: { user: undefined } } as const;
+
+/** Returns whether an anonymous client may describe the cluster. */
+export const isOpenToAll = ({ callers, logins }: BrokerServices): boolean =>
+  !logins.isRequired &&
+  callers.access(anonymous, { cluster: "describe" }).problem("cluster", "") === undefined;
+
+/** Returns the health for anonymous clients that may not describe the cluster. */
+export const withoutNames = (health: Health): Health => ({
+  ...health,
+  quarantined: health.quarantined.map(() => "a partition"),
+  uncleanable: health.uncleanable.map(() => "a partition"),
+  stalls: (health.stalls ?? []).map(() => "an operation"),
+});
+
+const probe = (path: string, respond: (health: Health) => HttpResponse): Route => ({
+  method: "GET",
+  path,
+  access: "public",
+  respond: ({ site }) => respond(site.health()),
+});
+
+const metricsResponse = (body: string): HttpResponse =>
+  text(200, body, { "content-type": METRICS_CONTENT_TYPE });
+
+/** `/readyz` and `/health` respond with 200 while the broker serves, also on a full disk. */
+export const monitoringRoutes: readonly Route[] = [
+  { method: "GET", path: "/livez", access: "public", respond: () => text(200, "alive\n") },
+  probe("/readyz", ({ status }) => text(status === "running" ? 200 : 503, `${status}\n`)),
+  probe("/caughtupz", caughtUp),
+  probe("/health", (health) => json(health.status === "running" ? 200 : 503, health)),
+  operationRoute({
+    method: "GET",
+    path: "/metrics",
+    name: "metrics",
+    operation: {
+      authorize: onCluster("describe"),
+      audit: "none",
+      quota: "exempt",
+      handle: async (_broker, { site, query }: RouteRequest) =>
+        (await site.metrics?.(query.get("detail") === "partitions")) ?? startingMetrics(),
+    },
+    decode: (request) => request,
+    encode: metricsResponse,
+    // A scraper may have its credentials before the broker has its users.
+    isOpenToAll,
+    whileStarting: () => metricsResponse(startingMetrics()),
+  }),
+];
+
+function caughtUp({ status, replicasBehind = 0 }: Health): HttpResponse {
+  if (status !== "running") {
+    return text(503, `${status}\n`);
+  }
+  return replicasBehind === 0
+    ? text(200, "caught up\n")
+    : text(503, `${replicasBehind} replicas are catching up\n`);
+}
+
+function startingMetrics(): string {
+  const metrics = new MetricsText();
+  metrics.add("millrace_ready", 0);
+  return metrics.toString();
+}

@@ -1,0 +1,38 @@
+// Matches methods and paths.
+//
+// The build inlines rou3 here (scripts/inline-dependency.mjs), because it ships only as an ES
+// module, which Jest cannot require.
+
+import { addRoute, createRouter, findRoute } from "rou3";
+
+export interface Match<Target> {
+  readonly target: Target;
+  /** The values of the pattern's `:name` segments, still percent-encoded. */
+  readonly params: Readonly<Record<string, string>>;
+}
+
+export class Router<Target> {
+  readonly #routes = createRouter<Target>();
+  readonly #patterns = new Set<string>();
+  readonly #methods = new Set<string>();
+
+  add(method: string, path: string, target: Target): void {
+    const pattern = `${method} ${path}`;
+    if (this.#patterns.has(pattern)) {
+      throw new Error(`the route ${pattern} is declared twice`);
+    }
+    this.#patterns.add(pattern);
+    this.#methods.add(method);
+    addRoute(this.#routes, method, path, target);
+  }
+
+  find(method: string, path: string): Match<Target> | undefined {
+    const found = findRoute(this.#routes, method, path);
+    return found && { target: found.data, params: found.params ?? {} };
+  }
+
+  /** Returns the methods that have a route for the path. */
+  methodsAt(path: string): string[] {
+    return [...this.#methods].filter((method) => this.find(method, path) !== undefined);
+  }
+}
