@@ -1,7 +1,7 @@
 // The operations of the native protocol. Each module exports its operations under their API names.
 // An API of the protocol without an operation does not compile.
 
-import type { ApiName } from "@millrace/protocol";
+import { type ApiName, apis } from "@millrace/protocol";
 import * as acls from "./acls.js";
 import * as alterConfigs from "./alter-configs.js";
 import * as authenticate from "./authenticate.js";
@@ -31,7 +31,9 @@ import * as tokens from "./tokens.js";
 import * as transactions from "./transactions.js";
 import * as users from "./users.js";
 
-export const nativeOperations: { readonly [N in ApiName]: ConnectionOperation<N> } = {
+type Operations = { readonly [N in ApiName]: ConnectionOperation<N> };
+
+const exported: Operations = {
   ...acls,
   ...alterConfigs,
   ...authenticate,
@@ -60,3 +62,8 @@ export const nativeOperations: { readonly [N in ApiName]: ConnectionOperation<N>
   ...transactions,
   ...users,
 };
+
+/** The operations by API name, without the other exports of their modules. */
+export const nativeOperations = Object.fromEntries(
+  (Object.keys(apis) as ApiName[]).map((name) => [name, exported[name]]),
+) as Operations;

@@ -8,8 +8,8 @@ import { changesUser, endsToken } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AcceptedConnection, ConnectionEvents, Logger } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { KafkaConnection } from "../kafka/connection.js";
 import type { User } from "../security/login.js";
+import type { BaseConnection, ConnectionOptions } from "./base-connection.js";
 import { ByteBudget, type ConnectionBudgets } from "./byte-budget.js";
 import { ClientConnection } from "./connection.js";
 import { Peer } from "./peer.js";
@@ -36,8 +36,8 @@ export class Connections {
   readonly #budgets: ConnectionBudgets;
   readonly #nodeBudgets: ConnectionBudgets;
   /** In the order in which they came. */
-  readonly #connections = new Set<ClientConnection | KafkaConnection>();
-  readonly #strangers = new Set<ClientConnection | KafkaConnection>();
+  readonly #connections = new Set<BaseConnection>();
+  readonly #strangers = new Set<BaseConnection>();
   readonly #warnings: RepeatedWarnings;
   #acceptedCount = 0;
   #isEndingLogins = false;
@@ -64,7 +64,7 @@ export class Connections {
   }
 
   /** Iterates over the clients, without nodes and unauthenticated connections. */
-  *[Symbol.iterator](): Generator<ClientConnection | KafkaConnection, void, undefined> {
+  *[Symbol.iterator](): Generator<BaseConnection, void, undefined> {
     for (const connection of this.#connections) {
       if (!connection.isNode && !this.#strangers.has(connection)) {
         yield connection;
@@ -93,7 +93,7 @@ export class Connections {
 
   accept(
     connection: AcceptedConnection,
-    Client: typeof ClientConnection | typeof KafkaConnection,
+    Client: new (options: ConnectionOptions) => BaseConnection,
     listenerName?: string,
   ): ConnectionEvents {
     const { broker, isStopping, logger } = this.#options;
@@ -127,7 +127,7 @@ export class Connections {
         client.becomeKnown();
       },
     });
-    const client: ClientConnection | KafkaConnection = new Client({
+    const client: BaseConnection = new Client({
       number: ++this.#acceptedCount,
       connection,
       broker,
@@ -144,7 +144,7 @@ export class Connections {
           : logger,
       credentials,
       isStopping,
-      onClosed: (closed: ClientConnection | KafkaConnection) => {
+      onClosed: (closed) => {
         this.#connections.delete(closed);
         this.#strangers.delete(closed);
         broker.sessions.endAllOf(closed);
@@ -219,7 +219,7 @@ export class Connections {
     }
   }
 
-  #addStranger(client: ClientConnection | KafkaConnection): void {
+  #addStranger(client: BaseConnection): void {
     const [oldest] = this.#strangers;
     const { isRequired } = this.#options.broker.logins;
     if (this.#strangers.size >= (isRequired ? UNAUTHENTICATED_MAX : UNPROVEN_NODES_MAX)) {

@@ -4,6 +4,17 @@
 import type { AcceptedConnection } from "@millrace/runtime";
 import type { ByteBudget } from "./byte-budget.js";
 
+/** A request's message, from its arrival to its response. */
+export interface Held {
+  message: Uint8Array;
+  /** The bytes that it counts against the budgets. */
+  countedBytes: number;
+  /** As in `ConnectionEvents.onMessage`. */
+  letGo: (() => void) | undefined;
+}
+
+const noBytes = new Uint8Array(0);
+
 export interface OutstandingOptions {
   readonly connection: Pick<AcceptedConnection, "pauseReading" | "resumeReading">;
   /** Ends of long polls. */
@@ -34,22 +45,31 @@ export class Outstanding {
     return this.#requests;
   }
 
-  /** A request came. False: it does not fit into the broker's budget; it counts nevertheless. */
-  add(bytes: number): boolean {
+  /** Counts a request as in flight, until `remove`. */
+  add(): void {
     this.#requests += 1;
-    this.#bytes += bytes;
     const { maxRequests, waits } = this.#options;
-    // Nothing is read from the client until some have their responses, not even that it has gone.
+    // Reading pauses beyond the limit, so a disconnect would go unnoticed during a long poll.
     for (const end of this.#requests > maxRequests ? [...waits] : []) {
       end();
     }
+  }
+
+  /** Counts a message's bytes, until `letGo`. Returns false if they exceed the broker's budget. */
+  hold(bytes: number): boolean {
+    this.#bytes += bytes;
     return this.#budget.count(bytes);
   }
 
-  /** A request that is still unanswered holds less. */
-  free(bytes: number): void {
-    this.#bytes -= bytes;
-    this.#budget.count(-bytes);
+  /** Releases the message. The request then counts at most `stillHeldBytes`. */
+  letGo(held: Held, stillHeldBytes: number): void {
+    held.letGo?.();
+    held.message = noBytes;
+    held.letGo = undefined;
+    const freedBytes = Math.max(0, held.countedBytes - stillHeldBytes);
+    held.countedBytes -= freedBytes;
+    this.#bytes -= freedBytes;
+    this.#budget.count(-freedBytes);
   }
 
   /** A request was served, or never will be; its bytes were freed. */

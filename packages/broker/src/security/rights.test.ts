@@ -1,5 +1,5 @@
-// Every API of both protocols, asked by clients that have not logged in, without rights, with the rights that rights.ts says,
-// and with each of them denied.
+// Walks every operation of both protocols, and the native ones also without a connection: without a
+// login, without permissions, with the declared permissions, and with each of them denied.
 
 import {
   type ApiName as KafkaApiName,
@@ -10,14 +10,19 @@ import {
   type AclRule,
   type ApiName,
   apis,
+  decodeCbor,
   encodeCbor,
   errorCode,
   type RequestOf,
+  topicMetadata,
   type WireErrorName,
 } from "@millrace/protocol";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { kafkaOperations } from "../kafka/kafka-operations.js";
+import { createCaller } from "../requests/caller.js";
+import { execute } from "../requests/execute.js";
+import { createCall } from "../requests/operation.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import {
   BROKER_URL,
@@ -29,8 +34,10 @@ import {
 } from "../testing/simulated-broker.js";
 import { createUsers, logIn, logInByKafka } from "../testing/users.js";
 import { WireClient } from "../testing/wire-client.js";
+import { wireErrorOf } from "../wire-error.js";
 import type { Operations, ResourceType } from "./access.js";
 
+const nativeNames = Object.keys(apis) as ApiName[];
 const TOPIC = "orders";
 const GROUP = "billing";
 const timeoutMs = 5_000;
@@ -502,6 +509,106 @@ describe("the rights of the native protocol", () => {
       }
       expect(forNodes).toHaveLength(10);
     }));
+});
+
+/** Logs in, and returns a function that executes operations as that user without a connection. */
+async function withoutConnection(world: World, username: string) {
+  const client = await WireClient.open(world.clientRuntime.network, BROKER_URL);
+  await logIn(world, client, username);
+  // The broker shows its services to handlers only.
+  const handle = vi.spyOn(nativeOperations.metadata, "handle");
+  await client.request("metadata", { topics: [], topicIds: [] });
+  const [broker, , { caller: connection }] = handle.mock.calls[0] as Parameters<
+    typeof nativeOperations.metadata.handle
+  >;
+  handle.mockRestore();
+  return async (
+    name: ApiName,
+    request: unknown,
+    { isLoggedIn = true, records = new Uint8Array(0) as Uint8Array } = {},
+  ) => {
+    const user = isLoggedIn ? connection.credentials.user : undefined;
+    const caller = createCaller(broker, { user, remoteAddress: "client:1" });
+    return await execute<unknown, { body: unknown }, { error: string; body?: unknown }>(
+      broker,
+      nativeOperations[name] as never,
+      {
+        name,
+        request,
+        call: createCall(broker, caller, records),
+        encode: ({ body, items }: { body: unknown; items?: readonly Uint8Array[] }) => ({
+          error: "NONE",
+          body: items?.map((item) => decodeCbor(item, topicMetadata)) ?? body,
+        }),
+        refuse: (error) => ({ error: wireErrorOf(error).error }),
+        sizeOf: () => 0,
+      },
+    );
+  };
+}
+
+describe("a caller without a connection", () => {
+  const needConnection = ["fetch", "consumerGroupHeartbeat", "offsetCommit", "initProducerId"];
+
+  it("is refused every operation before its login", () =>
+    run(async ({ world }) => {
+      const ask = await withoutConnection(world, "admin");
+      for (const name of nativeNames.filter((each) => apis[each].caller !== "anyone")) {
+        const { error } = await ask(name, {}, { isLoggedIn: false });
+        expect(error, name).toBe("SASL_AUTHENTICATION_FAILED");
+      }
+    }));
+
+  it("is refused what only nodes may, even as an administrator", () =>
+    run(async ({ world }) => {
+      const ask = await withoutConnection(world, "admin");
+      for (const name of nativeNames.filter((each) => apis[each].caller === "node")) {
+        expect((await ask(name, {})).error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
+      }
+    }));
+
+  it("needs the same permissions as a connection", () =>
+    run(async ({ prepare, running, world }) => {
+      const ask = await withoutConnection(world, "alice");
+      const guarded = Object.keys(requests) as Guarded[];
+      for (const name of guarded.filter((each) => !needConnection.includes(each))) {
+        await expectRights(running, { name, needs: nativeOperations[name].authorize }, async () => {
+          const place = await prepare();
+          const answer = await ask(name, requests[name](place), { records: place.batch });
+          expect(answer.error, name).not.toBe("UNKNOWN_SERVER_ERROR");
+          const isShown = shownBy[name]?.(answer.body ?? {}) ?? true;
+          return !refusals.includes(answer.error as WireErrorName) && !isRefused(answer) && isShown;
+        });
+      }
+    }));
+});
+
+describe("the declarations of the operations", () => {
+  it("admit the callers that the protocol's table names", () => {
+    const expected = { anyone: "anyone", client: undefined, node: "nodes" };
+    for (const name of nativeNames) {
+      expect(nativeOperations[name].authorize.callers, name).toBe(expected[apis[name].caller]);
+    }
+  });
+
+  it("name a permission, except where Kafka needs none", () => {
+    const unguarded = (operations: typeof nativeOperations | typeof kafkaOperations) =>
+      Object.entries(operations)
+        .filter(([, { authorize }]) => !authorize.callers && operationsOf(authorize).length === 0)
+        .map(([name]) => name);
+    expect(unguarded(nativeOperations)).toEqual([]);
+    expect(unguarded(kafkaOperations)).toEqual(["describeCluster"]);
+  });
+
+  it("audit and throttle an API alike in both protocols", () => {
+    const shared = nativeNames.filter((name): name is ApiName & KafkaApiName => name in kafkaApis);
+    expect(shared).toContain("createTopics");
+    for (const name of shared) {
+      const [native, kafka] = [nativeOperations[name], kafkaOperations[name]];
+      expect(kafka.quota, name).toBe(native.quota);
+      expect(kafka.audit === "none", name).toBe(native.audit === "none");
+    }
+  });
 });
 
 describe("the rights of Kafka's protocol", () => {

@@ -1,0 +1,173 @@
+// What the connections of both protocols share: the caller that operations see, the accounting of
+// requests in flight, the output gate and the idle timeout. A subclass decides which requests are
+// admitted, and in which order they are served and answered.
+
+import type {
+  AcceptedConnection,
+  CloseReason,
+  ConnectionEvents,
+  ConnectionSecurity,
+  Logger,
+} from "@millrace/runtime";
+import type { BrokerServices } from "../broker-services.js";
+import type { CallConnection } from "../handlers/handler.js";
+import { Sender } from "../partitions/sender.js";
+import type { Steps } from "../requests/caller.js";
+import type { ByteBudget, ConnectionBudgets } from "./byte-budget.js";
+import { ClientFacts } from "./client-facts.js";
+import { OutputGate } from "./output-gate.js";
+import { Outstanding, type OutstandingOptions } from "./outstanding.js";
+import type { Peer } from "./peer.js";
+import type { FairScheduler, Worker } from "./turns.js";
+
+export interface ConnectionOptions {
+  /** As in `CallConnection`. */
+  readonly number: number;
+  readonly connection: AcceptedConnection;
+  readonly broker: BrokerServices;
+  readonly budgets: ConnectionBudgets;
+  /** The budgets of the cluster's nodes, separate so that clients cannot delay them. */
+  readonly nodeBudgets: ConnectionBudgets;
+  readonly turns: FairScheduler;
+  readonly logger: Logger;
+  readonly credentials: Peer;
+  /** While true, no new request is served. */
+  readonly isStopping: () => boolean;
+  readonly onClosed: (connection: BaseConnection) => void;
+}
+
+export abstract class BaseConnection implements ConnectionEvents, CallConnection, Worker {
+  readonly sender = new Sender(this);
+  readonly number: number;
+  readonly facts: ClientFacts;
+  readonly credentials: Peer;
+  readonly waits = new Set<() => void>();
+  clientId: string | null = null;
+  workMs = 0;
+  protected readonly options: ConnectionOptions;
+  protected readonly socket: AcceptedConnection;
+  protected readonly output: OutputGate;
+  protected readonly outstanding: Outstanding;
+  readonly #closeCallbacks = new Set<() => void>();
+  #lastActivityMs: number;
+
+  constructor(
+    options: ConnectionOptions,
+    limits: Pick<OutstandingOptions, "maxBytes" | "maxRequests">,
+  ) {
+    const { broker, budgets, connection } = options;
+    const { clock } = broker.runtime;
+    this.options = options;
+    this.socket = connection;
+    this.number = options.number;
+    this.credentials = options.credentials;
+    this.facts = new ClientFacts(clock.nowMs(), broker.figures);
+    this.#lastActivityMs = clock.monotonicMs();
+    this.outstanding = new Outstanding({
+      connection,
+      waits: this.waits,
+      budget: budgets.requests,
+      maxRequests: limits.maxRequests,
+      maxBytes: limits.maxBytes,
+      isStuck: () => this.isStuck(),
+    });
+    this.output = new OutputGate({
+      clock,
+      connection,
+      budget: budgets.responses,
+      maxBytes: broker.config["connection.max.output.bytes"],
+      timeoutMs: broker.config["connection.output.timeout.ms"],
+      onSent: (bytes) => this.facts.sent(bytes),
+      onRoom: () => this.awaitTurn(),
+      onStalled: () => this.cut("the client does not read its answers"),
+    });
+  }
+
+  abstract onMessage(message: Uint8Array, letGo?: () => void): void;
+  abstract onClose(reason: CloseReason): void;
+  abstract serveNext(): boolean;
+  abstract introduce(client: { clientId: string | null; software: string }): void;
+  /** Called once the peer has authenticated. */
+  abstract becomeKnown(): void;
+  /** Applies the current limit on the size of a frame. */
+  abstract raiseFrameLimit(): void;
+  /** Ends the connection at once. */
+  abstract cut(reason: string): void;
+  /** Ends the connection after its completed responses. */
+  protected abstract close(reason: string): void;
+  /** Joins the scheduler's queue if a request can be served. */
+  protected abstract awaitTurn(): void;
+  /** Returns whether received requests are waiting, so that reading must pause. */
+  protected abstract isStuck(): boolean;
+
+  get remoteAddress(): string {
+    return this.socket.remoteAddress;
+  }
+
+  get host(): string | undefined {
+    return this.socket.host;
+  }
+
+  get security(): ConnectionSecurity | undefined {
+    return this.socket.security;
+  }
+
+  get isOpen(): boolean {
+    return this.socket.isOpen;
+  }
+
+  get isNode(): boolean {
+    return this.credentials.standing === "node";
+  }
+
+  get responses(): ByteBudget {
+    return this.options[this.isNode ? "nodeBudgets" : "budgets"].responses;
+  }
+
+  onDrain(): void {
+    this.output.check();
+  }
+
+  inTurn<T>(work: () => T | Promise<T>): T | Promise<T> {
+    return this.output.inTurn(work);
+  }
+
+  steps(): Steps {
+    return this.options.turns.steps(this);
+  }
+
+  whenClosed(callback: () => void): () => void {
+    this.#closeCallbacks.add(callback);
+    return () => this.#closeCallbacks.delete(callback);
+  }
+
+  /** Closes the connection when it has been idle for too long. */
+  sweep(nowMs: number): void {
+    const maxIdleMs = this.options.broker.config["connections.max.idle.ms"];
+    if (this.outstanding.requests > 0) {
+      this.#lastActivityMs = nowMs;
+    } else if (nowMs - this.#lastActivityMs > maxIdleMs) {
+      this.close("idle");
+    }
+  }
+
+  /** Resolves when no request is in flight. */
+  whenIdle(): Promise<void> {
+    return this.outstanding.whenIdle();
+  }
+
+  /** Records the arrival of a message, and returns its time by the monotonic clock. */
+  protected noteArrival(message: Uint8Array): number {
+    this.#lastActivityMs = this.options.broker.runtime.clock.monotonicMs();
+    this.facts.received(message.length);
+    return this.#lastActivityMs;
+  }
+
+  /** Drops unsent responses, ends long polls and notifies the subscribers of `whenClosed`. */
+  protected notifyClosed(): void {
+    this.output.close();
+    for (const callback of [...this.waits, ...this.#closeCallbacks]) {
+      callback();
+    }
+  }
+}
