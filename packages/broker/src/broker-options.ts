@@ -5,9 +5,9 @@ import type { ServerRuntime } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./broker-config.js";
+import type { BrokerFigures, ProcessFigures } from "./monitoring/broker-figures.js";
 import type { BrokerListener } from "./network/listener.js";
 import type { NodeRequests } from "./nodes/node-requests.js";
-import type { BrokerFigures, ProcessFigures } from "./operations/broker-figures.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
 import type { LoginSettings } from "./security/logins.js";
 

@@ -14,19 +14,19 @@ import { auditFeature } from "./features/audit.js";
 import { clientsFeature } from "./features/clients.js";
 import type { Feature, WaitFor } from "./features/feature.js";
 import { groupsFeature } from "./features/groups.js";
+import { Housekeeping } from "./features/housekeeping.js";
 import { membershipFeature } from "./features/membership.js";
 import { monitoringFeature } from "./features/monitoring.js";
 import { partitionsFeature } from "./features/partitions.js";
 import { storageFeature } from "./features/storage.js";
 import { KafkaConnection } from "./kafka/connection.js";
+import { CaughtUp } from "./monitoring/caught-up.js";
+import { describeStall } from "./monitoring/cluster-stalls.js";
+import type { BrokerStatus, Health } from "./monitoring/health.js";
+import { MetricsText } from "./monitoring/metrics-text.js";
 import { ClientConnection } from "./network/connection.js";
 import { Connections } from "./network/connections.js";
 import { clientUrls } from "./nodes/node-url.js";
-import { CaughtUp } from "./operations/caught-up.js";
-import { describeStall } from "./operations/cluster-stalls.js";
-import type { BrokerStatus, Health } from "./operations/health.js";
-import { Housekeeping } from "./operations/housekeeping.js";
-import { MetricsText } from "./operations/metrics-text.js";
 import { within } from "./within.js";
 
 /** The time that connections get to read their last responses. */

@@ -14,6 +14,8 @@ export {
   parseBrokerConfig,
 } from "./broker-config.js";
 export type { BrokerOptions } from "./broker-options.js";
+export { BrokerFigures, type ProcessFigures } from "./monitoring/broker-figures.js";
+export type { BrokerStatus, Health } from "./monitoring/health.js";
 export {
   BrokerListener,
   type BrokerListenerOptions,
@@ -25,8 +27,6 @@ export { assertSameCluster, findCluster, type JoinOptions, type Membership } fro
 export { NodeClient } from "./nodes/node-client.js";
 export type { NodeRequests } from "./nodes/node-requests.js";
 export { RemoteNodes } from "./nodes/other-nodes.js";
-export { BrokerFigures, type ProcessFigures } from "./operations/broker-figures.js";
-export type { BrokerStatus, Health } from "./operations/health.js";
 export {
   type ComparedLog,
   divergence,

@@ -1,10 +1,10 @@
 // Client connections: the sweep of idle ones, and the metrics of connections and requests.
 
 import { apis } from "@millrace/protocol";
+import type { BrokerFigures } from "../monitoring/broker-figures.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Connections } from "../network/connections.js";
 import type { BrokerListener } from "../network/listener.js";
-import type { BrokerFigures } from "../operations/broker-figures.js";
-import type { MetricsText } from "../operations/metrics-text.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 const SWEEP_INTERVAL_MS = 10_000;

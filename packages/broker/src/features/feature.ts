@@ -4,9 +4,9 @@
 import type { LogManager } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Route } from "../http/route.js";
-import type { BrokerStatus } from "../operations/health.js";
-import type { HousekeepingTask } from "../operations/housekeeping.js";
-import type { MetricsText } from "../operations/metrics-text.js";
+import type { BrokerStatus } from "../monitoring/health.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
+import type { HousekeepingTask } from "./housekeeping.js";
 
 export interface FeatureContext extends BrokerServices {
   readonly logs: LogManager;

@@ -1,7 +1,7 @@
 // Consumer groups and transactions: their metrics, and the shutdown of their coordinators.
 
 import { GroupAges } from "../coordinators/group-ages.js";
-import type { MetricsText } from "../operations/metrics-text.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 /** The metrics of one consumer group. */

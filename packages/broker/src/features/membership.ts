@@ -1,7 +1,7 @@
 // The broker's membership in its cluster: its registration, and the metrics of the quorum.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import type { MetricsText } from "../operations/metrics-text.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 const REGISTRATION_INTERVAL_MS = 2_000;

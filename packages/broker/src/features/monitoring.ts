@@ -1,8 +1,8 @@
 // The broker's view of itself: statistics for the dashboard, stalled work, and process metrics.
 
-import type { BrokerFigures } from "../operations/broker-figures.js";
-import { STALL_REPORT_INTERVAL_MS } from "../operations/cluster-stalls.js";
-import type { MetricsText } from "../operations/metrics-text.js";
+import type { BrokerFigures } from "../monitoring/broker-figures.js";
+import { STALL_REPORT_INTERVAL_MS } from "../monitoring/cluster-stalls.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 const STATS_INTERVAL_MS = 1_000;

@@ -1,7 +1,7 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
 import { minInsyncReplicas, type PartitionImage } from "@millrace/controller";
-import type { MetricsText } from "../operations/metrics-text.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import type { Feature, FeatureContext } from "./feature.js";

@@ -1,7 +1,7 @@
 // Retention, compaction and the metrics of the data directory.
 
 import type { Log } from "@millrace/storage";
-import type { MetricsText } from "../operations/metrics-text.js";
+import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 export function storageFeature(broker: FeatureContext): Feature {

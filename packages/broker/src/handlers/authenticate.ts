@@ -2,7 +2,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { nodeAt } from "../operations/refused-nodes.js";
+import { nodeAt } from "../nodes/refused-nodes.js";
 import type { Caller } from "../requests/caller.js";
 import { mechanismFor } from "../security/cluster-secret.js";
 import { type LoginStep, lifetimeOf } from "../security/login.js";

@@ -5,8 +5,8 @@ import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrac
 import type { LogStatus } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import { lagOf } from "../coordinators/group-lags.js";
-import { statsSeriesNames } from "../operations/node-stats.js";
-import { isStatsInterval } from "../operations/stats-history.js";
+import { statsSeriesNames } from "../monitoring/node-stats.js";
+import { isStatsInterval } from "../monitoring/stats-history.js";
 import type { Partition } from "../partitions/partition.js";
 import { onCluster } from "../requests/authorization.js";
 import type { Access } from "../security/access.js";

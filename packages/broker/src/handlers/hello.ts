@@ -3,7 +3,7 @@
 
 import { apis, MillraceError } from "@millrace/protocol";
 import { isNodeName } from "../nodes/node-client.js";
-import { nodeAt } from "../operations/refused-nodes.js";
+import { nodeAt } from "../nodes/refused-nodes.js";
 import { mechanismFor } from "../security/cluster-secret.js";
 import type { ConnectionOperation } from "./handler.js";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Health } from "../operations/health.js";
+import type { Health } from "../monitoring/health.js";
 import { dashboardRoutes } from "./dashboard-routes.js";
 import { monitoringRoutes } from "./monitoring-routes.js";
 import type { Site } from "./route.js";

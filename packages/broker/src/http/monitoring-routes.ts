@@ -3,8 +3,8 @@
 
 import type { HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { Health } from "../operations/health.js";
-import { METRICS_CONTENT_TYPE, MetricsText } from "../operations/metrics-text.js";
+import type { Health } from "../monitoring/health.js";
+import { METRICS_CONTENT_TYPE, MetricsText } from "../monitoring/metrics-text.js";
 import { onCluster } from "../requests/authorization.js";
 import { json, text } from "./responses.js";
 import { operationRoute, type Route, type RouteRequest } from "./route.js";

@@ -3,7 +3,7 @@
 
 import type { HttpRequest, HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { Health } from "../operations/health.js";
+import type { Health } from "../monitoring/health.js";
 import type { Caller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
 import { createCall, type Operation } from "../requests/operation.js";

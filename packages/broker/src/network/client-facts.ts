@@ -1,7 +1,7 @@
 // A client's identity and traffic, for operators.
 
 import { printable } from "@millrace/runtime";
-import type { BrokerFigures } from "../operations/broker-figures.js";
+import type { BrokerFigures } from "../monitoring/broker-figures.js";
 
 type NodeBytes = Pick<BrokerFigures, "receivedBytes" | "sentBytes">;
 

@@ -7,8 +7,8 @@ import { Simulation } from "@millrace/simulation";
 import { LogManager, type StorageConfig } from "@millrace/storage";
 import { Broker } from "../broker.js";
 import { parseBrokerConfig } from "../broker-config.js";
+import { BrokerFigures } from "../monitoring/broker-figures.js";
 import { BrokerListener } from "../network/listener.js";
-import { BrokerFigures } from "../operations/broker-figures.js";
 import { ClusterSecret } from "../security/cluster-secret.js";
 import { WireClient } from "./wire-client.js";
 

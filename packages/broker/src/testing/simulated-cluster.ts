@@ -8,9 +8,9 @@ import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { Broker } from "../broker.js";
 import { parseBrokerConfig } from "../broker-config.js";
+import { BrokerFigures } from "../monitoring/broker-figures.js";
 import { BrokerListener } from "../network/listener.js";
 import type { NodeRequests } from "../nodes/node-requests.js";
-import { BrokerFigures } from "../operations/broker-figures.js";
 import { ClusterSecret } from "../security/cluster-secret.js";
 import { WireClient } from "./wire-client.js";
 

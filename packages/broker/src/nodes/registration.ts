@@ -8,7 +8,7 @@ import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
-import { type NodeRequests, noNodes } from "../nodes/node-requests.js";
+import { type NodeRequests, noNodes } from "./node-requests.js";
 
 const RETRY_MS = 200;
 /** A broker that stops does not wait longer for a controller: when the whole cluster stops, there comes none. */
