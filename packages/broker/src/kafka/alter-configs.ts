@@ -4,7 +4,6 @@ import { topicConfig } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { alterConfigs as alterNatively } from "../handlers/alter-configs.js";
 import { settingsText, topicText } from "../requests/audit-texts.js";
 import { configResource, resourceTypes } from "./config-entries.js";
 import { kafkaCode } from "./errors.js";
@@ -68,8 +67,8 @@ async function alter(
     })),
   }));
   const request = { resources: changes, validateOnly };
-  const by = { name: "alterConfigs", handler: alterNatively.handle, request } as const;
-  const altered = changes.length === 0 ? [] : (await ask(by, { broker, call })).resources;
+  const altered =
+    changes.length === 0 ? [] : (await ask(broker, "alterConfigs", request, call)).resources;
   const results = new Map(topics.map((topic, index) => [topic, altered[index]]));
   return {
     responses: resources.map((resource, index) => ({

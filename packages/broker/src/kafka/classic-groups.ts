@@ -2,7 +2,7 @@
 // members' subscriptions and assignments are bytes that the broker does not read.
 
 import { MillraceError } from "@millrace/protocol";
-import { connectionOf, leaveGroup as leaveNatively } from "../handlers/groups.js";
+import { connectionOf } from "../handlers/groups.js";
 import { ofGroup } from "../requests/authorization.js";
 import { kafkaCode } from "./errors.js";
 import type { KafkaOperation } from "./handler.js";
@@ -133,10 +133,7 @@ export const leaveGroup: KafkaOperation<"leaveGroup"> = {
       })),
       isRestarting: false,
     };
-    const left = await ask(
-      { name: "leaveGroup", handler: leaveNatively.handle, request },
-      { broker, call },
-    );
+    const left = await ask(broker, "leaveGroup", request, call);
     const results = left.members.map((member) => ({
       memberId: member.memberId ?? "",
       groupInstanceId: member.instanceId,

@@ -13,22 +13,25 @@ import {
 } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../handlers/handler.js";
+import { nativeOperations } from "../handlers/native-operations.js";
 
-interface NativeRequest<N extends ApiName> {
-  readonly name: N;
-  readonly handler: ConnectionOperation<N>["handle"];
-  readonly request: RequestOf<N>;
-}
-
-/** @throws MillraceError `INVALID_REQUEST`, and what the handler throws */
-export async function ask<N extends ApiName>(
-  { name, handler, request }: NativeRequest<N>,
-  { broker, call }: { readonly broker: BrokerServices; readonly call: ConnectionCall },
-): Promise<ResponseOf<N>> {
+/** @throws MillraceError `INVALID_REQUEST` if the native schema refuses the request */
+export function validate<N extends ApiName>(name: N, request: RequestOf<N>): void {
   try {
     (apis[name].request as Schema<unknown>).toWire(request);
   } catch (error) {
     throw isMillraceError(error) ? new MillraceError("INVALID_REQUEST", error.reason) : error;
   }
-  return (await handler(broker, request, call)).body;
+}
+
+/** @throws MillraceError as `validate`, and what the handler throws */
+export async function ask<N extends ApiName>(
+  broker: BrokerServices,
+  name: N,
+  request: RequestOf<N>,
+  call: ConnectionCall,
+): Promise<ResponseOf<N>> {
+  validate(name, request);
+  const operation: ConnectionOperation<N> = nativeOperations[name];
+  return (await operation.handle(broker, request, call)).body;
 }

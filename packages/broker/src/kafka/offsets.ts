@@ -4,16 +4,12 @@ import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
-import {
-  commitOffsets as commitNatively,
-  offsetFetch as fetchNatively,
-} from "../handlers/groups.js";
-import type { ConnectionOperation } from "../handlers/handler.js";
+import { commitOffsets as commitNatively } from "../handlers/groups.js";
 import { listOffsets } from "../handlers/list-offsets.js";
 import { namedTopic, ofGroup } from "../requests/authorization.js";
 import { kafkaCode, problemOf } from "./errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "./handler.js";
-import { ask } from "./native.js";
+import { ask, validate } from "./native.js";
 import { identifierProblem } from "./text-limits.js";
 import { topicOf, translated, UNKNOWN_TOPIC } from "./topics.js";
 
@@ -84,8 +80,6 @@ export async function commitOffsets(
   const topics = request.topics.every(isDefinite)
     ? request.topics
     : await Promise.all(request.topics.map((topic) => definite(broker, topic, call)));
-  const handler: ConnectionOperation<"offsetCommit">["handle"] = (_, commit) =>
-    commitNatively(broker, commit, call, transaction);
   return await translated(broker, topics, {
     ask: (topicId, { partitionIndex: partition, ...committed }) => ({
       topicId,
@@ -98,8 +92,8 @@ export async function commitOffsets(
     }),
     request: async (partitions) => {
       const commit = { groupId, memberId: null, ...member, partitions };
-      const by = { name: "offsetCommit", handler, request: commit } as const;
-      return (await ask(by, { broker, call })).partitions;
+      validate("offsetCommit", commit);
+      return (await commitNatively(broker, commit, call, transaction)).body.partitions;
     },
     answer: ({ partition, errorCode: code }) => ({
       partitionIndex: partition,
@@ -176,10 +170,7 @@ async function committed(
       : [...new Set(partitionIndexes)].map((partition) => ({ topicId, partition }));
   });
   const request = { groupId, partitions: wanted ?? null, withProgress: requireStable };
-  const { partitions } = await ask(
-    { name: "offsetFetch", handler: fetchNatively.handle, request },
-    { broker, call },
-  );
+  const { partitions } = await ask(broker, "offsetFetch", request, call);
   const found = new Map<string, Map<number, ReturnType<typeof nothing>>>();
   for (const entry of partitions) {
     const name = broker.controller.image.topicsById.get(entry.topicId)?.name;

@@ -4,7 +4,6 @@
 import { EACH, type QuotaEntity } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, type QuotaKey, quotaKeys } from "@millrace/protocol";
-import { describeClientQuotas as describeNatively } from "../handlers/quotas.js";
 import { quotaText } from "../requests/audit-texts.js";
 import { onCluster } from "../requests/authorization.js";
 import { problemOf } from "./errors.js";
@@ -86,10 +85,7 @@ export const describeClientQuotas: KafkaOperation<"describeClientQuotas"> = {
   audit: "none",
   quota: "time",
   async handle(broker, filter, call) {
-    const { quotas } = await ask(
-      { name: "describeClientQuotas", handler: describeNatively.handle, request: {} },
-      { broker, call },
-    );
+    const { quotas } = await ask(broker, "describeClientQuotas", {}, call);
     const all = quotas.map((quota) => ({ entity: kafkaEntity(quota), values: quota.limits }));
     const entries = all.filter(({ entity }) => matches(filter, entity));
     return { errorCode: 0, errorMessage: null, entries };

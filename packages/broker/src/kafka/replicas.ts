@@ -3,10 +3,6 @@
 import type { PartitionImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
-import {
-  alterPartitionReassignments as alterNatively,
-  electLeaders as electNatively,
-} from "../handlers/replicas.js";
 import { topicText } from "../requests/audit-texts.js";
 import { onCluster } from "../requests/authorization.js";
 import { kafkaCode } from "./errors.js";
@@ -46,8 +42,7 @@ export const electLeaders: KafkaOperation<"electLeaders"> = {
       topics: topicPartitions?.map(({ partitions, topic: name }) => ({ name, partitions })) ?? null,
       timeoutMs,
     } as const;
-    const by = { name: "electLeaders", handler: electNatively.handle, request } as const;
-    const { partitions } = await ask(by, { broker, call });
+    const { partitions } = await ask(broker, "electLeaders", request, call);
     const result = (elected: Elected) => ({
       partitionId: elected.partition,
       errorCode: kafkaCode(elected.errorCode),
@@ -114,12 +109,7 @@ export const alterPartitionReassignments: KafkaOperation<"alterPartitionReassign
       })),
       timeoutMs,
     };
-    const by = {
-      name: "alterPartitionReassignments",
-      handler: alterNatively.handle,
-      request,
-    } as const;
-    const { partitions: altered } = await ask(by, { broker, call });
+    const { partitions: altered } = await ask(broker, "alterPartitionReassignments", request, call);
     const results = new Map(altered.map((one) => [`${one.name} ${one.partition}`, one]));
     return {
       ...noProblem,

@@ -4,9 +4,6 @@ import type { ChosenReplicas } from "@millrace/controller";
 import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
-import { createPartitions as createPartitionsNatively } from "../handlers/create-partitions.js";
-import { createTopics as createTopicsNatively } from "../handlers/create-topics.js";
-import { deleteTopics as deleteTopicsNatively } from "../handlers/delete-topics.js";
 import { settingsText, topicIdText, topicText } from "../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../requests/authorization.js";
 import { topicConfigEntries } from "./config-entries.js";
@@ -77,8 +74,8 @@ export const createTopics: KafkaOperation<"createTopics"> = {
     const wishes = byName(topics);
     const valid = [...wishes.values()].filter((wish) => "name" in wish);
     const request = { topics: valid, validateOnly, timeoutMs };
-    const by = { name: "createTopics", handler: createTopicsNatively.handle, request } as const;
-    const created = valid.length === 0 ? [] : (await ask(by, { broker, call })).topics;
+    const created =
+      valid.length === 0 ? [] : (await ask(broker, "createTopics", request, call)).topics;
     const results = new Map(created.map((topic) => [topic.name, topic]));
     return {
       topics: [...wishes].map(([name, wish]) => {
@@ -133,10 +130,7 @@ export const deleteTopics: KafkaOperation<"deleteTopics"> = {
       name === null ? [topicId] : [],
     );
     const request = { topics: [...topicNames, ...names], topicIds, timeoutMs };
-    const { topics: deleted } = await ask(
-      { name: "deleteTopics", handler: deleteTopicsNatively.handle, request },
-      { broker, call },
-    );
+    const { topics: deleted } = await ask(broker, "deleteTopics", request, call);
     // In the order asked. The next one is the last.
     const byName = deleted.slice(0, request.topics.length).reverse();
     const byId = deleted.slice(request.topics.length).reverse();
@@ -178,10 +172,7 @@ export const createPartitions: KafkaOperation<"createPartitions"> = {
       validateOnly,
       timeoutMs,
     };
-    const { topics: extended } = await ask(
-      { name: "createPartitions", handler: createPartitionsNatively.handle, request },
-      { broker, call },
-    );
+    const { topics: extended } = await ask(broker, "createPartitions", request, call);
     return {
       results: extended.map(({ name, errorCode: code, errorMessage }) => ({
         name: name ?? "",

@@ -14,7 +14,6 @@ import {
   encodeCbor,
   errorCode,
   type RequestOf,
-  topicMetadata,
   type WireErrorName,
 } from "@millrace/protocol";
 import { describe, expect, it, vi } from "vitest";
@@ -538,7 +537,7 @@ async function withoutConnection(world: World, username: string) {
         call: createCall(broker, caller, records),
         encode: ({ body, items }: { body: unknown; items?: readonly Uint8Array[] }) => ({
           error: "NONE",
-          body: items?.map((item) => decodeCbor(item, topicMetadata)) ?? body,
+          body: items?.map((item) => decodeCbor(item)) ?? body,
         }),
         refuse: (error) => ({ error: wireErrorOf(error).error }),
         sizeOf: () => 0,
