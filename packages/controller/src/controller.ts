@@ -22,6 +22,7 @@ import type { AlterVotersRequest } from "./commands/alter-voters.js";
 import type { BrokerIncarnation } from "./commands/broker-session.js";
 import type { TopicPolicy } from "./commands/command.js";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
+import { readBarrier } from "./commands/read-barrier.js";
 import type { RegisterBrokerResponse } from "./commands/register-broker.js";
 import type { MetadataImage } from "./image/metadata-image.js";
 import { NEWEST_KNOWN } from "./image/metadata-version.js";
@@ -229,8 +230,7 @@ export class Controller implements ClusterMetadata {
 
   /** Resolves when the image holds everything that was committed when this was called. @throws as `submit` */
   async whenReady(): Promise<void> {
-    // Changes nothing; the response says how far the controller's metadata is.
-    await this.submit("createTopics", { topics: [], validateOnly: true });
+    await readBarrier(this);
   }
 
   async submit<N extends CommandName>(

@@ -2,6 +2,7 @@
 // makes sure that it has heard of the newest ones.
 
 import type { ClusterMetadata } from "@millrace/controller";
+import { readBarrier } from "@millrace/controller/internal";
 import type { Clock } from "@millrace/runtime";
 import { within } from "../within.js";
 
@@ -33,9 +34,7 @@ export class FreshMetadata {
   }
 
   #ask(): Promise<void> {
-    // Changes nothing. Its response comes when the image here is as far as the controller's.
-    const asked = this.#controller.submit("createTopics", { topics: [], validateOnly: true });
-    const running = within(this.#clock, WAIT_MS_MAX, asked).then(
+    const running = within(this.#clock, WAIT_MS_MAX, readBarrier(this.#controller)).then(
       () => this.#answered(),
       () => this.#answered(),
     );

@@ -4,6 +4,7 @@
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
 import type { OtherNodes } from "../cluster-metadata.js";
+import { readBarrier } from "../commands/read-barrier.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 
 const RETRY_MS = 200;
@@ -44,8 +45,7 @@ export async function whenDecidedElsewhere(
     try {
       const controllerId = await nodes.findController(urls);
       if (controllerId !== nodeId) {
-        // Changes nothing. Only a node that leads a majority answers.
-        await nodes.at(controllerId).submit("createTopics", { topics: [], validateOnly: true });
+        await readBarrier(nodes.at(controllerId));
         return;
       }
     } catch (error) {

@@ -2,9 +2,10 @@
 // principal has a resource of its own, so that a change touches only its rules, and readers see by the map's identity that
 // there was one.
 
-import type { AclOperation, AclResourceType, AclRule } from "@millrace/protocol";
+import { type AclOperation, type AclResourceType, type AclRule, tuple } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { anyText, openEnum, parseEntry } from "./stored-entry.js";
 import { storedVerifier } from "./users.js";
 
 const RESOURCE = "acls";
@@ -70,10 +71,18 @@ export const administrators = (
 export const aclText = (rule: AclRule): string =>
   JSON.stringify([rule.effect, rule.operation, rule.resourceType, rule.patternType, rule.name]);
 
-function parse(principal: string, text: string): AclRule {
-  const [effect, operation, resourceType, patternType, name] = JSON.parse(text);
-  return { principal, effect, operation, resourceType, patternType, name };
-}
+const ruleSchema = tuple({
+  effect: openEnum<AclRule["effect"]>(),
+  operation: openEnum<AclOperation>(),
+  resourceType: openEnum<AclResourceType>(),
+  patternType: openEnum<AclRule["patternType"]>(),
+  name: anyText,
+});
+
+const parse = (principal: string, text: string): AclRule => ({
+  principal,
+  ...parseEntry(ruleSchema, text, `an ACL of ${principal}`),
+});
 
 /** `text` null: the rule goes. */
 export const aclRecord = (principal: string, key: string, text: string | null): MetadataRecord => ({

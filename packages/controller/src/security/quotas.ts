@@ -1,9 +1,10 @@
 // The cluster's quotas: how much each user or client may ask of each broker. Like ACLs they are entries of the cluster's own
 // configuration, so every release reads them, and readers see by the map's identity that there was a change.
 
-import type { QuotaKey } from "@millrace/protocol";
+import { integer, map, nullable, type QuotaKey, type Schema } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { anyText, parseEntry } from "./stored-entry.js";
 
 const RESOURCE = { resourceType: "cluster", resourceName: "quotas" } as const;
 const RESOURCE_KEY = configResourceKey(RESOURCE.resourceType, RESOURCE.resourceName);
@@ -23,6 +24,22 @@ export interface Quota extends QuotaEntity {
   readonly limits: { readonly [K in QuotaKey]?: number };
 }
 
+/** Keeps the limits that only a newer release knows, because a change rewrites the whole quota. */
+const limitsSchema: Schema<Quota["limits"]> = {
+  ...map({}),
+  fromWire: (wire, path) =>
+    map(Object.fromEntries(Object.keys(wire ?? {}).map((key) => [key, integer()]))).fromWire(
+      wire,
+      path,
+    ),
+};
+
+const quotaSchema: Schema<Quota> = map({
+  user: nullable(anyText),
+  clientId: nullable(anyText),
+  limits: limitsSchema,
+});
+
 export type StoredQuotas = ReadonlyMap<string, string>;
 
 /** As they are stored: another map after each change; undefined: there are none. */
@@ -30,7 +47,7 @@ export const storedQuotas = (image: MetadataImage): StoredQuotas | undefined =>
   image.configs.get(RESOURCE_KEY);
 
 export const parseQuotas = (stored: StoredQuotas | undefined): readonly Quota[] =>
-  Array.from(stored?.values() ?? [], (text) => JSON.parse(text) as Quota);
+  Array.from(stored?.values() ?? [], (text) => parseEntry(quotaSchema, text, "a quota"));
 
 /** @param quota null: it goes */
 export const quotaRecord = (key: string, quota: Quota | null): MetadataRecord => ({

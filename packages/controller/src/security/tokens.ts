@@ -1,10 +1,19 @@
 // Tokens that act for a user until they end: what is kept of them. Each is an entry of its own in the cluster's configuration, so that
 // many may come and go. No request shows that configuration.
 
-import { isTokenId, type TokenRight } from "@millrace/protocol";
+import {
+  array,
+  integer,
+  isTokenId,
+  map,
+  nullable,
+  type Schema,
+  type TokenRight,
+} from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import type { PasswordVerifier } from "./users.js";
+import { anyText, openEnum, parseEntry } from "./stored-entry.js";
+import { type PasswordVerifier, verifierSchema } from "./users.js";
 
 export interface Token {
   readonly tokenId: string;
@@ -16,6 +25,23 @@ export interface Token {
   /** The most that it may do; null: all that its owner may. */
   readonly rights: readonly TokenRight[] | null;
 }
+
+const rightSchema: Schema<TokenRight> = map({
+  operation: openEnum<TokenRight["operation"]>(),
+  resourceType: openEnum<TokenRight["resourceType"]>(),
+  patternType: openEnum<TokenRight["patternType"]>(),
+  name: anyText,
+  keyPrefix: nullable(anyText),
+});
+
+const tokenSchema: Schema<Token> = map({
+  tokenId: anyText,
+  owner: anyText,
+  createdAtMs: integer(),
+  expiresAtMs: integer(),
+  verifier: verifierSchema,
+  rights: nullable(array(rightSchema)),
+});
 
 const RESOURCE_TYPE = "cluster";
 const NAME_PREFIX = "token:";
@@ -31,7 +57,7 @@ function tokenIn(entries: Entries | undefined): Token | undefined {
   if (entries === undefined || text === undefined) {
     return undefined;
   }
-  const token = parsed.get(entries) ?? (JSON.parse(text) as Token);
+  const token = parsed.get(entries) ?? parseEntry(tokenSchema, text, "a token");
   parsed.set(entries, token);
   return token;
 }

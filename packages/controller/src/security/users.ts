@@ -1,8 +1,10 @@
 // The cluster's users: what is kept of their passwords. They are entries of the cluster's own configuration, so records,
 // snapshots and followers need to know nothing of them. No request shows that configuration.
 
+import { integer, map, type Schema, sparse } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { anyText, parseEntry } from "./stored-entry.js";
 
 /**
  * The verifier that checks a password without revealing it (RFC 5802, section 3). All in base64.
@@ -16,8 +18,15 @@ export interface PasswordVerifier {
    * The credential for SCRAM-SHA-512. The fields above are for SCRAM-SHA-256; their keys are empty
    * when the user has only this one.
    */
-  readonly sha512?: Omit<PasswordVerifier, "sha512">;
+  readonly sha512?: Omit<PasswordVerifier, "sha512"> | undefined;
 }
+
+const keys = { salt: anyText, iterations: integer(), storedKey: anyText, serverKey: anyText };
+
+export const verifierSchema: Schema<PasswordVerifier> = map({
+  ...keys,
+  sha512: sparse<PasswordVerifier["sha512"]>(map(keys), undefined),
+});
 
 const RESOURCE = { resourceType: "cluster", resourceName: "security" } as const;
 const USER_PREFIX = "user:";
@@ -47,7 +56,7 @@ export const storedVerifier = (image: MetadataImage, name: string): string | und
   entriesOf(image)?.get(USER_PREFIX + name);
 
 export const parseVerifier = (text: string): PasswordVerifier =>
-  JSON.parse(text) as PasswordVerifier;
+  parseEntry(verifierSchema, text, "a user's password verifier");
 
 /** Known to the nodes alone: what is made up of users that do not exist depends on it. Undefined before the first user. */
 export const securitySecret = (image: MetadataImage): string | undefined =>
