@@ -6,6 +6,7 @@ import type { ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
 import type { Audit } from "./audit/audit.js";
 import type { BrokerConfig } from "./broker-config.js";
 import type { GroupCoordinators } from "./coordinators/group-coordinators.js";
+import type { ShardHosts } from "./coordinators/shard-hosts.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
@@ -54,6 +55,8 @@ export interface BrokerServices {
   readonly parkedFetches: ParkedFetches;
   readonly producerIds: ProducerIds;
   readonly groups: GroupCoordinators;
+  /** The hosts of all replicated state machines. */
+  readonly shards: ShardHosts;
   readonly responses: ByteBudget;
   readonly figures: BrokerFigures;
   readonly stats: NodeStats;

@@ -18,6 +18,7 @@ import { Housekeeping } from "./features/housekeeping.js";
 import { membershipFeature } from "./features/membership.js";
 import { monitoringFeature } from "./features/monitoring.js";
 import { partitionsFeature } from "./features/partitions.js";
+import { shardsFeature } from "./features/shards.js";
 import { storageFeature } from "./features/storage.js";
 import { KafkaConnection } from "./kafka/connection.js";
 import { CaughtUp } from "./monitoring/caught-up.js";
@@ -69,6 +70,7 @@ export class Broker {
     this.#features = [
       clientsFeature(context, this.#connections, listener),
       groupsFeature(context),
+      shardsFeature(context),
       auditFeature(context),
       storageFeature(context),
       membershipFeature(context),

@@ -3,6 +3,7 @@ import { Audit } from "./audit/audit.js";
 import type { MonitoredOptions } from "./broker-options.js";
 import type { BrokerServices } from "./broker-services.js";
 import { GroupCoordinators } from "./coordinators/group-coordinators.js";
+import { ShardHosts } from "./coordinators/shard-hosts.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "./fetching/fetch-session.js";
 import { ParkedFetches } from "./fetching/parked-fetches.js";
 import { EncodedTopics } from "./handlers/metadata.js";
@@ -86,6 +87,7 @@ export function createServices(
   const responses = new ByteBudget(config["queued.max.response.bytes"]);
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
+  const shards = new ShardHosts({ runtime, controller, partitions, nodes });
   const stats = new NodeStats(
     {
       figures,
@@ -125,7 +127,8 @@ export function createServices(
     newestReplicaSession: { number: 0 },
     parkedFetches: new ParkedFetches(runtime.clock),
     producerIds: new ProducerIds(controller),
-    groups: GroupCoordinators.start({ runtime, controller, partitions, config, nodes }),
+    groups: new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards }),
+    shards,
     responses,
     figures,
     stats,

@@ -318,3 +318,18 @@ export const map = <S extends AnyShape>(shape: S): Schema<ShapeOf<S>> => composi
 /** A positional array with named elements; trailing optional elements may be missing. */
 export const tuple = <S extends AnyShape>(shape: S): Schema<ShapeOf<S>> =>
   composite("tuple", shape);
+
+/** One of several maps, chosen by the text in the field `tag`, which each of them has. */
+export function variant<S extends AnyShape>(tag: string, cases: S): Schema<Infer<S[keyof S]>> {
+  const tagged = map({ [tag]: oneOf(...Object.keys(cases)) });
+  const caseOf = (value: unknown, path: string): Schema<Infer<S[keyof S]>> =>
+    cases[tagged.fromWire(value, path)[tag] as keyof S] as Schema<Infer<S[keyof S]>>;
+  return schemaOf({
+    toWire: (value) => caseOf(value, "").toWire(value),
+    fromWire: (wire, path) => caseOf(wire, path).fromWire(wire, path),
+    cddl: Object.values(cases)
+      .map(({ cddl }) => cddl)
+      .join(" / "),
+    node: tagged.node,
+  });
+}

@@ -40,7 +40,7 @@ interface Owned {
   /** The principal that asks. Others than the one who registered the producer do not hear of it. */
   readonly owner: string;
   /** As a client of Kafka says it. */
-  readonly transactionalId?: string;
+  readonly transactionalId?: string | undefined;
 }
 
 interface Exchanges {

@@ -3,21 +3,17 @@
 // topic has no leader, must be able to. Events wait in memory meanwhile, and a broker that is
 // killed takes them with it.
 
-import { areAclsEnforced, type ClusterMetadata, type TopicImage } from "@millrace/controller";
+import { areAclsEnforced } from "@millrace/controller";
 import {
   AUDIT_TOPIC,
   type AuditEvent,
-  errorName,
-  MillraceError,
   type NodeId,
   RecordBatchBuilder,
   type WireErrorName,
 } from "@millrace/protocol";
-import { createTextEncoder, type Logger, type ServerRuntime, type Timer } from "@millrace/runtime";
-import type { NodeRequests } from "../nodes/node-requests.js";
-import { createInternalTopic, takenByUser } from "../partitions/internal-topic.js";
-import type { PartitionSet } from "../partitions/partition-set.js";
-import { Sender } from "../partitions/sender.js";
+import { createTextEncoder, type Logger, type Timer } from "@millrace/runtime";
+import { InternalProducer } from "../partitions/internal-producer.js";
+import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { hostOf } from "../security/host.js";
 import type { User } from "../security/login.js";
 import type { LoginWatch } from "../security/logins.js";
@@ -51,7 +47,6 @@ const REFUSALS_MAX = 100;
 const REFUSED_LOGINS_MAX = 10;
 const ANONYMOUS = { name: "ANONYMOUS", loginName: "ANONYMOUS" };
 const RETRY_MS = 2_000;
-const WRITE_TIMEOUT_MS = 10_000;
 const WRITING = { operation: "writing the audit log" };
 
 /** The origin of a request. */
@@ -61,12 +56,8 @@ interface Asking {
   readonly credentials: { readonly user: Pick<User, "name" | "loginName"> | undefined };
 }
 
-export interface AuditOptions {
-  readonly runtime: ServerRuntime;
+export interface AuditOptions extends InternalTopicServices {
   readonly nodeId: NodeId;
-  readonly controller: ClusterMetadata;
-  readonly partitions: PartitionSet;
-  readonly nodes: NodeRequests;
   /** Whether clients log in anyway. */
   readonly requiresLogin?: boolean | undefined;
 }
@@ -80,6 +71,7 @@ const inPieces = (text: string): readonly string[] =>
 export class Audit implements LoginWatch {
   readonly #options: AuditOptions;
   readonly #logger: Logger;
+  readonly #producer: InternalProducer;
   readonly #waiting: AuditEvent[] = [];
   #leftOut = 0;
   readonly #refusals = new MinuteLimit(REFUSALS_MAX);
@@ -92,6 +84,7 @@ export class Audit implements LoginWatch {
 
   constructor(options: AuditOptions) {
     this.#options = options;
+    this.#producer = new InternalProducer(options);
     this.#logger = options.runtime.logger.child({ component: "audit" });
   }
 
@@ -260,55 +253,12 @@ export class Audit implements LoginWatch {
 
   /** Resolves when every replica in sync has it. A try that timed out may have worked: then events are there twice. */
   async #send(events: readonly AuditEvent[]): Promise<void> {
-    const { controller, nodeId, nodes, runtime } = this.#options;
-    const { isInternal, partitions, topicId }: TopicImage =
-      controller.image.topicsByName.get(topic.name) ??
-      (await createInternalTopic(topic, this.#options));
-    if (!isInternal) {
-      throw takenByUser(topic.name);
-    }
-    const leader = partitions[0]?.leader ?? -1;
     const builder = new RecordBatchBuilder();
     for (const event of events) {
       const value = encoder.encode(JSON.stringify(event));
       builder.append({ key: null, value, timestamp: Date.parse(event.time) });
     }
-    const records = builder.build({ compute: runtime.compute });
-    if (leader === nodeId) {
-      await this.#append(topicId, records);
-      return;
-    }
-    const request = {
-      acks: -1,
-      timeoutMs: WRITE_TIMEOUT_MS,
-      partitions: [{ topicId, partition: 0, recordsLength: records.length }],
-    };
-    const options = { channel: "control", records, timeoutMs: 2 * WRITE_TIMEOUT_MS } as const;
-    const { body } = await nodes.request(leader, "produce", request, options);
-    const [produced] = body.partitions;
-    if (produced !== undefined && produced.errorCode !== 0) {
-      throw new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
-    }
-  }
-
-  async #append(topicId: string, batch: Uint8Array): Promise<void> {
-    const lookup = this.#options.partitions.find(topicId, 0);
-    if (!lookup.ok) {
-      throw new MillraceError(lookup.error);
-    }
-    const { partition } = lookup;
-    const nowMs = this.#options.runtime.clock.nowMs();
-    const by = { sender: new Sender(), writer: "" };
-    const request = { batch, isBorrowed: false, acks: -1, nowMs, ...by } as const;
-    const outcome = await partition.append(request);
-    if (!outcome.ok) {
-      throw new MillraceError(outcome.error, outcome.message);
-    }
-    await new Promise<void>((resolve, reject) => {
-      partition.awaitDurability(outcome.lastOffset, -1, {
-        flushed: () => resolve(),
-        failed: reject,
-      });
-    });
+    const batch = builder.build({ compute: this.#options.runtime.compute });
+    await this.#producer.send(topic, 0, batch);
   }
 }

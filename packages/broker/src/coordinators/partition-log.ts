@@ -9,6 +9,7 @@ import type {
 } from "@millrace/coordinator";
 import { isMillraceError, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
 import type { FlushWaiter } from "@millrace/storage";
+import { InternalProducer } from "../partitions/internal-producer.js";
 import type { Partition } from "../partitions/partition.js";
 
 export class PartitionLog implements ReplicatedLog {
@@ -53,10 +54,10 @@ export class PartitionLog implements ReplicatedLog {
   }
 
   append(bytes: Uint8Array, { mayUseReserve }: ShardAppendOptions): ShardAppendOutcome {
-    const outcome = this.#partition.log.append(bytes, { leaderEpoch: this.epoch, mayUseReserve });
+    const options = { leaderEpoch: this.epoch, mayUseReserve, waiter: this.#waiter };
+    const outcome = InternalProducer.append(this.#partition, bytes, options);
     if (outcome.ok) {
-      this.#endOffset = outcome.lastOffset + 1;
-      this.#partition.awaitDurability(outcome.lastOffset, -1, this.#waiter);
+      this.#endOffset = this.endOffset;
     }
     return outcome;
   }

@@ -4,7 +4,8 @@ import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { createTopic, fetchRequest, produce, World, wanted } from "../testing/simulated-broker.js";
 import type { WireClient } from "../testing/wire-client.js";
-import { Transactions, type TransactionsOptions } from "./transactions.js";
+import { GroupCoordinators, type GroupCoordinatorsOptions } from "./group-coordinators.js";
+import { ShardHosts } from "./shard-hosts.js";
 
 const errors = {
   INVALID_REQUIRED_ACKS: 21,
@@ -154,11 +155,13 @@ it("lists the oldest first, says whose readers wait for, and ends it for an oper
 
 it("has its client try again when the coordinator's node cannot be reached", async () => {
   const unreachable = new MillraceError("CONNECTION_FAILED", "node 2: nothing listens there");
-  const transactions = new Transactions({
-    controller: { nodeId: 1 },
-    coordinators: { locateTransactions: () => Promise.resolve(2) },
+  const topic = { partitions: [{ partition: 0, leader: 2 }] };
+  const services = {
+    controller: { nodeId: 1, image: { topicsByName: { get: () => topic } }, subscribe: () => {} },
+    partitions: { find: () => ({ ok: false }) },
     nodes: { request: () => Promise.reject(unreachable) },
-  } as unknown as TransactionsOptions);
+  } as unknown as GroupCoordinatorsOptions;
+  const { transactions } = new GroupCoordinators({ ...services, shards: new ShardHosts(services) });
   const end = { kind: "end", producerId: 7, epoch: 0, isCommit: true, owner: "alice" } as const;
   await expect(transactions.submit<"end">(7, end)).rejects.toMatchObject({
     code: "COORDINATOR_NOT_AVAILABLE",

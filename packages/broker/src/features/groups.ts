@@ -24,13 +24,9 @@ const groupStates = ["empty", "assigning", "reconciling", "stable"] as const;
 
 export function groupsFeature(broker: FeatureContext): Feature {
   const ages = new GroupAges();
-  let closed = Promise.resolve();
   return {
     metrics: async (text) => addGroups(text, await ages.figures(broker)),
-    drain() {
-      closed = broker.groups.close();
-    },
-    close: (waitFor) => waitFor(closed, "changes of groups were not written in time"),
+    drain: () => broker.groups.close(),
   };
 }
 

@@ -114,9 +114,7 @@ export const coordinateTxn: NativeOperation<"coordinateTxn"> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  handle: async (broker, { command }) => ({
-    body: { answer: await broker.groups.transactions.serve(command) },
-  }),
+  handle: async (broker, request) => ({ body: { answer: await broker.shards.serve(request) } }),
 };
 
 export const writeTxnMarkers: NativeOperation<"writeTxnMarkers"> = {

@@ -2,7 +2,17 @@
 
 import type { ClusterMetadata, TopicImage } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
+import type { ServerRuntime } from "@millrace/runtime";
+import type { NodeRequests } from "../nodes/node-requests.js";
 import type { PartitionSet } from "./partition-set.js";
+
+/** The parts of a broker that an internal topic needs. */
+export interface InternalTopicServices {
+  readonly runtime: ServerRuntime;
+  readonly controller: ClusterMetadata;
+  readonly partitions: PartitionSet;
+  readonly nodes: NodeRequests;
+}
 
 export interface InternalTopic {
   readonly name: string;
@@ -17,12 +27,8 @@ export interface InternalTopic {
  */
 export async function createInternalTopic(
   topic: InternalTopic,
-  parts: {
-    readonly controller: ClusterMetadata;
-    readonly partitions: Pick<PartitionSet, "whenReady">;
-  },
+  { controller, partitions }: InternalTopicServices,
 ): Promise<TopicImage> {
-  const { controller, partitions } = parts;
   const [created] = await controller.submit("createTopics", {
     topics: [{ ...topic, isInternal: true, replicationFactor: -1 }],
     validateOnly: false,

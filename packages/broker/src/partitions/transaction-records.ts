@@ -1,9 +1,10 @@
 // The transaction work of a partition's leader: it tracks which transactions have joined, and
 // writes their markers.
 
-import { type BatchHeader, MillraceError, transactionMarker } from "@millrace/protocol";
+import { type BatchHeader, transactionMarker } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Marker } from "@millrace/transactions";
+import { InternalProducer } from "./internal-producer.js";
 import type { Partition } from "./partition.js";
 
 /** The low byte of a batch's attributes (RecordBatch v2), and its transactional bit. */
@@ -29,26 +30,16 @@ export async function writeMarker(
   marker: Marker & { readonly coordinatorEpoch: number },
   { clock, compute }: Pick<ServerRuntime, "clock" | "compute">,
 ): Promise<void> {
-  const { log, leaderEpoch } = partition;
+  const { log } = partition;
   const { epoch: producerEpoch, keepsEpoch, producerId, ...rest } = marker;
   const knownEpoch = log.producers.get(producerId)?.producerEpoch ?? -1;
-  // Otherwise this marker arrived before, and may not be on disk yet.
   if (
     keepsEpoch ? hasJoined(partition, { producerId, producerEpoch }) : producerEpoch > knownEpoch
   ) {
     const end = { ...rest, producerId, producerEpoch, timestampMs: clock.nowMs() };
-    const outcome = log.append(transactionMarker(end, compute), {
-      leaderEpoch,
-      mayUseReserve: true,
-    });
-    if (!outcome.ok) {
-      throw new MillraceError(outcome.error, outcome.message);
-    }
-  }
-  const lastOffset = log.logEndOffset - 1;
-  if (lastOffset >= 0) {
-    await new Promise<void>((flushed, failed) =>
-      partition.awaitDurability(lastOffset, -1, { flushed: () => flushed(), failed }),
-    );
+    await InternalProducer.write(partition, transactionMarker(end, compute));
+  } else {
+    // This marker arrived before, and may not be replicated yet.
+    await InternalProducer.whenReplicated(partition, log.logEndOffset - 1);
   }
 }

@@ -5,3 +5,4 @@
 
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
+export { variant } from "../schema.js";

@@ -54,9 +54,11 @@ export const listTransactionsResponse = map({
 export const abortTransactionRequest = map({ producerId: integer(0), producerEpoch });
 export const abortTransactionResponse = map({});
 
-/** To the node that coordinates the transactions of a producer. */
+/** Forwards a command of a state machine to the leader of its partition. */
 export const coordinateTxnRequest = map({
-  /** Plain CBOR, as in `envelope`. */
+  /** The internal topic of the state machine. Transactions use the default. */
+  topic: sparse(text(249), "__consumer_offsets"),
+  /** CBOR in the state machine's own schema. */
   command: bytes(0x7fffffff),
 });
 export const coordinateTxnResponse = map({ answer: bytes(0x7fffffff) });

@@ -1,0 +1,308 @@
+// Runs state machines on the partitions of an internal topic: creates the topic, loads a shard for
+// each partition that this node leads, resigns with the leadership, and forwards commands.
+
+import type { MetadataRecord, TopicImage } from "@millrace/controller";
+import { Shard } from "@millrace/coordinator";
+import {
+  encodeCbor,
+  isMillraceError,
+  MillraceError,
+  type NodeId,
+  reasonOf,
+  type TopicId,
+  wireErrors,
+} from "@millrace/protocol";
+import type { Work } from "@millrace/runtime/internal";
+import { decodeChecked } from "../nodes/command-codec.js";
+import {
+  createInternalTopic,
+  type InternalTopicServices,
+  takenByUser,
+} from "../partitions/internal-topic.js";
+import type { Partition } from "../partitions/partition.js";
+import { PartitionLog } from "./partition-log.js";
+import type { HostedMachines, PartitionChoice, ShardDefinition } from "./shard-definition.js";
+
+/** The limit of unanswered commands per shard. Every group member's heartbeat is one. */
+const WAITING_MAX = 100_000;
+
+const topicConfig = {
+  "cleanup.policy": "compact",
+  // The records of one command must fit into one batch.
+  "max.message.bytes": String(1_048_588),
+  "segment.bytes": String(100 * 1024 * 1024),
+};
+
+interface Led<Machines> {
+  readonly log: PartitionLog;
+  readonly shard: Shard;
+  readonly machines: Machines;
+  /** Resolves when the machines serve, or when loading has failed. */
+  readonly loaded: Promise<void>;
+}
+
+/** An unreachable leader is replaced soon, so the client may retry. Refusals pass unchanged. */
+const forClient = (error: unknown): unknown =>
+  isMillraceError(error) && !(error.code in wireErrors)
+    ? new MillraceError("COORDINATOR_NOT_AVAILABLE", reasonOf(error), { cause: error })
+    : error;
+
+function stopAll(machines: HostedMachines): void {
+  for (const machine of Object.values(machines)) {
+    machine.stop?.();
+  }
+}
+
+export class ShardHost<Machines extends HostedMachines, Request, Response> {
+  readonly #definition: ShardDefinition<Machines, Request, Response>;
+  readonly #services: InternalTopicServices;
+  readonly #led = new Map<Partition, Led<Machines>>();
+  readonly #unsubscribe: () => void;
+  #creation: Promise<void> | undefined;
+  /** The id of a user's topic that has this topic's name and holds the user's records. */
+  #takenTopicId: TopicId | undefined;
+
+  /** Begins to load the shards that this node leads. */
+  constructor(
+    definition: ShardDefinition<Machines, Request, Response>,
+    services: InternalTopicServices,
+  ) {
+    this.#definition = definition;
+    this.#services = services;
+    this.#unsubscribe = services.controller.subscribe((records) => this.#followLeaders(records));
+    this.#leadAll();
+  }
+
+  /** Returns the machines of the shards that are loaded or loading. */
+  opened(): readonly Machines[] {
+    return Array.from(this.#led.values(), ({ machines }) => machines);
+  }
+
+  /** Returns the machines of all partitions that this node leads, and opens missing shards. */
+  all(): readonly Machines[] {
+    this.#leadAll();
+    return this.opened();
+  }
+
+  /**
+   * Returns the machines of a partition that this node leads. They refuse commands while they load.
+   * @throws MillraceError `NOT_COORDINATOR`, `COORDINATOR_NOT_AVAILABLE`
+   */
+  local(choose: PartitionChoice): Machines {
+    return this.#ledFor(choose).machines;
+  }
+
+  /** Like `local`, but waits until a new leader has created and loaded its log. */
+  async whenLoaded(choose: PartitionChoice): Promise<Machines> {
+    const { partitions } = this.#services;
+    const topic = this.#topic();
+    if (topic !== undefined) {
+      const lookup = partitions.find(topic.topicId, choose(topic.partitions.length));
+      if (!lookup.ok && lookup.error === "LEADER_NOT_AVAILABLE") {
+        await partitions.whenReady(topic.topicId);
+      }
+    }
+    const { machines, loaded } = this.#ledFor(choose);
+    await loaded;
+    return machines;
+  }
+
+  /**
+   * Returns the leader of a partition; if that is this node, its shard is loaded. The first call in
+   * a cluster creates the topic.
+   * @throws MillraceError `COORDINATOR_NOT_AVAILABLE`, or why the topic cannot be created
+   */
+  async locate(choose: PartitionChoice): Promise<NodeId> {
+    if (this.#topic() === undefined) {
+      this.#creation ??= this.#create().finally(() => {
+        this.#creation = undefined;
+      });
+      await this.#creation;
+    }
+    const topic = this.#topic();
+    const leader = topic?.partitions[choose(topic.partitions.length)]?.leader;
+    if (leader === undefined || leader < 0) {
+      throw new MillraceError("COORDINATOR_NOT_AVAILABLE");
+    }
+    if (leader === this.#services.controller.nodeId) {
+      await this.#ledFor(choose).loaded;
+    }
+    this.#assertOurs();
+    return leader;
+  }
+
+  /**
+   * Executes a command on the leader of its partition, on this node or another. Makes one attempt.
+   * @throws MillraceError the machine's refusal, or as `locate`
+   */
+  async submit(request: Request): Promise<Response> {
+    const { commands, topic } = this.#definition;
+    const { controller, nodes } = this.#services;
+    const leader = await this.locate((count) => commands.partitionOf(request, count));
+    if (leader === controller.nodeId) {
+      return await this.#execute(request);
+    }
+    const command = encodeCbor(request, commands.request);
+    const { body } = await nodes
+      .request(leader, "coordinateTxn", { topic, command }, { channel: "control" })
+      .catch((error: unknown) => {
+        throw forClient(error);
+      });
+    return decodeChecked(body.answer, commands.response(request));
+  }
+
+  /**
+   * Executes a command that another node has forwarded.
+   * @throws MillraceError `INVALID_REQUEST` naming the field, the machine's refusal, or as `local`
+   */
+  async serve(command: Uint8Array): Promise<Uint8Array> {
+    const { commands } = this.#definition;
+    const request = decodeChecked(command, commands.request);
+    return encodeCbor(await this.#execute(request), commands.response(request));
+  }
+
+  /** Refuses new commands. Resolves when the accepted ones have their responses. */
+  async close(): Promise<void> {
+    this.#unsubscribe();
+    const led = [...this.#led.values()];
+    for (const { machines } of led) {
+      stopAll(machines);
+    }
+    await Promise.all(led.map(({ shard }) => shard.close()));
+  }
+
+  #execute(request: Request): Promise<Response> {
+    const { commands } = this.#definition;
+    const machines = this.local((count) => commands.partitionOf(request, count));
+    return commands.execute(machines, request);
+  }
+
+  #ledFor(choose: PartitionChoice): Led<Machines> {
+    const topic = this.#topic();
+    if (topic === undefined) {
+      const message = `${this.#definition.topic} does not exist yet; find the coordinator first`;
+      throw new MillraceError("NOT_COORDINATOR", message);
+    }
+    this.#assertOurs();
+    const number = choose(topic.partitions.length);
+    const lookup = this.#services.partitions.find(topic.topicId, number);
+    if (!lookup.ok) {
+      throw lookup.error === "NOT_LEADER_OR_FOLLOWER"
+        ? new MillraceError("NOT_COORDINATOR")
+        : new MillraceError(
+            "COORDINATOR_NOT_AVAILABLE",
+            `${topic.name}-${number} cannot be used at the moment: ${lookup.error}`,
+          );
+    }
+    return this.#lead(lookup.partition);
+  }
+
+  #assertOurs(): void {
+    if (this.#takenTopicId !== undefined && this.#takenTopicId === this.#topic()?.topicId) {
+      throw takenByUser(this.#definition.topic);
+    }
+  }
+
+  #topic(): TopicImage | undefined {
+    return this.#services.controller.image.topicsByName.get(this.#definition.topic);
+  }
+
+  async #create(): Promise<void> {
+    const { partitions, topic: name } = this.#definition;
+    await createInternalTopic({ name, partitions, config: topicConfig }, this.#services);
+    this.#leadAll();
+  }
+
+  #followLeaders(records: readonly MetadataRecord[]): void {
+    const topicId = this.#topic()?.topicId;
+    const hasMoved = records.some(
+      ({ kind, body }) =>
+        (kind === "partitionChange" && body.topicId === topicId) ||
+        (kind === "removeTopic" && body.topicId === this.#takenTopicId),
+    );
+    if (hasMoved) {
+      for (const [partition, led] of this.#led) {
+        if (
+          !partition.isLeading ||
+          partition.topicId !== topicId ||
+          partition.leaderEpoch !== led.log.epoch
+        ) {
+          this.#resign(partition, led);
+        }
+      }
+      this.#leadAll();
+    }
+  }
+
+  #resign(partition: Partition, { log, machines }: Led<Machines>): void {
+    this.#led.delete(partition);
+    this.#services.runtime.stalls?.resolved(this.#loadingOf(partition));
+    stopAll(machines);
+    log.lose();
+  }
+
+  #leadAll(): void {
+    const topic = this.#topic();
+    for (const { partition } of topic?.partitions ?? []) {
+      const lookup = this.#services.partitions.find(topic?.topicId ?? "", partition);
+      if (lookup.ok) {
+        this.#lead(lookup.partition);
+      }
+    }
+  }
+
+  #lead(partition: Partition): Led<Machines> {
+    const known = this.#led.get(partition);
+    if (known !== undefined) {
+      return known;
+    }
+    const log = new PartitionLog(partition);
+    const shard = new Shard({
+      runtime: this.#services.runtime,
+      log,
+      maxBatchBytes: partition.log.config.maxMessageBytes,
+      maxWaiting: WAITING_MAX,
+    });
+    const parts = { log, shard, machines: this.#definition.machines(shard, log.epoch) };
+    const led = { ...parts, loaded: this.#load(partition, parts) };
+    this.#led.set(partition, led);
+    return led;
+  }
+
+  async #load(
+    partition: Partition,
+    { log, machines, shard }: Omit<Led<Machines>, "loaded">,
+  ): Promise<void> {
+    try {
+      await log.whenFlushed();
+      await shard.load();
+      for (const machine of Object.values(machines)) {
+        void machine.run?.();
+      }
+      await this.#definition.onLoaded?.(machines);
+    } catch (cause) {
+      stopAll(machines);
+      const hasResigned = isMillraceError(cause) && cause.code === "NOT_COORDINATOR";
+      if (!hasResigned && this.#led.get(partition)?.log === log) {
+        this.#reportFailedLoad(partition, cause);
+      }
+    }
+  }
+
+  #reportFailedLoad(partition: Partition, cause: unknown): void {
+    const { subject, topic } = this.#definition;
+    const { logger, stalls } = this.#services.runtime;
+    const isTaken = this.#topic()?.isInternal === false;
+    this.#takenTopicId = isTaken ? partition.topicId : undefined;
+    const error = isTaken ? takenByUser(topic) : cause;
+    stalls?.blocked(this.#loadingOf(partition), error);
+    logger.error(
+      { component: "coordinator", topic, partition: partition.partition, error },
+      `the ${subject} of this partition cannot be served`,
+    );
+  }
+
+  #loadingOf({ topic, partition }: Partition): Work {
+    return { operation: `loading ${this.#definition.subject}`, subject: `${topic}-${partition}` };
+  }
+}
