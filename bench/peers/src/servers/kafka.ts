@@ -86,7 +86,8 @@ export async function startKafka(request: ServerRequest): Promise<RunningServer>
     nodes.push({ clients: await freePort(), controllers: await freePort() });
   }
   const strict = durability === "strict" ? ["log.flush.interval.messages=1"] : [];
-  const clusterId = randomBytes(16).toString("base64url");
+  // Kafka's tool would take an id that begins with a dash for an option.
+  const clusterId = randomBytes(16).toString("base64url").replace(/^-/, "A");
   const servers = nodes.map((_, index) => {
     const own = join(directory, `broker-${index}`);
     const place = { clusterId, directory: own, logFile: index === 0 ? logFile : `${own}.log` };

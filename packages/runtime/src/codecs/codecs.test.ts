@@ -4,6 +4,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createTextDecoder, createTextEncoder } from "../platform.js";
+import { ByteCopier } from "./byte-copier.js";
 import { compressLz4, decompressLz4 as lz4Steps } from "./lz4.js";
 import { compressSnappy, decompressSnappy as snappySteps } from "./snappy.js";
 import { atOnce, type Steps } from "./steps.js";
@@ -279,5 +280,27 @@ describe("zstd in JavaScript", () => {
     const skippable = [0x50, 0x2a, 0x4d, 0x18, 3, 0, 0, 0, 1, 2, 3];
     const both = Uint8Array.from([...frame, ...skippable, ...frame]);
     expect(decompressZstd(both, 8)).toEqual(text("millmill"));
+  });
+});
+
+describe("ByteCopier", () => {
+  it("repeats every short distance at every length, and stays inside its output", () => {
+    for (let distance = 1; distance <= 9; distance++) {
+      for (const length of [1, 2, 3, 4, 5, 7, 8, 9, 95, 96, 97, 1000]) {
+        for (const spare of [0, 1, 4]) {
+          const memory = new Uint8Array(distance + length + spare + 8).fill(0xee);
+          const output = memory.subarray(0, -8);
+          const pattern = Uint8Array.from({ length: distance }, (_, index) => index + 1);
+          const copier = new ByteCopier(pattern, output);
+          copier.literals(0, 0, distance);
+          copier.match(distance, distance, length);
+          const wrongAt = output
+            .subarray(0, distance + length)
+            .findIndex((byte, index) => byte !== pattern[index % distance]);
+          expect([distance, length, wrongAt]).toEqual([distance, length, -1]);
+          expect(memory.subarray(-8).every((byte) => byte === 0xee)).toBe(true);
+        }
+      }
+    }
   });
 });

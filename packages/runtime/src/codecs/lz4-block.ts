@@ -1,17 +1,19 @@
-// LZ4 blocks (github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md): sequences of a token, literals, and a match of
-// at least 4 bytes at most 65,535 back. Reading is done in two walks: the first checks every length and adds them
-// up, so that nothing is allocated for what turns out malformed or too large; the second copies.
+// LZ4 blocks (github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md): sequences of a token, literals,
+// and a match of at least 4 bytes at most 65,535 back. Decompression has two passes. The first
+// checks and adds up all lengths, so that malformed or oversized input allocates nothing. The
+// second copies.
 
+import { ByteCopier } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
-import { readUint16, writeUint16 } from "./little-endian.js";
-import { commonLength, copyMatch, MatchFinder } from "./match-finder.js";
+import { writeUint16 } from "./little-endian.js";
+import { MatchFinder } from "./match-finder.js";
 
 const MATCH_BYTES_MIN = 4;
-/** The last five bytes are literals, and the last match begins twelve bytes before the end at the latest. */
+/** The last five bytes are literals. */
 const LAST_LITERALS = 5;
+/** The last match begins at least twelve bytes before the end. */
 const MATCH_LIMIT = 12;
 const NIBBLE_MAX = 15;
-/** After 64 positions without a match every second one is tried, then every third, ... */
 const SKIP_SHIFT = 6;
 
 /** Bytes at `from` to before `to` of `input`. */
@@ -23,53 +25,33 @@ export interface Range {
 /** Returns the maximum compressed size of a block of `length` bytes. */
 export const lz4BlockBound = (length: number): number => length + Math.ceil(length / 255) + 16;
 
-/** Compresses a range of at most 64 KiB into `output` at `at`, which has `lz4BlockBound` bytes left; returns the end. */
-export function writeLz4Block(
-  input: Uint8Array,
-  range: Range,
-  output: Uint8Array,
-  at: number,
-): number {
-  const { from, to } = range;
-  const finder = new MatchFinder();
-  finder.start(from);
+/**
+ * Compresses at most 64 KiB into `output` at `at`, which has `lz4BlockBound` bytes left. Returns the
+ * end of the block.
+ */
+export function writeLz4Block(block: Uint8Array, output: Uint8Array, at: number): number {
+  const finder = new MatchFinder(block, SKIP_SHIFT);
+  const copier = new ByteCopier(block, output);
   let end = at;
-  let literalsAt = from;
-  let next = from;
-  let misses = 1 << SKIP_SHIFT;
-  while (next <= to - MATCH_LIMIT) {
-    const candidate = finder.find(input, next);
-    if (candidate < 0) {
-      next += misses++ >> SKIP_SHIFT;
-      continue;
+  for (let literalsAt = 0; ; ) {
+    const matchAt = finder.find(literalsAt, block.length - MATCH_LIMIT);
+    const literals = (matchAt < 0 ? block.length : matchAt) - literalsAt;
+    const extra =
+      matchAt < 0 ? 0 : finder.lengthAt(matchAt, block.length - LAST_LITERALS) - MATCH_BYTES_MIN;
+    output[end] = (Math.min(NIBBLE_MAX, literals) << 4) | Math.min(NIBBLE_MAX, extra);
+    end = writeLength(output, end + 1, literals);
+    copier.literals(literalsAt, end, literals);
+    end += literals;
+    if (matchAt < 0) {
+      return end;
     }
-    const length = commonLength(input, { left: candidate, right: next }, to - LAST_LITERALS);
-    end = writeLiterals(input, { from: literalsAt, to: next }, output, end, length);
-    writeUint16(output, end, next - candidate);
-    end = writeLength(output, end + 2, length - MATCH_BYTES_MIN);
-    next += length;
-    literalsAt = next;
-    misses = 1 << SKIP_SHIFT;
+    writeUint16(output, end, finder.distance);
+    end = writeLength(output, end + 2, extra);
+    literalsAt = matchAt + MATCH_BYTES_MIN + extra;
   }
-  return writeLiterals(input, { from: literalsAt, to }, output, end, MATCH_BYTES_MIN);
 }
 
-function writeLiterals(
-  input: Uint8Array,
-  range: Range,
-  output: Uint8Array,
-  at: number,
-  matchLength: number,
-): number {
-  const length = range.to - range.from;
-  const matchNibble = Math.min(NIBBLE_MAX, matchLength - MATCH_BYTES_MIN);
-  output[at] = (Math.min(NIBBLE_MAX, length) << 4) | matchNibble;
-  const literalsAt = writeLength(output, at + 1, length);
-  output.set(input.subarray(range.from, range.to), literalsAt);
-  return literalsAt + length;
-}
-
-/** The rest of a length that its nibble does not hold. */
+/** Writes the part of a length that its nibble does not hold. */
 function writeLength(output: Uint8Array, at: number, length: number): number {
   if (length < NIBBLE_MAX) {
     return at;
@@ -83,103 +65,89 @@ function writeLength(output: Uint8Array, at: number, length: number): number {
   return end;
 }
 
-/** Walks the sequences of a block. */
-class SequenceReader {
-  /** Literals of the sequence: where, and how many. */
-  literalsAt = 0;
-  literalsLength = 0;
-  /** How far back the match is; 0 in the last sequence, which has none. */
-  distance = 0;
-  matchLength = 0;
-  readonly #input: Uint8Array;
-  readonly #to: number;
-  #at: number;
-
-  constructor(input: Uint8Array, range: Range) {
-    this.#input = input;
-    this.#at = range.from;
-    this.#to = range.to;
+/** Returns a length whose nibble is full. It continues in the bytes from `at`. */
+function readLongLength(input: Uint8Array, at: number, to: number): number {
+  let length = NIBBLE_MAX;
+  for (let next = at; next < to; next++) {
+    const byte = input[next] as number;
+    length += byte;
+    if (byte < 255) {
+      return length;
+    }
   }
-
-  /** @throws ComputeError `MALFORMED` */
-  next(): boolean {
-    if (this.#at >= this.#to) {
-      if (this.distance !== 0) {
-        throw malformed("an LZ4 block ends with a match");
-      }
-      return false;
-    }
-    const token = this.#input[this.#at++] ?? 0;
-    this.literalsLength = this.#readLength(token >>> 4);
-    this.literalsAt = this.#at;
-    this.#at += this.literalsLength;
-    if (this.#at > this.#to) {
-      throw malformed("the literals of an LZ4 block run past its end");
-    }
-    if (this.#at === this.#to) {
-      this.distance = 0;
-      this.matchLength = 0;
-      return true;
-    }
-    this.distance = readUint16(this.#input, this.#at);
-    this.#at += 2;
-    if (this.#at > this.#to || this.distance === 0) {
-      throw malformed("a match of an LZ4 block has no distance");
-    }
-    this.matchLength = this.#readLength(token & NIBBLE_MAX) + MATCH_BYTES_MIN;
-    return true;
-  }
-
-  #readLength(nibble: number): number {
-    let length = nibble;
-    let byte = nibble === NIBBLE_MAX ? 255 : 0;
-    while (byte === 255) {
-      if (this.#at >= this.#to) {
-        throw malformed("a length of an LZ4 block runs past its end");
-      }
-      byte = this.#input[this.#at++] ?? 0;
-      length += byte;
-    }
-    return length;
-  }
+  throw malformed("a length of an LZ4 block runs past its end");
 }
+
+/** Returns the number of bytes that `readLongLength` took for a length. */
+const longLengthBytes = (length: number): number => 1 + (((length - NIBBLE_MAX) / 255) | 0);
 
 /**
- * How many bytes a block gives, checked throughout: every literal is there, and no match reaches back further than
- * `history` bytes before the block.
+ * Returns the decompressed size of a block. It checks that every literal is present, and that no
+ * match reaches more than `history` bytes before the block.
  * @throws ComputeError `MALFORMED`
  */
-export function measureLz4Block(input: Uint8Array, range: Range, history: number): number {
-  if (range.from >= range.to) {
-    throw malformed("an LZ4 block is empty");
-  }
-  const reader = new SequenceReader(input, range);
+export function measureLz4Block(input: Uint8Array, { from, to }: Range, history: number): number {
   let length = 0;
-  while (reader.next()) {
-    length += reader.literalsLength;
-    if (reader.distance > history + length) {
-      throw malformed("a match of an LZ4 block reaches back before the first byte");
+  for (let at = from; at < to; ) {
+    const token = input[at++] as number;
+    let literals = token >>> 4;
+    if (literals === NIBBLE_MAX) {
+      literals = readLongLength(input, at, to);
+      at += longLengthBytes(literals);
     }
-    length += reader.matchLength;
+    at += literals;
+    length += literals;
+    if (at === to) {
+      return length;
+    }
+    if (at + 2 > to) {
+      throw malformed("a sequence of an LZ4 block runs past its end");
+    }
+    const distance = (input[at] as number) | ((input[at + 1] as number) << 8);
+    at += 2;
+    if (distance === 0 || distance > history + length) {
+      throw malformed("a match of an LZ4 block points outside the earlier output");
+    }
+    let extra = token & NIBBLE_MAX;
+    if (extra === NIBBLE_MAX) {
+      extra = readLongLength(input, at, to);
+      at += longLengthBytes(extra);
+    }
+    length += MATCH_BYTES_MIN + extra;
   }
-  return length;
+  throw malformed("an LZ4 block is empty, or ends with a match");
 }
 
-/** Decompresses a block that `measureLz4Block` accepted; returns where its output ends. */
+/** Decompresses a block that `measureLz4Block` accepted. Returns the end of its output. */
 export function readLz4Block(
   input: Uint8Array,
-  range: Range,
+  { from, to }: Range,
   output: Uint8Array,
-  at: number,
+  outputAt: number,
 ): number {
-  const reader = new SequenceReader(input, range);
-  let end = at;
-  while (reader.next()) {
-    const { literalsAt, literalsLength, distance, matchLength } = reader;
-    output.set(input.subarray(literalsAt, literalsAt + literalsLength), end);
-    end += literalsLength;
-    copyMatch(output, { from: end - distance, to: end }, matchLength);
-    end += matchLength;
+  const copier = new ByteCopier(input, output);
+  let end = outputAt;
+  for (let at = from; ; ) {
+    const token = input[at++] as number;
+    let literals = token >>> 4;
+    if (literals === NIBBLE_MAX) {
+      literals = readLongLength(input, at, to);
+      at += longLengthBytes(literals);
+    }
+    copier.literals(at, end, literals);
+    at += literals;
+    end += literals;
+    if (at >= to) {
+      return end;
+    }
+    const distance = (input[at] as number) | ((input[at + 1] as number) << 8);
+    at += 2;
+    let extra = token & NIBBLE_MAX;
+    if (extra === NIBBLE_MAX) {
+      extra = readLongLength(input, at, to);
+      at += longLengthBytes(extra);
+    }
+    copier.match(distance, end, MATCH_BYTES_MIN + extra);
+    end += MATCH_BYTES_MIN + extra;
   }
-  return end;
 }

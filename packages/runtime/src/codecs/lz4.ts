@@ -11,6 +11,7 @@ import {
   readLz4Block,
   writeLz4Block,
 } from "./lz4-block.js";
+import { scratch } from "./scratch.js";
 import type { Steps } from "./steps.js";
 import { Xxh32, xxh32 } from "./xxh32.js";
 
@@ -32,7 +33,7 @@ const RAW = 0x80000000;
 /** One frame. */
 export function compressLz4(bytes: Uint8Array): Uint8Array {
   const blockCount = Math.ceil(bytes.length / BLOCK_BYTES);
-  const output = new Uint8Array(HEADER_BYTES + blockCount * (4 + lz4BlockBound(BLOCK_BYTES)) + 4);
+  const output = scratch(HEADER_BYTES + blockCount * (4 + lz4BlockBound(BLOCK_BYTES)) + 4);
   writeUint32(output, 0, MAGIC);
   output[4] = VERSION_BITS | INDEPENDENT;
   output[5] = BLOCK_64_KIB;
@@ -40,7 +41,7 @@ export function compressLz4(bytes: Uint8Array): Uint8Array {
   let at = HEADER_BYTES;
   for (let from = 0; from < bytes.length; from += BLOCK_BYTES) {
     const to = Math.min(from + BLOCK_BYTES, bytes.length);
-    const end = writeLz4Block(bytes, { from, to }, output, at + 4);
+    const end = writeLz4Block(bytes.subarray(from, to), output, at + 4);
     if (end - at - 4 < to - from) {
       writeUint32(output, at, end - at - 4);
       at = end;

@@ -1,57 +1,62 @@
-// What the two LZ77 codecs here share: a table of where four bytes were seen last, and how far two places agree.
+// The greedy match search that LZ4 and Snappy share: a hash table of the last position of each
+// four-byte word.
 
-import { readUint32 } from "./little-endian.js";
+import { viewOf } from "./byte-copier.js";
 
 const HASH_BITS = 13;
-const HASH_FACTOR = 0x9e3779b1;
+const HASH_FACTOR = 0x9e3779b1 | 0;
+const WORD_BYTES = 4;
 
-/** For blocks of at most 64 KiB, so that a place fits into 16 bits. */
+/** Compression is synchronous, so all finders share one table. */
+const positions = new Uint16Array(1 << HASH_BITS);
+
+/** Searches one block of at most 64 KiB, so that a position fits into 16 bits. */
 export class MatchFinder {
-  readonly #places = new Uint16Array(1 << HASH_BITS);
-  #blockAt = 0;
+  /** The distance from the last match back to its earlier occurrence. */
+  distance = 0;
+  readonly #view: DataView;
+  readonly #skipShift: number;
 
-  /** Forgets everything: a block begins at `blockAt`. */
-  start(blockAt: number): void {
-    this.#places.fill(0);
-    this.#blockAt = blockAt;
+  /** @param skipShift after 2^skipShift misses the search tries every second position, and so on */
+  constructor(block: Uint8Array, skipShift: number) {
+    this.#view = viewOf(block);
+    this.#skipShift = skipShift;
+    positions.fill(0);
   }
 
-  /** Where the four bytes at `at` were seen before, in this block, or -1; remembers `at` instead. */
-  find(bytes: Uint8Array, at: number): number {
-    const word = readUint32(bytes, at);
-    const slot = Math.imul(word, HASH_FACTOR) >>> (32 - HASH_BITS);
-    const candidate = this.#blockAt + (this.#places[slot] ?? 0);
-    this.#places[slot] = at - this.#blockAt;
-    return candidate < at && readUint32(bytes, candidate) === word ? candidate : -1;
+  /** Returns the position of the next match from `from` to `last`, or -1. */
+  find(from: number, last: number): number {
+    const view = this.#view;
+    const skipShift = this.#skipShift;
+    let misses = 1 << skipShift;
+    for (let at = from; at <= last; at += misses++ >> skipShift) {
+      const word = view.getInt32(at, true);
+      const slot = Math.imul(word, HASH_FACTOR) >>> (32 - HASH_BITS);
+      const candidate = positions[slot] as number;
+      positions[slot] = at;
+      if (candidate < at && view.getInt32(candidate, true) === word) {
+        this.distance = at - candidate;
+        return at;
+      }
+    }
+    return -1;
   }
-}
 
-/** How many bytes from `left` on equal those from `right` on, before `end`. */
-export function commonLength(
-  bytes: Uint8Array,
-  places: { readonly left: number; readonly right: number },
-  end: number,
-): number {
-  let { left, right } = places;
-  while (right < end && bytes[left] === bytes[right]) {
-    left++;
-    right++;
-  }
-  return right - places.right;
-}
-
-/** Copies within `bytes`, byte after byte: a copy that overlaps itself repeats a pattern. */
-export function copyMatch(
-  bytes: Uint8Array,
-  places: { readonly from: number; readonly to: number },
-  length: number,
-): void {
-  const { from, to } = places;
-  if (to - from >= length) {
-    bytes.copyWithin(to, from, from + length);
-    return;
-  }
-  for (let index = 0; index < length; index++) {
-    bytes[to + index] = bytes[from + index] ?? 0;
+  /** Returns the length of the match that `find` found at `at`. The match ends by `end`. */
+  lengthAt(at: number, end: number): number {
+    const view = this.#view;
+    const { distance } = this;
+    let next = at + WORD_BYTES;
+    for (; next + WORD_BYTES <= end; next += WORD_BYTES) {
+      const difference = view.getInt32(next, true) ^ view.getInt32(next - distance, true);
+      if (difference !== 0) {
+        const equalBits = 31 - Math.clz32(difference & -difference);
+        return next - at + (equalBits >> 3);
+      }
+    }
+    while (next < end && view.getUint8(next) === view.getUint8(next - distance)) {
+      next++;
+    }
+    return next - at;
   }
 }

@@ -1,9 +1,10 @@
 // Snappy blocks (github.com/google/snappy/blob/main/format_description.txt): the length as a varint, then literals
 // and copies. The declared length is checked against what the input can give before anything is allocated.
 
+import { ByteCopier } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
 import { readUint16, readUint32, writeUint16 } from "./little-endian.js";
-import { commonLength, copyMatch, MatchFinder } from "./match-finder.js";
+import { MatchFinder } from "./match-finder.js";
 import type { Steps } from "./steps.js";
 
 const LITERAL = 0;
@@ -25,26 +26,24 @@ export const snappyBlockBound = (length: number): number => 32 + length + Math.c
 
 /** Compresses at most 64 KiB into `output` at `at`, which has `snappyBlockBound` bytes left; returns the end. */
 export function writeSnappyBlock(bytes: Uint8Array, output: Uint8Array, at: number): number {
-  const finder = new MatchFinder();
-  finder.start(0);
+  const finder = new MatchFinder(bytes, SKIP_SHIFT);
+  const copier = new ByteCopier(bytes, output);
   let end = writeVarint(output, at, bytes.length);
-  let literalsAt = 0;
-  let next = 0;
-  let misses = 1 << SKIP_SHIFT;
-  while (next <= bytes.length - 4) {
-    const candidate = finder.find(bytes, next);
-    if (candidate < 0) {
-      next += misses++ >> SKIP_SHIFT;
-      continue;
+  for (let literalsAt = 0; ; ) {
+    const matchAt = finder.find(literalsAt, bytes.length - 4);
+    const literals = (matchAt < 0 ? bytes.length : matchAt) - literalsAt;
+    if (literals > 0) {
+      end = writeLiteralTag(output, end, literals);
+      copier.literals(literalsAt, end, literals);
+      end += literals;
     }
-    end = writeLiteral(bytes.subarray(literalsAt, next), output, end);
-    const length = commonLength(bytes, { left: candidate, right: next }, bytes.length);
-    end = writeCopies(output, end, { distance: next - candidate, length });
-    next += length;
-    literalsAt = next;
-    misses = 1 << SKIP_SHIFT;
+    if (matchAt < 0) {
+      return end;
+    }
+    const length = finder.lengthAt(matchAt, bytes.length);
+    end = writeCopies(output, end, finder.distance, length);
+    literalsAt = matchAt + length;
   }
-  return writeLiteral(bytes.subarray(literalsAt), output, end);
 }
 
 function writeVarint(output: Uint8Array, at: number, value: number): number {
@@ -57,34 +56,25 @@ function writeVarint(output: Uint8Array, at: number, value: number): number {
   return end;
 }
 
-function writeLiteral(literal: Uint8Array, output: Uint8Array, at: number): number {
-  if (literal.length === 0) {
-    return at;
-  }
-  const last = literal.length - 1;
-  let contentAt = at + 1;
+function writeLiteralTag(output: Uint8Array, at: number, length: number): number {
+  const last = length - 1;
   if (last < SHORT_LITERAL) {
     output[at] = (last << 2) | LITERAL;
-  } else if (last < 0x100) {
-    output[at] = (SHORT_LITERAL << 2) | LITERAL;
-    output[contentAt++] = last;
-  } else {
-    output[at] = ((SHORT_LITERAL + 1) << 2) | LITERAL;
-    writeUint16(output, contentAt, last);
-    contentAt += 2;
+    return at + 1;
   }
-  output.set(literal, contentAt);
-  return contentAt + literal.length;
+  if (last < 0x100) {
+    output[at] = (SHORT_LITERAL << 2) | LITERAL;
+    output[at + 1] = last;
+    return at + 2;
+  }
+  output[at] = ((SHORT_LITERAL + 1) << 2) | LITERAL;
+  writeUint16(output, at + 1, last);
+  return at + 3;
 }
 
-function writeCopies(
-  output: Uint8Array,
-  at: number,
-  match: { readonly distance: number; readonly length: number },
-): number {
-  const { distance } = match;
+function writeCopies(output: Uint8Array, at: number, distance: number, total: number): number {
   let end = at;
-  let rest = match.length;
+  let rest = total;
   while (rest > 0) {
     if (rest >= 4 && rest <= COPY_1_BYTES_MAX && distance <= COPY_1_DISTANCE_MAX) {
       output[end] = ((distance >>> 8) << 5) | ((rest - 4) << 2) | COPY_1;
@@ -146,6 +136,7 @@ export function* readSnappyBlock(block: Uint8Array, output: Uint8Array): Steps<v
 
 /** Reads from `at` on and writes from `end` on; moves both. */
 function readPart(block: Uint8Array, output: Uint8Array, place: { at: number; end: number }): void {
+  const copier = new ByteCopier(block, output);
   let { at, end } = place;
   const pauseAt = Math.min(block.length, at + PART_BYTES);
   while (at < pauseAt) {
@@ -156,7 +147,7 @@ function readPart(block: Uint8Array, output: Uint8Array, place: { at: number; en
       const length = 1 + (lengthBytes === 0 ? tag >>> 2 : readLength(block, at, lengthBytes));
       at += lengthBytes;
       assertFits(at + length <= block.length && end + length <= output.length);
-      output.set(block.subarray(at, at + length), end);
+      copier.literals(at, end, length);
       at += length;
       end += length;
       continue;
@@ -167,7 +158,7 @@ function readPart(block: Uint8Array, output: Uint8Array, place: { at: number; en
     assertFits(
       at <= block.length && distance > 0 && distance <= end && end + length <= output.length,
     );
-    copyMatch(output, { from: end - distance, to: end }, length);
+    copier.match(distance, end, length);
     end += length;
   }
   place.at = at;

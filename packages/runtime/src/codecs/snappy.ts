@@ -3,6 +3,7 @@
 // that library and librdkafka read it.
 
 import { malformed, tooLarge } from "./codec-errors.js";
+import { scratch } from "./scratch.js";
 import {
   readSnappyBlock,
   snappyBlockBound,
@@ -19,7 +20,7 @@ const BLOCK_BYTES = 32 * 1024;
 
 export function compressSnappy(bytes: Uint8Array): Uint8Array {
   const blockCount = Math.ceil(bytes.length / BLOCK_BYTES);
-  const output = new Uint8Array(HEADER.length + blockCount * (4 + snappyBlockBound(BLOCK_BYTES)));
+  const output = scratch(HEADER.length + blockCount * (4 + snappyBlockBound(BLOCK_BYTES)));
   const view = new DataView(output.buffer);
   output.set(HEADER);
   let at = HEADER.length;

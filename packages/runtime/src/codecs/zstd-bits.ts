@@ -1,6 +1,7 @@
 // The two ways in which zstd reads bits (RFC 8878, section 4): entropy tables are written forwards, what they encode
 // backwards from the end. Both are little-endian.
 
+import { viewOf } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
 import { readUint32 } from "./little-endian.js";
 
@@ -44,7 +45,10 @@ export class ForwardBits {
 
 export class BackwardBits {
   readonly #bytes: Uint8Array;
+  readonly #view: DataView;
   readonly #from: number;
+  /** The last bit from which a whole word can be read. */
+  readonly #lastWordBit: number;
   /** Bits that are left; below 0 when more were taken than there are. */
   left: number;
 
@@ -55,7 +59,9 @@ export class BackwardBits {
       throw malformed("a zstd bit stream has no end");
     }
     this.#bytes = bytes;
+    this.#view = viewOf(bytes);
     this.#from = from;
+    this.#lastWordBit = (bytes.length - from - 4) * 8 + 7;
     this.left = (to - from - 1) * 8 + highestBit(last);
   }
 
@@ -63,9 +69,9 @@ export class BackwardBits {
   read(count: number): number {
     this.left -= count;
     const at = this.left;
-    return at >= 0
-      ? (readUint32(this.#bytes, this.#from + (at >>> 3)) >>> (at & 7)) & ((1 << count) - 1)
-      : this.#readFirst(count);
+    return at >= 0 && at <= this.#lastWordBit
+      ? (this.#view.getInt32(this.#from + (at >>> 3), true) >> (at & 7)) & ((1 << count) - 1)
+      : this.#readAtEdge(count);
   }
 
   /** @param count at most 31 */
@@ -75,7 +81,11 @@ export class BackwardBits {
       : this.read(count - 16) * 0x10000 + this.read(16);
   }
 
-  #readFirst(count: number): number {
+  #readAtEdge(count: number): number {
+    const at = this.left;
+    if (at >= 0) {
+      return (readUint32(this.#bytes, this.#from + (at >>> 3)) >>> (at & 7)) & ((1 << count) - 1);
+    }
     const there = count + this.left;
     return there <= 0
       ? 0

@@ -1,5 +1,6 @@
 // zstd's Huffman codes (RFC 8878, section 4.2): literals in one stream or four, read backwards.
 
+import { viewOf } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
 import { readUint32 } from "./little-endian.js";
 import { BackwardBits, ForwardBits, highestBit } from "./zstd-bits.js";
@@ -70,8 +71,8 @@ function createTable(weights: number[]): HuffmanTable {
   const codes = new Uint16Array(1 << log);
   let at = 0;
   for (let weight = 1; weight <= log; weight++) {
-    for (const [symbol, its] of weights.entries()) {
-      if (its === weight) {
+    for (let symbol = 0; symbol < weights.length; symbol++) {
+      if (weights[symbol] === weight) {
         const end = at + (1 << (weight - 1));
         codes.fill(symbol | ((log + 1 - weight) << 8), at, end);
         at = end;
@@ -91,14 +92,20 @@ export function readHuffmanStream(
   const { from } = range;
   let { left } = new BackwardBits(bytes, from, range.to);
   const mask = (1 << log) - 1;
+  const view = viewOf(bytes);
+  const lastWordBit = (bytes.length - from - 4) * 8 + 7;
   let index = 0;
   for (; index < output.length && left > 0; index++) {
     const at = left - log;
-    const looked =
-      at >= 0
-        ? (readUint32(bytes, from + (at >>> 3)) >>> (at & 7)) & mask
-        : (readUint32(bytes, from) & ((1 << left) - 1)) << -at;
-    const code = codes[looked] ?? 0;
+    let looked: number;
+    if (at < 0) {
+      looked = (readUint32(bytes, from) & ((1 << left) - 1)) << -at;
+    } else if (at <= lastWordBit) {
+      looked = view.getInt32(from + (at >>> 3), true) >> (at & 7);
+    } else {
+      looked = readUint32(bytes, from + (at >>> 3)) >> (at & 7);
+    }
+    const code = codes[looked & mask] as number;
     output[index] = code;
     left -= code >> 8;
   }

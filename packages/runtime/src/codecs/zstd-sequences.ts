@@ -1,8 +1,8 @@
 // The sequences of a zstd block (RFC 8878, sections 3.1.1.3.2 and 3.1.1.4): a run of literals, then
 // a match in the earlier output. Three alphabets, whose states share one bit stream.
 
+import { ByteCopier } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
-import { copyMatch } from "./match-finder.js";
 import { BackwardBits, ForwardBits } from "./zstd-bits.js";
 import {
   createFseTable,
@@ -94,7 +94,7 @@ export function runSequences(
 ): SequenceTables {
   const { count, end } = readCount(block, at);
   if (count === 0) {
-    copyLiterals(literals, 0, literals.length, output);
+    copyRest(literals, output);
     return earlier;
   }
   const modes = block[end] ?? 0;
@@ -111,7 +111,7 @@ export function runSequences(
   };
   const stream = new BackwardBits(block, bits.end, block.length);
   const used = write(stream, count, tables, literals, output);
-  copyLiterals(literals, used, literals.length, output);
+  copyRest(literals.subarray(used), output);
   return tables;
 }
 
@@ -165,6 +165,8 @@ function write(
   let literalState = stream.read(tables.literals.log);
   let distanceState = stream.read(tables.distances.log);
   let matchState = stream.read(tables.matches.log);
+  const copier = new ByteCopier(literals, bytes);
+  let { at } = output;
   let used = 0;
   for (let left = count; left > 0; left--) {
     const literal = literalStates[literalState] ?? 0;
@@ -173,15 +175,18 @@ function write(
     const value = distanceValue(symbolOf(distant), stream);
     const matchLength = lengthOf(matchLengths, symbolOf(match), stream);
     const literalLength = lengthOf(literalLengths, symbolOf(literal), stream);
-    copyLiterals(literals, used, used + literalLength, output);
+    if (used + literalLength > literals.length || at + literalLength > end) {
+      throw malformed("the literals of a zstd block do not fit");
+    }
+    copier.literals(used, at, literalLength);
     used += literalLength;
+    at += literalLength;
     const distance = distanceOf(value, literalLength === 0, recent);
-    const { at } = output;
     if (distance > at - from || at + matchLength > end) {
       throw malformed("a match of a zstd block reaches beyond what there is");
     }
-    copyMatch(bytes, { from: at - distance, to: at }, matchLength);
-    output.at = at + matchLength;
+    copier.match(distance, at, matchLength);
+    at += matchLength;
     if (left > 1) {
       literalState = nextState(literal, stream);
       matchState = nextState(match, stream);
@@ -191,6 +196,7 @@ function write(
   if (stream.left !== 0) {
     throw malformed("the sequences of a zstd block do not end where they should");
   }
+  output.at = at;
   return used;
 }
 
@@ -229,17 +235,11 @@ function distanceOf(value: number, isBare: boolean, recent: RecentDistances): nu
   return distance;
 }
 
-function copyLiterals(literals: Uint8Array, from: number, to: number, output: BlockOutput): void {
-  const length = to - from;
-  if (to > literals.length || output.at + length > output.end) {
+/** Copies the literals behind the last match. */
+function copyRest(literals: Uint8Array, output: BlockOutput): void {
+  if (output.at + literals.length > output.end) {
     throw malformed("the literals of a zstd block do not fit");
   }
-  if (length > 32) {
-    output.bytes.set(literals.subarray(from, to), output.at);
-  } else {
-    for (let index = 0; index < length; index++) {
-      output.bytes[output.at + index] = literals[from + index] ?? 0;
-    }
-  }
-  output.at += length;
+  output.bytes.set(literals, output.at);
+  output.at += literals.length;
 }

@@ -23,18 +23,31 @@ const derive = promisify(pbkdf2);
 
 type Callback = (error: Error | null, result: Buffer) => void;
 
+interface DecompressOptions {
+  readonly maxOutputLength: number;
+  readonly chunkSize: number;
+}
+
 /** The part of node:zlib that came with 22.15. */
 interface NodeZstd {
   zstdCompress(
     bytes: Uint8Array,
-    options: { params: Record<number, number> },
+    options: { params: Record<number, number>; chunkSize: number },
     done: Callback,
   ): void;
-  zstdDecompress(bytes: Uint8Array, options: { maxOutputLength: number }, done: Callback): void;
+  zstdDecompress(bytes: Uint8Array, options: DecompressOptions, done: Callback): void;
 }
 
 /** `ZSTD_c_compressionLevel`. */
 const ZSTD_LEVEL_PARAMETER = 100;
+
+const CHUNK_BYTES_MAX = 1024 * 1024;
+/** The compression ratio of typical records, with a margin. */
+const EXPECTED_RATIO = 8;
+
+/** zlib makes one trip through the thread pool for each chunk of output, 16 KiB by default. */
+const chunkSizeFor = (expectedBytes: number): number =>
+  Math.min(CHUNK_BYTES_MAX, Math.max(zlib.constants.Z_DEFAULT_CHUNK, expectedBytes));
 
 /** A view that is a plain Uint8Array: Buffer's `slice` and `toString` differ from it. */
 const plain = (buffer: Buffer): Uint8Array =>
@@ -69,7 +82,7 @@ function inThread(start: (done: Callback) => void): Promise<Uint8Array> {
 function bounded(
   bytes: Uint8Array,
   maxBytes: number,
-  start: (options: { maxOutputLength: number }, done: Callback) => void,
+  start: (options: DecompressOptions, done: Callback) => void,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     if (bytes.length === 0) {
@@ -77,8 +90,9 @@ function bounded(
       reject(malformed("an empty input is no compressed stream"));
       return;
     }
+    const chunkSize = chunkSizeFor(Math.min(maxBytes, bytes.length * EXPECTED_RATIO));
     // zlib wants a positive bound, so 0 is checked afterwards.
-    start({ maxOutputLength: Math.max(1, maxBytes) }, (error, result) => {
+    start({ maxOutputLength: Math.max(1, maxBytes), chunkSize }, (error, result) => {
       if (error === null && result.length <= maxBytes) {
         resolve(plain(result));
       } else if (error === null || errorCode(error) === "ERR_BUFFER_TOO_LARGE") {
@@ -137,7 +151,13 @@ class NodeCompute implements ServerCompute {
       case "none":
         return bytes;
       case "gzip":
-        return inThread((done) => zlib.gzip(bytes, { level: level ?? -1 }, done));
+        return inThread((done) =>
+          zlib.gzip(
+            bytes,
+            { level: level ?? -1, chunkSize: chunkSizeFor(bytes.length >> 1) },
+            done,
+          ),
+        );
       case "snappy":
         return compressSnappy(bytes);
       case "lz4":
@@ -177,7 +197,9 @@ class NodeCompute implements ServerCompute {
     const zstd = this.#zstd;
     if (zstd !== undefined) {
       const params = { [ZSTD_LEVEL_PARAMETER]: level };
-      return inThread((done) => zstd.zstdCompress(bytes, { params }, done));
+      return inThread((done) =>
+        zstd.zstdCompress(bytes, { params, chunkSize: chunkSizeFor(bytes.length >> 1) }, done),
+      );
     }
     this.#compressor ??= loadZstdCompressor();
     const compress = await this.#compressor;
