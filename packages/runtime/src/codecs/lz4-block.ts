@@ -106,7 +106,7 @@ export function measureLz4Block(input: Uint8Array, { from, to }: Range, history:
     const distance = (input[at] as number) | ((input[at + 1] as number) << 8);
     at += 2;
     if (distance === 0 || distance > history + length) {
-      throw malformed("a match of an LZ4 block points outside the earlier output");
+      throw malformed("a match of an LZ4 block has no distance, or reaches back too far");
     }
     let extra = token & NIBBLE_MAX;
     if (extra === NIBBLE_MAX) {
