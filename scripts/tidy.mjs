@@ -1,11 +1,12 @@
 // The rules of the layout that no linter knows, as one check over the sources: which way imports run
-// (dependency-rules.json), what only the runtime may touch, leftovers, and dead relative links in
-// the documents. `--report` prints sizes too. Exit code 1 when a rule is broken.
+// (dependency-rules.json), import cycles, what only the runtime may touch, leftovers, and dead
+// relative links in the documents. `--report` prints sizes too. Exit code 1 when a rule is broken.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { drawArchitecture, picture } from "./draw-architecture.js";
+import { folderProblem, importCycles } from "./import-rules.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -78,36 +79,6 @@ export function importProblem(rules, owner, specifier, { mayUseNode, isRuntimeNo
   return undefined;
 }
 
-/** Folders that hold only what tests use. */
-const TEST_FOLDERS = new Set(["test-support", "testdata", "testing", "contract"]);
-
-/**
- * What an import within a package breaks, in words; undefined when it is fine. Both paths are relative to the
- * package's `src`.
- */
-export function folderProblem(layout, from, to) {
-  const folderOf = (path) => (path.includes("/") ? path.split("/")[0] : undefined);
-  const [source, target] = [folderOf(from), folderOf(to)];
-  // The entry `/internal` re-exports from every folder, as the index does.
-  const isEntry = source === undefined || source === "internal";
-  if (layout === undefined || isEntry || TEST_FOLDERS.has(source)) {
-    return undefined;
-  }
-  const place = layout.order.indexOf(source);
-  if (place < 0) {
-    return `the folder ${source}/ has no place in scripts/dependency-rules.json`;
-  }
-  if (target === undefined) {
-    const name = to.replace(/\.js$/, "");
-    return layout.open.includes(name)
-      ? undefined
-      : `${to}: of the files at the top, folders import only ${layout.open.join(", ")}`;
-  }
-  return layout.order.indexOf(target) < place
-    ? `${to}: ${source}/ stands below ${target}/; imports only point to folders further down`
-    : undefined;
-}
-
 function* files(folder, ending) {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
@@ -159,12 +130,6 @@ function checkSource(rules, owner, folder, path) {
         }
       }
     }
-    if (/\bexport\s+\*/.test(stripComments(text))) {
-      problems.push("export *: list the names");
-    }
-  }
-  if (/\b(TODO|FIXME|XXX)\b/.test(text)) {
-    problems.push("a leftover note (TODO, FIXME): do it, or file an issue");
   }
   const lines = text.split("\n").length;
   return { problems, lines, isTest };
@@ -195,6 +160,28 @@ function checkManifest(rules, folder) {
   return { name: manifest.name, problems };
 }
 
+/** The rules for all TypeScript files, those of `tests/` and `bench/` included. */
+function checkEveryFile() {
+  const problems = [];
+  const imports = new Map();
+  const folders = [...workspaceFolders(), join(root, "tests"), join(root, "bench")];
+  for (const path of folders.flatMap((folder) => [...files(folder, /\.tsx?$/)])) {
+    const name = relative(root, path);
+    const text = readFileSync(path, "utf8");
+    if (/^export\s+\*/m.test(text)) {
+      problems.push(`${name}: export *: list the names`);
+    }
+    if (/\b(TODO|FIXME|XXX)\b/.test(text)) {
+      problems.push(`${name}: a leftover note (TODO, FIXME): do it, or file an issue`);
+    }
+    const targets = importsOf(text).filter((specifier) => specifier.startsWith("."));
+    const stems = targets.map((specifier) => join(dirname(name), specifier).replace(/\.js$/, ""));
+    imports.set(name.replace(/\.tsx?$/, ""), stems);
+  }
+  const cycles = importCycles(imports).map((cycle) => `import cycle: ${cycle.join(" -> ")}`);
+  return [...problems, ...cycles];
+}
+
 function checkLinks() {
   const problems = [];
   for (const path of files(root, /\.md$/)) {
@@ -221,7 +208,7 @@ function main(report) {
       sizes.push({ path: relative(root, path), package: manifest.name, ...checked });
     }
   }
-  problems.push(...checkLinks());
+  problems.push(...checkEveryFile(), ...checkLinks());
   if (readFileSync(picture, "utf8") !== drawArchitecture(rules.floors)) {
     problems.push("docs/architecture.svg is out of date: run node scripts/draw-architecture.js");
   }

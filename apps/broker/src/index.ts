@@ -16,7 +16,8 @@ export {
 } from "./exit-codes.js";
 export { type FirstUser, leaveFirstUser } from "./first-user.js";
 export { refuseUnknown } from "./known-options.js";
-export { type Node, type NodeConfig, type StartNodeOptions, startNode } from "./node.js";
+export { type Node, type StartNodeOptions, startNode } from "./node.js";
+export type { NodeConfig } from "./node-config.js";
 export { type OwnAuthority, type OwnAuthorityOptions, ownAuthority } from "./own-authority.js";
 export { createPinoLogger, type PinoLoggerOptions } from "./pino-logger.js";
 export { type RunServerOptions, runServer } from "./run-server.js";

@@ -4,7 +4,8 @@ import { RecordBatchBuilder } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { type Node, type NodeConfig, startNode } from "./node.js";
+import { type Node, startNode } from "./node.js";
+import type { NodeConfig } from "./node-config.js";
 
 const SECRET = "a-secret-of-many-characters";
 const join = ["ws://a:9092", "ws://b:9092", "ws://c:9092"];

@@ -22,7 +22,7 @@ import {
   type ServerRuntime,
 } from "@millrace/runtime";
 import type { LogManager, NewIdentity } from "@millrace/storage";
-import type { NodeConfig } from "./node.js";
+import type { NodeConfig } from "./node-config.js";
 
 const RETRY_MS = 200;
 

@@ -5,7 +5,8 @@ import type { ServerRuntime } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
 import { serverExitCodeOf, serverExitCodes } from "./exit-codes.js";
-import { type NodeConfig, startNode } from "./node.js";
+import { startNode } from "./node.js";
+import type { NodeConfig } from "./node-config.js";
 
 const config: NodeConfig = {
   host: "broker",

@@ -3,7 +3,6 @@
 
 import {
   Broker,
-  type BrokerConfig,
   BrokerFigures,
   BrokerListener,
   type BrokerListenerOptions,
@@ -14,55 +13,14 @@ import {
 import { effectiveBrokerConfig } from "@millrace/broker/internal";
 import { Controller, METADATA_TOPIC, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import type { AbortSignalLike, ListenTls, ServerRuntime } from "@millrace/runtime";
+import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import { withStallMonitor } from "@millrace/runtime/internal";
-import { LogManager, type LogManagerOptions, type StorageConfig } from "@millrace/storage";
+import { LogManager, type LogManagerOptions } from "@millrace/storage";
 import { StorageFailedError } from "./exit-codes.js";
 import { createFirstUser, type FirstUser } from "./first-user.js";
 import { Membership } from "./membership.js";
-import { applyTopics, type TopicSpec } from "./topics-file.js";
-
-export interface NodeConfig {
-  /** Where the node listens; port 0 picks a free one. */
-  readonly host: string;
-  readonly port: number;
-  readonly dataDirectory: string;
-  /** Checked against the data directory's; absent: that one's. A new one gets 0, or what the cluster gives. */
-  readonly nodeId?: number | undefined;
-  /** Checked against the data directory's; absent: that one's, generated at the first start. */
-  readonly clusterId?: string | undefined;
-  /** `ws://host:port` that clients are told; absent: what each of them used. */
-  readonly advertisedUrl?: string | undefined;
-  /** Further ports for clients in other networks, each with its own advertised address. */
-  readonly listeners?: BrokerListenerOptions["listeners"];
-  /** The secret that the cluster's nodes share; without it the node stays alone. */
-  readonly clusterSecret?: string | undefined;
-  /** Addresses of nodes. With a new data directory the node joins their cluster; the first of them founds it. */
-  readonly join?: readonly string[] | undefined;
-  /** Where other nodes reach this one; absent: where it listens, or its own address among those of `join`. */
-  readonly nodeUrl?: string | undefined;
-  /** Clients are served once they have logged in as a user. Default: all are. */
-  readonly requiresLogin?: boolean;
-  /** How certificates of clients log them in. Default: they say nothing. */
-  readonly certificates?: BrokerOptions["certificates"];
-  /** Makes the first user when the cluster has none. */
-  readonly createsFirstUser?: boolean;
-  /** It gets a new password, and the right to do everything. */
-  readonly renewsFirstUser?: boolean;
-  /** TLS on the port. Absent: none. */
-  readonly tls?: ListenTls | undefined;
-  readonly rack?: string | undefined;
-  readonly allowedOrigins?: readonly string[];
-  /** A replication factor above the number of brokers is lowered instead of refused. */
-  readonly clampReplication?: boolean;
-  /** Whether clients that speak Kafka's protocol are served, too. Default true. */
-  readonly servesKafka?: boolean;
-  readonly broker: BrokerConfig;
-  readonly storage?: Partial<StorageConfig>;
-  /** Topics that shall exist. */
-  readonly topics?: readonly TopicSpec[];
-  readonly softwareVersion: string;
-}
+import type { NodeConfig } from "./node-config.js";
+import { applyTopics } from "./topics-file.js";
 
 export interface StartNodeOptions {
   readonly runtime: ServerRuntime;

@@ -38,16 +38,16 @@ export {
   clusterClientOptions,
 } from "./cluster-client-options.js";
 export { parseBootstrap, parseBrokerUrl } from "./connection/bootstrap.js";
+export type { ConnectionSettings } from "./connection/broker-connection.js";
 // Building blocks of nodes: one request, one connection, the pool of connections to nodes
 export { BrokerConnection } from "./connection/broker-connection.js";
 export { ClusterIdentity } from "./connection/cluster-identity.js";
 export { errorFromItem } from "./connection/connection-errors.js";
-export { ConnectionPool, type ConnectionPoolOptions } from "./connection/connection-pool.js";
 export type {
   AuthenticationStep,
-  ConnectionSettings,
   UnknownPeer,
-} from "./connection/connection-settings.js";
+} from "./connection/connection-login.js";
+export { ConnectionPool, type ConnectionPoolOptions } from "./connection/connection-pool.js";
 export { CorrelationIds } from "./connection/correlation.js";
 export { CreditQueue } from "./connection/credits.js";
 export { openRequest, type RequestContext } from "./connection/open-request.js";

@@ -3,11 +3,16 @@
 
 import type { NodeId, Offset } from "@millrace/protocol";
 import type { FollowerProgress, LogEnd, Message, Voter } from "@millrace/raft";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import type { MetadataImage } from "./image/metadata-image.js";
 import type { MetadataListener, PartitionChanges } from "./image/metadata-view.js";
+
+export type ControllerRuntime = Pick<
+  ServerRuntime,
+  "clock" | "random" | "compute" | "logger" | "fileSystem" | "stalls"
+>;
 
 export interface ClusterMetadata {
   readonly nodeId: NodeId;

@@ -8,12 +8,12 @@ import {
   type AbortSignalLike,
   createAbortController,
   type Logger,
-  type ServerRuntime,
 } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
 import type {
   ClusterMetadata,
   ControllerLink,
+  ControllerRuntime,
   ForwardedAnswer,
   OtherNodes,
   QuorumStatus,
@@ -42,11 +42,6 @@ const CONTROLLER_WAIT_MS = 10_000;
 const RETRY_MS = 200;
 /** Another voter takes over within one round of messages, if it can. */
 const HANDOVER_MS = 1_500;
-
-export type ControllerRuntime = Pick<
-  ServerRuntime,
-  "clock" | "random" | "compute" | "logger" | "fileSystem" | "stalls"
->;
 
 export interface ControllerOptions {
   readonly runtime: ControllerRuntime;

@@ -7,6 +7,7 @@
 export type {
   ClusterMetadata,
   ControllerLink,
+  ControllerRuntime,
   ForwardedAnswer,
   MetadataBatches,
   NewestLog,
@@ -63,7 +64,7 @@ export type {
   RegisterBrokerRequest,
   RegisterBrokerResponse,
 } from "./commands/register-broker.js";
-export { Controller, type ControllerOptions, type ControllerRuntime } from "./controller.js";
+export { Controller, type ControllerOptions } from "./controller.js";
 export {
   type BrokerImage,
   type MetadataImage,

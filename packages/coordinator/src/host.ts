@@ -1,17 +1,22 @@
 // One state machine in a shard: its state, its timers, and the commands that wait for a change of an entry.
 
 import type { MillraceError } from "@millrace/protocol";
-import type { Clock } from "@millrace/runtime";
+import type { Clock, Timer } from "@millrace/runtime";
 import type { StoredRecord } from "./replay.js";
 import type { Effects, Place, StateMachine } from "./state-machine.js";
 import { Store, type Undo } from "./store.js";
-import type { Task } from "./task.js";
 import { Timers } from "./timers.js";
 
 /** The types of its state, commands and records are the machine's own business. */
 type AnyStateMachine = StateMachine<unknown, unknown, unknown, unknown>;
 
-export interface HostOptions {
+/** A command that can wait for a change of an entry. */
+export interface Waiter {
+  wait: { readonly change: string; readonly alarm: Timer } | undefined;
+  isTimeUp: boolean;
+}
+
+export interface HostOptions<Task> {
   readonly machine: AnyStateMachine;
   readonly clock: Clock;
   /** What callers get when the shard leads the log no more. */
@@ -21,16 +26,16 @@ export interface HostOptions {
   readonly onWoken: (task: Task) => void;
 }
 
-export class Host {
+export class Host<Task extends Waiter> {
   readonly machine: AnyStateMachine;
   readonly state: unknown;
   readonly timers: Timers<unknown>;
   readonly notLeader: () => MillraceError;
-  readonly #options: HostOptions;
+  readonly #options: HostOptions<Task>;
   readonly #store: Store;
   readonly #waiting = new Map<string, Set<Task>>();
 
-  constructor(options: HostOptions) {
+  constructor(options: HostOptions<Task>) {
     this.#options = options;
     this.machine = options.machine;
     this.notLeader = options.notLeader;

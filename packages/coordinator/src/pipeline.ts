@@ -221,7 +221,7 @@ export class Pipeline {
   }
 
   /** Stops as soon as the records cannot fit into a batch: a client may have asked for far too much. */
-  #encode({ machine }: Host, records: readonly unknown[]): readonly EncodedRecord[] {
+  #encode({ machine }: Host<Task>, records: readonly unknown[]): readonly EncodedRecord[] {
     let sizeBytes = 0;
     return records.map((record) => {
       const encoded = machine.codec.encode(record);

@@ -41,7 +41,7 @@ export interface Coordinator<State, Command, Answer> {
 
 export class Shard {
   readonly #options: ShardOptions;
-  readonly #hosts: Host[] = [];
+  readonly #hosts: Host<Task>[] = [];
   #phase: "new" | "loading" | "leading" | "closing" | "lost" = "new";
   /** While the shard leads. */
   #pipeline: Pipeline | undefined;
@@ -61,8 +61,8 @@ export class Shard {
     if (this.#phase !== "new") {
       throw new Error("add the state machines before the shard loads");
     }
-    const host: Host = new Host({
-      machine: machine as unknown as Host["machine"],
+    const host: Host<Task> = new Host({
+      machine: machine as unknown as Host<Task>["machine"],
       clock: this.#options.runtime.clock,
       notLeader: () => this.#lostBy ?? new MillraceError(machine.notLeader),
       onTimer: (timer, command) =>
@@ -146,7 +146,7 @@ export class Shard {
     }
   }
 
-  #submit(host: Host, command: unknown, companion?: Companion): Promise<unknown> {
+  #submit(host: Host<Task>, command: unknown, companion?: Companion): Promise<unknown> {
     const problem = this.#submitProblem(host);
     if (problem !== undefined) {
       return Promise.reject(problem);
@@ -169,7 +169,7 @@ export class Shard {
     });
   }
 
-  #submitProblem(host: Host): MillraceError | undefined {
+  #submitProblem(host: Host<Task>): MillraceError | undefined {
     if (this.#phase === "new" || this.#phase === "loading") {
       return new MillraceError("COORDINATOR_LOAD_IN_PROGRESS");
     }

@@ -7,12 +7,12 @@ import type { Decision, Moment } from "./state-machine.js";
 
 /** A command of another machine, decided and written together with the one that brings it. */
 export interface Companion {
-  readonly host: Host;
+  readonly host: Host<Task>;
   readonly decide: (at: Moment) => Decision<unknown, unknown, unknown>;
 }
 
 export interface TaskOptions {
-  readonly host: Host;
+  readonly host: Host<Task>;
   readonly commandId: number;
   /** By the monotonic clock. */
   readonly submittedMs: number;
@@ -25,7 +25,7 @@ export interface TaskOptions {
 }
 
 export class Task {
-  readonly host: Host;
+  readonly host: Host<Task>;
   readonly commandId: number;
   readonly submittedMs: number;
   readonly timer: string | undefined;

@@ -22,7 +22,7 @@ export {
   verifyDirectory,
   verifySnapshots,
 } from "./deprecated.js";
-export type { NewIdentity } from "./directory/data-directory.js";
+export type { NewIdentity } from "./directory/directory-identity.js";
 export {
   type CleanerTotals,
   type CompactionOptions,

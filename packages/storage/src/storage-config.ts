@@ -3,7 +3,7 @@
 
 import type { ClientRuntime, ServerRuntime } from "@millrace/runtime";
 import type { EndedRound } from "./append/commit-scheduler.js";
-import type { OpenDirectoryOptions } from "./directory/data-directory.js";
+import type { IdentifyDirectory } from "./directory/directory-identity.js";
 import type { RecoveryProgress } from "./log-types.js";
 import type { ProducerState } from "./state/producer-state.js";
 
@@ -110,8 +110,8 @@ export interface LogManagerOptions {
   readonly nodeId?: number | undefined;
   /** Checked against the directory's; on the first start taken, or generated when absent. */
   readonly clusterId?: string | undefined;
-  /** As in `OpenDirectoryOptions`. */
-  readonly identify?: OpenDirectoryOptions["identify"];
+  /** Returns the identity of a new directory, before anything is written to it. */
+  readonly identify?: IdentifyDirectory | undefined;
   readonly config?: Partial<StorageConfig> | undefined;
   /**
    * The directory of a log without which the others are worth nothing, such as `__cluster_metadata-0`. When it is gone and

@@ -6,10 +6,12 @@ import { logRetry, type RetriedWork } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
-import type { ConsumerConfig } from "../consumer-config.js";
 import { asMillraceError } from "./partition-failure.js";
 
-type RetryOptions = Pick<ConsumerConfig, "retryBackoffMs" | "retryBackoffMaxMs">;
+interface RetryOptions {
+  readonly retryBackoffMs: number;
+  readonly retryBackoffMaxMs: number;
+}
 
 /** An answer may be this late before its lateness counts: busy machines and slow lines are no trouble. */
 const GRACE_MS = 1_000;

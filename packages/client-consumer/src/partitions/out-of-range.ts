@@ -4,6 +4,7 @@
 
 import { MillraceError, type Offset, type TopicPartition } from "@millrace/protocol";
 import type { Gap } from "../consumer-events.js";
+import type { LogRange } from "./start-lookup.js";
 
 /** As `ConsumerOptions.onOutOfRange`; undefined is its default. */
 export type OutOfRangePolicy = "earliest" | "latest" | "fail" | undefined;
@@ -14,13 +15,6 @@ export interface LostPosition extends TopicPartition {
   readonly isOfEarlierTopic: boolean;
   /** The log lost records that were read: from here on it is another one. */
   readonly truncatedTo?: Offset | undefined;
-}
-
-/** The records that consumers can see. */
-export interface LogRange {
-  readonly startOffset: Offset;
-  /** Behind the last one. */
-  readonly endOffset: Offset;
 }
 
 export interface Resumption {

@@ -1,8 +1,13 @@
 // Maps a partition's error to the consumer's reaction, and to a message with the position and the
 // remedy. Pure.
 
-import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
-import type { PartitionState } from "./partition-state.js";
+import {
+  type ErrorName,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  type TopicPartition,
+} from "@millrace/protocol";
 
 /** How the user goes on after an error, where that is not plain. */
 const ways: Partial<Record<ErrorName, string>> = {
@@ -11,7 +16,7 @@ const ways: Partial<Record<ErrorName, string>> = {
 };
 
 /** Returns the error that ends the loop at the next position. */
-export function errorAt(state: PartitionState, offset: number, error: unknown): MillraceError {
+export function errorAt(state: TopicPartition, offset: number, error: unknown): MillraceError {
   const { topic, partition } = state;
   const { code, reason } = asMillraceError(error);
   const way = ways[code];
@@ -23,7 +28,10 @@ export function errorAt(state: PartitionState, offset: number, error: unknown): 
 }
 
 /** The error that ends the consumer; undefined when the partition may work again. */
-export function fatalError(state: PartitionState, error: MillraceError): MillraceError | undefined {
+export function fatalError(
+  state: TopicPartition & { readonly fetchOffset: Offset },
+  error: MillraceError,
+): MillraceError | undefined {
   return error.retriable || mayPass(error) ? undefined : errorAt(state, state.fetchOffset, error);
 }
 

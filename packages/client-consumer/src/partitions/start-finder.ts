@@ -6,8 +6,9 @@ import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { Gap } from "../consumer-events.js";
 import { type OffsetAnswer, type OffsetQuery, queryOffsets } from "./offset-query.js";
-import { type LogRange, resume } from "./out-of-range.js";
+import { resume } from "./out-of-range.js";
 import type { PartitionState } from "./partition-state.js";
+import type { LogRange } from "./start-lookup.js";
 import { isLost, type LostStart, type StartLookup } from "./start-lookup.js";
 
 export interface StartFinderOptions {

@@ -7,7 +7,13 @@ import {
   type Offset,
   type TopicId,
 } from "@millrace/protocol";
-import type { LogRange } from "./out-of-range.js";
+
+/** The records that consumers can see. */
+export interface LogRange {
+  readonly startOffset: Offset;
+  /** Behind the last one. */
+  readonly endOffset: Offset;
+}
 
 /** Where to begin in a partition; see `ConsumerOptions.from`. */
 export type StartPosition =

@@ -2,7 +2,7 @@
 // others cannot read it.
 
 import { MillraceError } from "@millrace/protocol";
-import type { AuthenticationStep, UnknownPeer } from "../connection/connection-settings.js";
+import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { textBytes } from "./scram.js";
 
 export const BEARER_MECHANISM = "OAUTHBEARER";

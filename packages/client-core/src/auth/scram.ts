@@ -8,7 +8,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { type Compute, createTextDecoder, createTextEncoder, type Random } from "@millrace/runtime";
-import type { AuthenticationStep, UnknownPeer } from "../connection/connection-settings.js";
+import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 
 export const SCRAM_MECHANISM = "SCRAM-SHA-256";
 /** RFC 7677, section 4. Fewer make a stolen verifier cheap to guess by. */

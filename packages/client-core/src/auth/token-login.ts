@@ -3,7 +3,7 @@
 
 import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
-import type { AuthenticationStep, UnknownPeer } from "../connection/connection-settings.js";
+import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";
 import { describeError } from "../error-text.js";
 import { BearerLogin, isJwt } from "./bearer-login.js";
 import { ScramLogin } from "./scram.js";

@@ -14,6 +14,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import type { AbortSignalLike, CloseReason, Connection, Timer } from "@millrace/runtime";
+import type { ClusterIdentity } from "./cluster-identity.js";
 import {
   brokenError,
   connectError,
@@ -21,12 +22,24 @@ import {
   unsentError,
   violationError,
 } from "./connection-errors.js";
+import type { LoginSettings } from "./connection-login.js";
 import { ConnectionLogin, type Patience } from "./connection-login.js";
-import type { ConnectionSettings } from "./connection-settings.js";
 import { InFlightTable } from "./correlation.js";
 import { nodeHello } from "./credits.js";
 import { PendingRequest, type RawAnswer, type RequestHolder } from "./pending-request.js";
 import { SOFTWARE_NAME, SOFTWARE_VERSION } from "./software.js";
+
+/** The settings that all connections of a client share, including its credentials. */
+export interface ConnectionSettings extends LoginSettings {
+  readonly clientId: string | undefined;
+  readonly identity: ClusterIdentity;
+  readonly maxFrameBytes: number;
+  readonly connectionMaxIdleMs: number;
+  /** All connections from their dial to their close. Closing the client waits for them. */
+  readonly live: Set<BrokerConnection>;
+  /** This side is a node: `authenticate` finds out who answers, whatever certificate is shown, and large answers are taken. */
+  readonly isNode?: boolean | undefined;
+}
 
 /** The correlation id of handshake requests; callers' requests have others. */
 const OWN_CORRELATION_ID = 0;

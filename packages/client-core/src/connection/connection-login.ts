@@ -2,12 +2,39 @@
 // open.
 
 import { type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
-import type { AbortSignalLike, Timer } from "@millrace/runtime";
-import type { ConnectionSettings, UnknownPeer } from "./connection-settings.js";
+import type { AbortSignalLike, ClientRuntime, ConnectionSecurity, Timer } from "@millrace/runtime";
 
 /** After a login that was not renewed. */
 const RETRY_MS = 5_000;
 const privateUrl = /^(wss:|ws:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$))/i;
+
+/** The settings that a login needs. */
+export interface LoginSettings {
+  readonly runtime: ClientRuntime;
+  readonly connectTimeoutMs: number;
+  /**
+   * Runs after `hello`, before the first request; what it throws ends the connection. Resolves with the time in ms after
+   * which it is to run again on the same connection; undefined: never.
+   */
+  readonly authenticate?:
+    | ((step: AuthenticationStep, peer: UnknownPeer) => Promise<number | undefined>)
+    | undefined;
+}
+
+/** Sends what a mechanism has to say, and resolves with the other side's answer. */
+export type AuthenticationStep = (
+  mechanism: string,
+  authBytes: Uint8Array,
+) => Promise<ResponseOf<"authenticate">>;
+
+/** The other side, before it has proved anything. */
+export interface UnknownPeer {
+  /** Those that it offers. */
+  readonly mechanisms: readonly string[];
+  readonly security: ConnectionSecurity | undefined;
+  /** True when the connection is encrypted or stays on this machine. */
+  readonly isPrivate: boolean;
+}
 
 export interface Patience {
   readonly deadlineMs: number;
@@ -22,17 +49,17 @@ export interface ConnectionLoginOptions {
 }
 
 export class ConnectionLogin {
-  readonly #settings: ConnectionSettings;
+  readonly #settings: LoginSettings;
   readonly #options: ConnectionLoginOptions;
   #timer: Timer | undefined;
   #isStopped = false;
 
-  constructor(settings: ConnectionSettings, options: ConnectionLoginOptions) {
+  constructor(settings: LoginSettings, options: ConnectionLoginOptions) {
     this.#settings = settings;
     this.#options = options;
   }
 
-  /** @throws what `ConnectionSettings.authenticate` throws */
+  /** @throws what `LoginSettings.authenticate` throws */
   async run(patience: Patience): Promise<void> {
     const { ask, peer, url } = this.#options;
     const renewInMs = await this.#settings.authenticate?.(

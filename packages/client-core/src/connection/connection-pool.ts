@@ -4,10 +4,9 @@
 import type { MillraceError, NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
-import type { BrokerConnection } from "./broker-connection.js";
+import type { BrokerConnection, ConnectionSettings } from "./broker-connection.js";
 import { unsentError } from "./connection-errors.js";
 import { ConnectionLog } from "./connection-log.js";
-import type { ConnectionSettings } from "./connection-settings.js";
 import type { CorrelationIds } from "./correlation.js";
 import { NodeChannel } from "./node-channel.js";
 import { NodeSearch } from "./node-search.js";

@@ -5,11 +5,11 @@
 import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
+import type { ConnectionSettings } from "./broker-connection.js";
 import { BrokerConnection } from "./broker-connection.js";
 import { ConnectionCheck } from "./connection-check.js";
 import { connectError, unsentError } from "./connection-errors.js";
 import type { ConnectionLog } from "./connection-log.js";
-import type { ConnectionSettings } from "./connection-settings.js";
 import type { CorrelationIds } from "./correlation.js";
 import { CreditQueue } from "./credits.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";

@@ -4,10 +4,10 @@
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { type AbortSignalLike, DialError, type Random } from "@millrace/runtime";
 import type { Backoff } from "../backoff.js";
+import type { ConnectionSettings } from "./broker-connection.js";
 import { BrokerConnection } from "./broker-connection.js";
 import { connectError, unsentError } from "./connection-errors.js";
 import type { ConnectionLog } from "./connection-log.js";
-import type { ConnectionSettings } from "./connection-settings.js";
 import { AllFailed, inTurn } from "./in-turn.js";
 import { WAITING_REQUESTS_MAX } from "./node-channel.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";

@@ -10,8 +10,8 @@ import {
 } from "@millrace/protocol";
 import type { RoleChange, Voter } from "@millrace/raft";
 import type { Logger } from "@millrace/runtime";
+import type { ControllerRuntime } from "../cluster-metadata.js";
 import type { TopicPolicy } from "../commands/command.js";
-import type { ControllerRuntime } from "../controller.js";
 import { encodeMetadataRecord } from "../image/metadata-record.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { LedLog } from "../quorum/led-log.js";

@@ -2,18 +2,7 @@
 // minimum-cost flow: kinds give to members, members have loads. An assignment is the best one exactly when no cycle of
 // exchanges makes it cheaper (Klein's cycle canceling; the load's cost is convex).
 
-import { Exchanges } from "./exchanges.js";
-
-/** Partitions that the same members may get. */
-export interface Kind {
-  readonly count: number;
-  readonly members: readonly number[];
-  /** By position in `members`: how many each has so far. */
-  readonly had: readonly number[];
-}
-
-/** By kind, and by position in its `members`: how many each gets. */
-export type Shares = readonly (readonly number[])[];
+import { Exchanges, type Kind, type Shares } from "./exchanges.js";
 
 export function* balance(
   memberCount: number,

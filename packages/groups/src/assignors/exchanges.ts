@@ -1,6 +1,15 @@
 // Finds cycles of exchanges that make an assignment better: Bellman and Ford's algorithm over members, kinds and loads.
 
-import type { Kind, Shares } from "./balance.js";
+/** Partitions that the same members may get. */
+export interface Kind {
+  readonly count: number;
+  readonly members: readonly number[];
+  /** By position in `members`: how many each has so far. */
+  readonly had: readonly number[];
+}
+
+/** By kind, and by position in its `members`: how many each gets. */
+export type Shares = readonly (readonly number[])[];
 
 /**
  * Shares looked at in all: some tenths of a second. Only hundreds of members that all want different topics need more.

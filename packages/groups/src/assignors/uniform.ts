@@ -1,8 +1,9 @@
 // Kafka's "uniform": loads as even as the subscriptions allow, and then as few moves as possible.
 
 import type { Assignor } from "./assignor.js";
-import { balance, type Kind } from "./balance.js";
+import { balance } from "./balance.js";
 import { assignmentOf, type Bundle, type Bundled, bundlesOf } from "./bundles.js";
+import type { Kind } from "./exchanges.js";
 
 export const uniform: Assignor = function* (input) {
   const bundled = yield* bundlesOf(input);

@@ -1,7 +1,7 @@
 // What every FileHandle promises: positional reads and writes with honest counts, sizes, syncs, closing.
 
+import type { FileSystem } from "../file-system.js";
 import { type FileHandle, joinPath } from "../file-system.js";
-import type { FileSystemSubject } from "./file-system-contract.js";
 import {
   type Case,
   type ContractHarness,
@@ -11,6 +11,12 @@ import {
   sameBytes,
   type TestFramework,
 } from "./harness.js";
+
+export interface FileSystemSubject {
+  readonly fileSystem: FileSystem;
+  /** An existing, empty directory of this case's own. */
+  readonly root: string;
+}
 
 type HandleCase = (file: FileHandle, subject: FileSystemSubject) => Promise<void>;
 

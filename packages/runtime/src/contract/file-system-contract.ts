@@ -3,14 +3,8 @@
 
 import { type FileSystem, joinPath } from "../file-system.js";
 import { createTextDecoder, createTextEncoder } from "../platform.js";
-import { fileHandleCases } from "./file-handle-contract.js";
+import { type FileSystemSubject, fileHandleCases } from "./file-handle-contract.js";
 import { type ContractHarness, caseRunner, rejectionCode, type TestFramework } from "./harness.js";
-
-export interface FileSystemSubject {
-  readonly fileSystem: FileSystem;
-  /** An existing, empty directory of this case's own. */
-  readonly root: string;
-}
 
 const bytesOf = (text: string): Uint8Array => createTextEncoder().encode(text);
 const textOf = (bytes: Uint8Array): string => createTextDecoder().decode(bytes);

@@ -5,7 +5,8 @@
  */
 export { clockContract } from "./clock-contract.js";
 export { computeContract } from "./compute-contract.js";
-export { type FileSystemSubject, fileSystemContract } from "./file-system-contract.js";
+export type { FileSystemSubject } from "./file-handle-contract.js";
+export { fileSystemContract } from "./file-system-contract.js";
 export type { ContractHarness, Matchers, TestFramework } from "./harness.js";
 export { type HttpSubject, httpContract } from "./http-contract.js";
 export {

@@ -30,6 +30,7 @@ import {
   uuidToBase64,
 } from "../files/text-checkpoints.js";
 import type { StorageRuntime } from "../storage-config.js";
+import type { DirectoryIdentity, IdentifyDirectory } from "./directory-identity.js";
 
 /** Versions of the layout that docs/formats.md describes; both ends count. */
 export interface FormatRange {
@@ -48,29 +49,13 @@ const FORMATS: FormatRange = { oldest: 1, newest: 1 };
 const ROLES_PROPERTY = "millrace.roles";
 const BROKER_ONLY = "broker";
 
-export interface DirectoryIdentity {
-  readonly clusterId: string;
-  readonly nodeId: number;
-  /** Canonical UUID text; a new one for every new (or wiped) directory. */
-  readonly directoryId: string;
-  /** The node decides the cluster's metadata; else it follows another that does. */
-  readonly isController: boolean;
-}
-
-/** The identity of the node that a new directory belongs to. */
-export type NewIdentity = Omit<DirectoryIdentity, "directoryId">;
-
 export interface OpenDirectoryOptions {
   readonly runtime: StorageRuntime;
   readonly path: string;
   /** Checked against the directory's. Default: the directory's, and 0 for a new one. */
   readonly nodeId?: number | undefined;
   readonly clusterId?: string | undefined;
-  /**
-   * Finds out whose a new directory shall be, while it is locked and before anything is written.
-   * Omitted fields get the values of a node with its own cluster.
-   */
-  readonly identify?: ((directoryId: string) => Promise<Partial<NewIdentity>>) | undefined;
+  readonly identify?: IdentifyDirectory | undefined;
   /** Default: what this Millrace reads. For tests that play another release. */
   readonly formats?: FormatRange;
 }

@@ -4,8 +4,7 @@
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { CHUNK_BYTES } from "../files/files.js";
 import type { LogSlice, ReadOptions, TimestampOffset } from "../log-types.js";
-import type { Segment } from "../segment/segment.js";
-import type { UndamagedRun } from "../segment/survey.js";
+import type { Segment, UndamagedRun } from "../segment/segment.js";
 import { type Hold, releaseAll } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";
 import type { LogDamage } from "./log-damage.js";

@@ -9,9 +9,10 @@ import { scanBatches } from "../segment/batch-scanner.js";
 import { BatchSequence } from "../segment/batch-sequence.js";
 import type { LeaderEpochs } from "../segment/leader-epochs.js";
 import { rewind } from "../segment/rewind.js";
+import type { UndamagedRun } from "../segment/segment.js";
 import { Segment } from "../segment/segment.js";
 import { type IndexPlace, readIndexState, SegmentIndexes } from "../segment/segment-indexes.js";
-import { damageText, surveySegment, type UndamagedRun } from "../segment/survey.js";
+import { damageText, surveySegment } from "../segment/survey.js";
 
 export interface SealedRecovery {
   readonly segment: Segment;

@@ -17,7 +17,16 @@ import { scanBatches } from "./batch-scanner.js";
 import { BatchSequence } from "./batch-sequence.js";
 import { INDEX_STATE_SUFFIX, type IndexState } from "./index-state.js";
 import { type IndexPlace, SegmentIndexes } from "./segment-indexes.js";
-import type { UndamagedRun } from "./survey.js";
+
+/** Undamaged batches, back to back. */
+export interface UndamagedRun {
+  /** In the file; `to` is exclusive. */
+  readonly from: number;
+  readonly to: number;
+  readonly baseOffset: number;
+  /** Exclusive. */
+  readonly endOffset: number;
+}
 
 /** All files of a segment, the one that makes it a segment first. */
 export const SEGMENT_SUFFIXES = [

@@ -8,18 +8,8 @@ import { type ScannedBatch, scanBatches } from "./batch-scanner.js";
 import { BatchSequence } from "./batch-sequence.js";
 import type { LeaderEpochs } from "./leader-epochs.js";
 import { type FoundBatch, nextBatch } from "./next-batch.js";
-import type { Segment } from "./segment.js";
+import type { Segment, UndamagedRun } from "./segment.js";
 import { isInterruptedWrite } from "./torn-write.js";
-
-/** Undamaged batches, back to back. */
-export interface UndamagedRun {
-  /** In the file; `to` is exclusive. */
-  readonly from: number;
-  readonly to: number;
-  readonly baseOffset: number;
-  /** Exclusive. */
-  readonly endOffset: number;
-}
 
 /** Bytes that are no batches of this log, and the offsets that are lost with them. */
 export interface DamagedRange {

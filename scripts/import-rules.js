@@ -1,0 +1,69 @@
+// The rules for imports inside a package: the order of folders, and no cycles. Type-only imports
+// count, because they tie files together as well.
+
+import { relative } from "node:path";
+
+/** Folders that hold only what tests use. */
+const TEST_FOLDERS = new Set(["test-support", "testdata", "testing", "contract"]);
+
+/**
+ * What an import within a package breaks, in words; undefined when it is fine. Both paths are relative to the
+ * package's `src`.
+ */
+export function folderProblem(layout, from, to) {
+  if (layout?.within !== undefined) {
+    const [inFrom, inTo] = [from, to].map((path) => relative(layout.within, path));
+    return inFrom.startsWith("..") || inTo.startsWith("..")
+      ? undefined
+      : folderProblem({ ...layout, within: undefined }, inFrom, inTo);
+  }
+  const folderOf = (path) => (path.includes("/") ? path.split("/")[0] : undefined);
+  const [source, target] = [folderOf(from), folderOf(to)];
+  // The entry `/internal` re-exports from every folder, as the index does.
+  const isEntry = source === undefined || source === "internal";
+  if (layout === undefined || isEntry || TEST_FOLDERS.has(source)) {
+    return undefined;
+  }
+  const place = layout.order.indexOf(source);
+  if (place < 0) {
+    return `the folder ${source}/ has no place in scripts/dependency-rules.json`;
+  }
+  if (target === undefined) {
+    const name = to.replace(/\.js$/, "");
+    return layout.open.includes(name)
+      ? undefined
+      : `${to}: of the files at the top, folders import only ${layout.open.join(", ")}`;
+  }
+  return layout.order.indexOf(target) < place
+    ? `${to}: ${source}/ stands below ${target}/; imports only point to folders further down`
+    : undefined;
+}
+
+/**
+ * Returns one cycle for each import that closes one, as the files on it.
+ * @param {ReadonlyMap<string, readonly string[]>} imports the files that each file imports
+ * @returns {string[][]}
+ */
+export function importCycles(imports) {
+  /** @type {string[][]} */
+  const cycles = [];
+  /** @type {string[]} */
+  const path = [];
+  const finished = new Set();
+  /** @param {string} file */
+  const visit = (file) => {
+    if (path.includes(file)) {
+      cycles.push([...path.slice(path.indexOf(file)), file]);
+    } else if (!finished.has(file)) {
+      path.push(file);
+      for (const imported of new Set(imports.get(file))) {
+        visit(imported);
+      }
+      finished.add(path.pop());
+    }
+  };
+  for (const file of imports.keys()) {
+    visit(file);
+  }
+  return cycles;
+}

@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import { folderProblem, importCycles } from "./import-rules.js";
+
+it("finds each import cycle once, and none in a diamond", () => {
+  const diamond = { a: ["b", "c"], b: ["d"], c: ["d"], d: ["outside"] };
+  expect(importCycles(new Map(Object.entries(diamond)))).toEqual([]);
+  const cyclic = { ...diamond, d: ["b", "b"], e: ["e"] };
+  expect(importCycles(new Map(Object.entries(cyclic)))).toEqual([
+    ["b", "d", "b"],
+    ["e", "e"],
+  ]);
+});
+
+it("applies a folder rule within one folder of a package", () => {
+  const layout = { within: "node", order: ["network", "tls"], open: ["real-time"] };
+  const isRefused = (from: string, to: string) => folderProblem(layout, from, to) !== undefined;
+  expect(isRefused("node/network/dial.ts", "node/tls/tls-dial.js")).toBe(false);
+  expect(isRefused("node/tls/tls-dial.ts", "node/network/dial.js")).toBe(true);
+  expect(isRefused("node/tls/tls-dial.ts", "node/real-time.js")).toBe(false);
+  expect(isRefused("node/tls/tls-dial.ts", "node/node-runtime.js")).toBe(true);
+  expect(isRefused("node/tls/tls-dial.ts", "network.js")).toBe(false);
+  expect(isRefused("sim/pipe.ts", "sim/prng.js")).toBe(false);
+});
