@@ -1,5 +1,5 @@
 // A real broker in a process of its own, in a scratch directory, for benchmarks that look at it from outside: its
-// CPU seconds, its memory and what it reads, from /proc (Linux). Measures nothing by itself.
+// CPU seconds and its memory, from /proc (Linux). Measures nothing by itself.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -12,8 +12,6 @@ const MEGABYTE = 1_000_000;
 export interface BrokerProcessOptions {
   /** Where the scratch directory is made; the disk that is measured. Default the system's temporary directory. */
   readonly parent?: string | undefined;
-  /** Flags of Node itself, as `--trace-gc`. */
-  readonly nodeFlags?: readonly string[] | undefined;
   /** Entries of the broker's configuration file. */
   readonly config?: Readonly<Record<string, string>> | undefined;
   /** Further flags of `millrace start`. */
@@ -27,10 +25,6 @@ export interface ProcessFigures {
   readonly cpuSeconds: number;
   readonly residentMegabytes: number;
   readonly peakResidentMegabytes: number;
-  /** By `read` and `pread`, from files (page cache included) and sockets alike. */
-  readonly readMegabytes: number;
-  /** What the kernel fetched from disks for it. */
-  readonly diskReadMegabytes: number;
 }
 
 /** User and system CPU seconds of a process so far. */
@@ -43,15 +37,10 @@ export function processFigures(pid: number): ProcessFigures {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   const kilobytes = (name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(status)?.[1] ?? 0);
-  const io = readFileSync(`/proc/${pid}/io`, "utf8");
-  const megabytesOf = (name: string): number =>
-    Number(new RegExp(`^${name}: (\\d+)`, "m").exec(io)?.[1] ?? 0) / MEGABYTE;
   return {
     cpuSeconds: cpuSeconds(pid),
     residentMegabytes: (kilobytes("VmRSS") * 1024) / MEGABYTE,
     peakResidentMegabytes: (kilobytes("VmHWM") * 1024) / MEGABYTE,
-    readMegabytes: megabytesOf("rchar"),
-    diskReadMegabytes: megabytesOf("read_bytes"),
   };
 }
 
@@ -96,7 +85,6 @@ export class BrokerProcess implements AsyncDisposable {
     const child = spawn(
       process.execPath,
       [
-        ...(options.nodeFlags ?? []),
         cli,
         "start",
         "--port=0",

@@ -35,7 +35,7 @@ function demand(actual: unknown, expected: unknown, what: string): void {
 
 async function transactions(hasSlowDisk: boolean): Promise<void> {
   const command = await franzGo();
-  const slowSyncs = new URL("../../../bench/dist/slow-syncs.js", import.meta.url).href;
+  const slowSyncs = new URL("../process/slow-syncs.js", import.meta.url).href;
   const broker = await BrokerProcess.start({
     dataDirectory: scratchFolder("transactions"),
     environment: hasSlowDisk ? { NODE_OPTIONS: `--import=${slowSyncs}` } : {},
