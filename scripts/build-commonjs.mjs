@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { createRequire, isBuiltin } from "node:module";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { build } from "rolldown";
+import { licenceOf } from "./licence.js";
 
 const require = createRequire(resolve("package.json"));
 
@@ -29,12 +30,7 @@ function isExternal(id) {
   if (!isModule(file)) {
     return true;
   }
-  const licence = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
-  const text =
-    licence === undefined
-      ? manifestOf(folder).license
-      : readFileSync(join(folder, licence), "utf8");
-  licences.set(name, text);
+  licences.set(name, licenceOf(folder));
   return false;
 }
 

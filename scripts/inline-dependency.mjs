@@ -3,10 +3,11 @@
 // Run by the build of a package, after the compiler: inlines PACKAGE, with its licence, into the one
 // compiled module that imports it. That module's comment says why it is no ordinary dependency.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join, resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { build } from "rolldown";
+import { licenceOf } from "./licence.js";
 
 const [path, name] = process.argv.slice(2);
 const file = resolve(path);
@@ -15,9 +16,7 @@ const file = resolve(path);
 if (!readFileSync(file, "utf8").startsWith(`/*! ${name} `)) {
   const manifest = createRequire(file).resolve(`${name}/package.json`);
   const { version } = JSON.parse(readFileSync(manifest, "utf8"));
-  const folder = dirname(manifest);
-  const licenceFile = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
-  const licence = readFileSync(join(folder, licenceFile), "utf8");
+  const licence = licenceOf(dirname(manifest));
   await build({
     input: file,
     platform: "neutral",
