@@ -17,10 +17,10 @@ import { jsonText } from "../../terminal/json.js";
 import { counted, formatMs } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 import { type Check, Examination, Unhealthy } from "./check.js";
+import { askHealth } from "./health-request.js";
 import { clockWarning, describeHealth, describeUpkeep, judgeAnswer } from "./http-verdict.js";
 import {
   type Address,
-  askHealth,
   checkTls,
   connectTcp,
   parseAddresses,

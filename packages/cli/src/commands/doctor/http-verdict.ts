@@ -3,7 +3,7 @@
 import { printable } from "@millrace/runtime";
 import { counted, formatBytes } from "../../terminal/numbers.js";
 import { Unhealthy } from "./check.js";
-import type { Answer } from "./network-steps.js";
+import type { Answer } from "./health-request.js";
 
 export interface BrokerHealth {
   readonly status: string;
@@ -31,8 +31,7 @@ export interface Upkeep {
 function parseHealth(body: string): Omit<BrokerHealth, "dateMs"> | undefined {
   let value: unknown;
   try {
-    // A chunked body has its lengths around it.
-    value = JSON.parse(body.slice(body.indexOf("{"), body.lastIndexOf("}") + 1));
+    value = JSON.parse(body);
   } catch {
     // Not JSON: not ours.
     return undefined;

@@ -1,11 +1,10 @@
-// The doctor's steps below the protocol: the URL, the name, the port, and what answers on it.
+// The doctor's steps below the protocol: the URL, the name, the port and TLS.
 
 import { lookup } from "node:dns/promises";
 import { createConnection, isIP, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { parseBootstrap } from "@millrace/client-core";
 import { isMillraceError } from "@millrace/protocol";
-import { printable } from "@millrace/runtime";
 import { connectTls, type TlsTrust } from "@millrace/runtime/node";
 import { systemErrorCode } from "../../cli-error.js";
 import { Unhealthy } from "./check.js";
@@ -137,88 +136,6 @@ export function checkTls(address: Address, timeoutMs: number): Promise<string> {
               { cause: error },
             ),
       );
-    });
-  });
-}
-
-/** What the first bytes of an answer to a plain HTTP request show. */
-export type Answer =
-  | {
-      readonly kind: "http";
-      readonly status: number;
-      readonly date: string | undefined;
-      readonly body: string;
-    }
-  | { readonly kind: "tls" }
-  | { readonly kind: "silent" }
-  | { readonly kind: "closed" }
-  | { readonly kind: "other"; readonly bytes: string };
-
-const ANSWER_BYTES_MAX = 16 * 1024;
-const TLS_ALERT = 0x15;
-const TLS_HANDSHAKE = 0x16;
-
-/** Pure. @param isOver nothing more will come */
-export function classifyAnswer(bytes: Buffer, isOver: boolean): Answer {
-  if (bytes.length === 0) {
-    return { kind: isOver ? "closed" : "silent" };
-  }
-  const isTlsRecord = (bytes[0] === TLS_ALERT || bytes[0] === TLS_HANDSHAKE) && bytes[1] === 0x03;
-  if (isTlsRecord) {
-    return { kind: "tls" };
-  }
-  const text = bytes.toString("latin1");
-  const status = /^HTTP\/1\.[01] (\d{3})/.exec(text)?.[1];
-  if (status === undefined) {
-    return { kind: "other", bytes: printable(text, 40) };
-  }
-  // Web servers answer plain HTTP on their TLS port with a 400 that says so, Millrace with 426.
-  if (status === "426" || (status === "400" && /HTTPS? (?:port|server)|TLS|SSL/i.test(text))) {
-    return { kind: "tls" };
-  }
-  const [head = "", body = ""] = text.split(/\r\n\r\n/s, 2);
-  const date = /^date: *(.+)$/im.exec(head)?.[1];
-  return { kind: "http", status: Number(status), date, body };
-}
-
-/** Asks for `/health` as plain HTTP, byte by byte, so that whatever answers can be told. */
-export function askHealth(address: Address, timeoutMs: number): Promise<Answer> {
-  const { host, isSecure, port } = address;
-  return new Promise((resolve, reject) => {
-    const socket = openSocket(address);
-    const chunks: Buffer[] = [];
-    let isSettled = false;
-    const settle = (isOver: boolean): void => {
-      if (!isSettled) {
-        isSettled = true;
-        socket.destroy();
-        resolve(classifyAnswer(Buffer.concat(chunks), isOver));
-      }
-    };
-    const name = isIP(host) === 6 ? `[${host}]` : host;
-    socket.once(isSecure ? "secureConnect" : "connect", () => {
-      socket.write(`GET /health HTTP/1.1\r\nHost: ${name}:${port}\r\nConnection: close\r\n\r\n`);
-    });
-    socket.on("data", (chunk) => {
-      chunks.push(chunk);
-      if (chunks.reduce((sum, { length }) => sum + length, 0) > ANSWER_BYTES_MAX) {
-        settle(true);
-      }
-    });
-    socket.setTimeout(timeoutMs, () => settle(false));
-    socket.once("close", () => settle(true));
-    socket.once("error", (error: NodeJS.ErrnoException) => {
-      if (error.code === "ECONNRESET") {
-        settle(true);
-      } else {
-        isSettled = true;
-        reject(
-          new Unhealthy(
-            `the connection broke: ${error.message}`,
-            "Try again; if it stays so, check proxies and firewalls in between.",
-          ),
-        );
-      }
     });
   });
 }

@@ -1,8 +1,11 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { apis } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
 import { Examination, Unhealthy } from "./check.js";
+import { askHealth } from "./health-request.js";
 import { describeHealth, judgeAnswer } from "./http-verdict.js";
-import { classifyAnswer, parseAddresses } from "./network-steps.js";
+import { parseAddresses } from "./network-steps.js";
 import { compareVersions, type Hello } from "./protocol-steps.js";
 
 const health = {
@@ -15,25 +18,41 @@ const health = {
 };
 const http = (status: number, body: string): Buffer =>
   Buffer.from(`HTTP/1.1 ${status} X\r\nDate: Thu, 01 Jan 1970 00:00:10 GMT\r\n\r\n${body}`);
-const judge = (bytes: Buffer, isOver = true) => judgeAnswer(classifyAnswer(bytes, isOver));
+
+/** Asks a server that responds with these bytes, or does with the socket what `respond` says. */
+async function judge(respond: Buffer | ((socket: Socket) => void), timeoutMs = 60_000) {
+  const server = createServer((socket) => {
+    socket.on("error", () => {});
+    socket.once("data", () => (Buffer.isBuffer(respond) ? socket.end(respond) : respond(socket)));
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  const url = `ws://127.0.0.1:${port}`;
+  try {
+    const address = { url, host: "127.0.0.1", port, isSecure: false, trust: {} };
+    return judgeAnswer(await askHealth(address, timeoutMs));
+  } finally {
+    server.close();
+  }
+}
 
 describe("who listens on a port", () => {
-  it("is a Millrace broker when its health says so", () => {
+  it("is a Millrace broker when its health says so", async () => {
     const older = { ...health, isDiskFull: false, upkeep: undefined, dateMs: 10_000 };
-    expect(judge(http(200, JSON.stringify(health)))).toEqual(older);
+    expect(await judge(http(200, JSON.stringify(health)))).toEqual(older);
     const full = JSON.stringify({ ...health, disk: "full" });
-    expect(judge(http(200, full))).toEqual({ ...older, isDiskFull: true });
+    expect(await judge(http(200, full))).toEqual({ ...older, isDiskFull: true });
   });
 
-  it("warns of a full disk", () => {
-    const full = judge(http(200, JSON.stringify({ ...health, disk: "full" })));
+  it("warns of a full disk", async () => {
+    const full = await judge(http(200, JSON.stringify({ ...health, disk: "full" })));
     expect(describeHealth(full)).toContain("disk is full");
     expect(describeHealth({ ...full, isDiskFull: false, uncleanable: [] })).toBeUndefined();
   });
 
-  it("tells what it did for its logs, when it says so", () => {
+  it("tells what it did for its logs, when it says so", async () => {
     const more = { cleaner: { passes: 3 }, scrub: { passes: 1, verifiedBytes: 900, damages: 2 } };
-    expect(judge(http(200, JSON.stringify({ ...health, ...more }))).upkeep).toEqual({
+    expect((await judge(http(200, JSON.stringify({ ...health, ...more })))).upkeep).toEqual({
       cleanings: 3,
       scrubbedBytes: 900,
       damages: 2,
@@ -56,12 +75,34 @@ describe("who listens on a port", () => {
     ],
     ["something of its own", Buffer.from("SSH-2.0-OpenSSH_9.6\r\n"), /SSH-2\.0/],
     ["Kafka, which closes", Buffer.alloc(0), /Apache Kafka/],
-  ])("is %s", (_, bytes, message) => {
-    expect(() => judge(bytes)).toThrow(message);
+  ])("is %s", async (_, bytes, message) => {
+    await expect(judge(bytes)).rejects.toThrow(message);
   });
 
-  it("is unknown when nothing comes", () => {
-    expect(() => judge(Buffer.alloc(0), false)).toThrow(/does not answer/);
+  it("is unknown when nothing comes", async () => {
+    await expect(judge(() => {}, 50)).rejects.toThrow(/does not answer/);
+  });
+
+  it("is a Millrace broker behind a proxy that sends the body in chunks", async () => {
+    const text = JSON.stringify(health);
+    const chunks = [text.slice(0, 20), text.slice(20), ""].map(
+      (chunk) => `${chunk.length.toString(16)}\r\n${chunk}\r\n`,
+    );
+    const head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+    expect(await judge(Buffer.from(head + chunks.join("")))).toMatchObject(health);
+  });
+
+  it("is a Millrace broker with thousands of quarantined partitions", async () => {
+    const quarantined = Array.from({ length: 20_000 }, (_, index) => `orders-${index}`);
+    const found = await judge(http(200, JSON.stringify({ ...health, quarantined })));
+    expect(found.quarantined).toEqual(quarantined);
+  });
+
+  it("is another web server when the body is cut off or has no end", async () => {
+    const cutOff = Buffer.from("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{");
+    await expect(judge(cutOff)).rejects.toThrow(/no Millrace broker/);
+    const endless = (socket: Socket) => void socket.write(http(200, "x".repeat(2_000_000)));
+    await expect(judge(endless)).rejects.toThrow(/no Millrace broker/);
   });
 });
 

@@ -39,7 +39,8 @@ async function takenPort(
 /** Undefined when something else has the port. */
 async function runningBroker(settings: ServerSettings): Promise<string | undefined> {
   const { host = serverDefaults.host, port = serverDefaults.port } = settings;
-  const { askHealth, parseAddresses } = await import("../doctor/network-steps.js");
+  const { parseAddresses } = await import("../doctor/network-steps.js");
+  const { askHealth } = await import("../doctor/health-request.js");
   const { judgeAnswer } = await import("../doctor/http-verdict.js");
   // Who listens everywhere listens here, too.
   const url = `ws://${["0.0.0.0", "::"].includes(host) ? serverDefaults.host : host}:${port}`;
