@@ -2,7 +2,8 @@
 
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
-import { type CatalogueEntry, catalogue, findEntry, groups } from "./catalogue.js";
+import { catalogue, findEntry, groups } from "./catalogue.js";
+import type { CatalogueEntry } from "./catalogue-entry.js";
 import type { CommandContext } from "./context.js";
 
 function version(): string {

@@ -1,0 +1,16 @@
+// The catalogue's entries for `millrace config`.
+
+import type { CatalogueEntry } from "../../catalogue-entry.js";
+
+export const configEntries: readonly CatalogueEntry[] = [
+  {
+    path: ["config", "describe"],
+    summary: "what each configuration key means, with its default; needs no broker",
+    load: async () => (await import("./config-describe.js")).configDescribeCommand,
+  },
+  {
+    path: ["config", "show"],
+    summary: "show the settings of a running broker",
+    load: async () => (await import("./config-show.js")).configShowCommand,
+  },
+];
