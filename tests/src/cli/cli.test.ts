@@ -3,7 +3,14 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Broker, millrace, type RunOptions, startBroker } from "./millrace.js";
+import {
+  type Broker,
+  millrace,
+  millraceProcess,
+  type ProcessOptions,
+  type RunOptions,
+  startBroker,
+} from "./millrace.js";
 
 let directory = "";
 let broker: Broker;
@@ -11,6 +18,8 @@ let broker: Broker;
 /** With `--bootstrap` of the broker under test. */
 const run = (parameters: readonly string[], options: RunOptions = {}) =>
   millrace(parameters, { ...options, env: { MILLRACE_BOOTSTRAP: broker.url, ...options.env } });
+const runProcess = (parameters: readonly string[], options: ProcessOptions = {}) =>
+  millraceProcess(parameters, { ...options, env: { MILLRACE_BOOTSTRAP: broker.url } });
 
 const lines = (count: number): string =>
   Array.from({ length: count }, (_, index) => `k${index % 7},value ${index}\n`).join("");
@@ -35,7 +44,13 @@ describe("millrace start", () => {
   });
 
   it("refuses a data directory in use with exit code 73", async () => {
-    const result = await millrace(["start", "--port", "0", "--data-dir", join(directory, "data")]);
+    const result = await millraceProcess([
+      "start",
+      "--port",
+      "0",
+      "--data-dir",
+      join(directory, "data"),
+    ]);
     expect(result.code).toBe(73);
     expect(result.stdout).toBe("");
     expect(result.stderr).toMatch(/error: /);
@@ -43,7 +58,13 @@ describe("millrace start", () => {
 
   it("refuses a port in use with exit code 69 and says what to do", async () => {
     const port = new URL(broker.url).port;
-    const result = await millrace(["start", "--port", port, "--data-dir", join(directory, "port")]);
+    const result = await millraceProcess([
+      "start",
+      "--port",
+      port,
+      "--data-dir",
+      join(directory, "port"),
+    ]);
     expect(result.code).toBe(69);
     expect(result.stderr).toContain(`A Millrace broker runs here already, at ${broker.url}`);
     expect(result.stderr).toContain("--port N --data-dir DIR");
@@ -52,7 +73,7 @@ describe("millrace start", () => {
   it("names the listener whose port is in use", async () => {
     const listener = `outside:${new URL(broker.url).port}=ws://localhost:29092`;
     const place = ["--port", "0", "--data-dir", join(directory, "listener")];
-    const result = await millrace(["start", ...place, "--listener", listener]);
+    const result = await millraceProcess(["start", ...place, "--listener", listener]);
     expect(result.code).toBe(69);
     expect(result.stderr).toContain("--listener");
     expect(result.stderr).not.toContain("--port");
@@ -62,7 +83,7 @@ describe("millrace start", () => {
     const other = createServer((socket) => socket.end("hello\n"));
     await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
     const { port } = other.address() as AddressInfo;
-    const result = await millrace([
+    const result = await millraceProcess([
       "start",
       "--port",
       `${port}`,
@@ -79,8 +100,8 @@ describe("millrace start", () => {
   });
 
   it("refuses an option that cannot be with exit code 64", async () => {
-    expect((await millrace(["start", "--port", "seventy"])).code).toBe(64);
-    const unknown = await millrace(["start", "--set", "log.blocking.byte=0"]);
+    expect((await millraceProcess(["start", "--port", "seventy"])).code).toBe(64);
+    const unknown = await millraceProcess(["start", "--set", "log.blocking.byte=0"]);
     expect(unknown).toMatchObject({
       code: 64,
       stderr: expect.stringContaining("did you mean log.blocking.bytes?"),
@@ -165,7 +186,9 @@ describe("millrace topics", () => {
 describe("millrace produce and consume", () => {
   it("send lines and print them again, keys apart, in order per key", async () => {
     await run(["topics", "create", "lines", "-p", "3"]);
-    const sent = await run(["produce", "lines", "-k", ",", "--json"], { input: lines(1000) });
+    const sent = await runProcess(["produce", "lines", "-k", ",", "--json"], {
+      input: lines(1000),
+    });
     expect(sent.code).toBe(0);
     expect(JSON.parse(sent.stdout)).toMatchObject({ topic: "lines", records: 1000 });
     const read = await run([
@@ -201,7 +224,7 @@ describe("millrace produce and consume", () => {
 
   it("print a record as soon as it arrives, and end with 130 and no word on Ctrl-C", async () => {
     await run(["topics", "create", "live"]);
-    const reading = run(["consume", "live", "--from", "earliest"], {
+    const reading = runProcess(["consume", "live", "--from", "earliest"], {
       onOutput: (stdout, child) => {
         if (stdout === "hello\n") {
           child.kill("SIGINT");
@@ -224,7 +247,7 @@ describe("millrace produce and consume", () => {
   it("end quietly when the reader of a pipe goes away", async () => {
     await run(["topics", "create", "pipe"]);
     await run(["produce", "pipe"], { input: lines(20_000) });
-    const result = await run(["consume", "pipe", "--from", "earliest"], {
+    const result = await runProcess(["consume", "pipe", "--from", "earliest"], {
       onOutput: (_, child) => child.stdout.destroy(),
     });
     expect(result).toMatchObject({ code: 0, stderr: "" });
@@ -247,7 +270,7 @@ describe("millrace and what goes wrong", () => {
         server.close(() => resolve(typeof address === "object" ? (address?.port ?? 1) : 1));
       });
     });
-    const result = await millrace(["topics", "list", "-b", `ws://127.0.0.1:${port}`]);
+    const result = await millraceProcess(["topics", "list", "-b", `ws://127.0.0.1:${port}`]);
     expect(result.code).toBe(69);
     expect(result.stderr).toContain("millrace start");
     expect(result.stderr).not.toMatch(/\n\s+at /);
@@ -294,7 +317,7 @@ describe("millrace log", () => {
     const bytes = await readFile(segment);
     bytes[bytes.length - 3] = (bytes[bytes.length - 3] ?? 0) ^ 1;
     await writeFile(segment, bytes);
-    const verified = await millrace(["log", "verify", data, "--json"]);
+    const verified = await millraceProcess(["log", "verify", data, "--json"]);
     expect(verified.code).toBe(1);
     expect(JSON.parse(verified.stdout)).toMatchObject({
       damaged: 1,
@@ -363,7 +386,7 @@ describe("millrace bench", () => {
 
   it("prints one JSON object with every figure, from a broker of its own", async () => {
     const parameters = ["--records", "20000", "--slice-ms", "50", "--data-dir", directory];
-    const result = await millrace([
+    const result = await millraceProcess([
       "bench",
       "produce",
       "--json",

@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { millrace } from "./millrace.js";
+import { millrace, millraceProcess } from "./millrace.js";
 
 let directory = "";
 
@@ -47,7 +47,7 @@ it("millrace cluster start runs brokers, starts again what dies, and ends all wi
   let started: Started | undefined;
   let isRestarted = false;
   const parameters = ["--port", String(await freePorts()), "--data-dir", join(directory, "data")];
-  const result = await millrace(["cluster", "start", "--json", ...parameters], {
+  const result = await millraceProcess(["cluster", "start", "--json", ...parameters], {
     onOutput: (stdout) => {
       if (started === undefined && stdout.includes("\n")) {
         started = JSON.parse(stdout) as Started;
@@ -84,7 +84,7 @@ it("runs them with TLS, one fingerprint and a first user, if asked to", async ()
   const port = String(await freePorts());
   const parameters = ["--brokers", "2", "--port", port, "--data-dir", dataDirectory];
   let described: Promise<string> | undefined;
-  const result = await millrace(["cluster", "start", "--secure", ...parameters], {
+  const result = await millraceProcess(["cluster", "start", "--secure", ...parameters], {
     onOutput: (stdout, child) => {
       const given = [...stdout.matchAll(/(MILLRACE_[A-Z_]+)=(\S+)/g)].map(([, name, value]) => [
         name,
@@ -109,7 +109,7 @@ it("says why brokers cannot start, and ends", async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as { port: number };
   const parameters = ["--port", String(port), "--data-dir", join(directory, "taken")];
-  const result = await millrace(["cluster", "start", "--brokers", "1", ...parameters]);
+  const result = await millraceProcess(["cluster", "start", "--brokers", "1", ...parameters]);
   server.close();
   expect(result.code).toBe(69);
   expect(result.stderr).toContain("node-0 cannot start; its log above says why");

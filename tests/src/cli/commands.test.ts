@@ -1,4 +1,4 @@
-// The commands around topics, records in files, profiles and diagnosis, as processes against one broker.
+// The commands around topics, records in files, profiles and diagnosis, against one broker.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, openSync } from "node:fs";
@@ -7,13 +7,23 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Broker, main, millrace, type RunOptions, startBroker } from "./millrace.js";
+import {
+  type Broker,
+  main,
+  millrace,
+  millraceProcess,
+  type ProcessOptions,
+  type RunOptions,
+  startBroker,
+} from "./millrace.js";
 
 let directory = "";
 let broker: Broker;
 
 const run = (parameters: readonly string[], options: RunOptions = {}) =>
   millrace(parameters, { ...options, env: { MILLRACE_BOOTSTRAP: broker.url, ...options.env } });
+const runProcess = (parameters: readonly string[], options: ProcessOptions = {}) =>
+  millraceProcess(parameters, { ...options, env: { MILLRACE_BOOTSTRAP: broker.url } });
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "millrace-commands-"));
@@ -141,7 +151,7 @@ describe("millrace produce", () => {
     const input = Buffer.concat([Buffer.from("trace=7|k1="), value, Buffer.from("\0k2=NIL\0")]);
     const how = ["--delimiter", "\\0", "--key-separator", "=", "--header-separator", "|"];
     const rest = ["--null-value", "NIL", "--headers", "source=test", "--compression", "gzip"];
-    const sent = await run(["produce", "raw", "--json", ...how, ...rest], { input });
+    const sent = await runProcess(["produce", "raw", "--json", ...how, ...rest], { input });
     expect(sent).toMatchObject({ code: 0, stderr: "" });
     const read = await run(["consume", "raw", "--from", "earliest", "--until-end", "--json"]);
     const [first, second] = read.stdout
@@ -161,12 +171,15 @@ describe("millrace produce", () => {
 
   it("streams log lines until Ctrl-C, and ends with 0 and a summary", async () => {
     await run(["topics", "create", "stream"]);
-    const streaming = run(["produce", "stream", "--stream", "--interval", "20ms", "--json"], {
-      onStart: (child) => {
-        const some = run(["consume", "stream", "--from", "earliest", "--max", "4"]);
-        void some.finally(() => child.kill("SIGINT"));
+    const streaming = runProcess(
+      ["produce", "stream", "--stream", "--interval", "20ms", "--json"],
+      {
+        onStart: (child) => {
+          const some = run(["consume", "stream", "--from", "earliest", "--max", "4"]);
+          void some.finally(() => child.kill("SIGINT"));
+        },
       },
-    });
+    );
     const { code, stderr, stdout } = await streaming;
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     const { records } = JSON.parse(stdout) as { records: number };

@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Broker, millrace, startBroker } from "./millrace.js";
+import { type Broker, millrace, millraceProcess, startBroker } from "./millrace.js";
 
 let directory = "";
 let broker: Broker;
@@ -28,7 +28,7 @@ const program = [
 
 it("millrace dev runs a program beside a broker, and ends with it and its exit code", async () => {
   const data = join(directory, "dev");
-  const result = await millrace(["dev", "--port", "0", "--data-dir", data, ...program]);
+  const result = await millraceProcess(["dev", "--port", "0", "--data-dir", data, ...program]);
   expect(result.code).toBe(3);
   expect(result.stdout).toMatch(/^ws:\/\/127\.0\.0\.1:\d+$/m);
   expect(result.stdout).toMatch(/page +http:\/\/127\.0\.0\.1:\d+/);
@@ -37,7 +37,7 @@ it("millrace dev runs a program beside a broker, and ends with it and its exit c
 
 it("uses the Millrace that has the port, and the next port when something else has it", async () => {
   const { port } = new URL(broker.url);
-  const used = await millrace([
+  const used = await millraceProcess([
     "dev",
     "--port",
     port,
@@ -52,7 +52,14 @@ it("uses the Millrace that has the port, and the next port when something else h
   await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
   const taken = (other.address() as { port: number }).port;
   const data = join(directory, "y");
-  const moved = await millrace(["dev", "--port", String(taken), "--data-dir", data, ...program]);
+  const moved = await millraceProcess([
+    "dev",
+    "--port",
+    String(taken),
+    "--data-dir",
+    data,
+    ...program,
+  ]);
   other.close();
   expect(moved.code).toBe(3);
   expect(moved.stderr).toContain(`Port ${taken} is taken`);

@@ -1,4 +1,4 @@
-// The commands around consumer groups and dead letters, as processes against one broker.
+// The commands around consumer groups and dead letters, against one broker.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,6 +1,7 @@
 // The `millrace` command inside the test's process, which is much cheaper than starting one.
 
-import { PassThrough, Readable } from "node:stream";
+import { Readable, Writable } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
 import {
   type CommandContext,
   createProgram,
@@ -15,19 +16,33 @@ export interface InProcessResult {
   readonly error: ErrorDescription | undefined;
 }
 
-/** Runs `millrace ARGV` with these chunks as its standard input. */
+/** Returns a terminal that reads `chunks`, and the text that has been written to it so far. */
+export function captureTerminal(
+  chunks: readonly (string | Uint8Array)[],
+  env: CommandContext["env"],
+): { terminal: Terminal; written: { stdout: string; stderr: string } } {
+  const written = { stdout: "", stderr: "" };
+  const output = (name: keyof typeof written): Writable => {
+    const decoder = new StringDecoder();
+    return new Writable({
+      write(chunk: Buffer, _encoding, done): void {
+        written[name] += decoder.write(chunk);
+        done();
+      },
+    });
+  };
+  const stdin = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
+  const streams = { stdin, stdout: output("stdout"), stderr: output("stderr") };
+  return { terminal: new Terminal(streams, env), written };
+}
+
+/** Runs `millrace ARGV` with these chunks as its standard input, and returns its error as fields. */
 export async function runInProcess(
   argv: readonly string[],
   chunks: readonly (string | Uint8Array)[] = [],
   defaults: CommandContext["defaults"] = {},
 ): Promise<InProcessResult> {
-  const written = { stdout: "", stderr: "" };
-  const output = (name: keyof typeof written): PassThrough =>
-    new PassThrough({ encoding: "utf8" }).on("data", (text: string) => {
-      written[name] += text;
-    });
-  const stdin = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
-  const terminal = new Terminal({ stdin, stdout: output("stdout"), stderr: output("stderr") }, {});
+  const { terminal, written } = captureTerminal(chunks, {});
   const { signal } = new AbortController();
   const context = { terminal, env: {}, defaults, signal, exitCode: 0 };
   const program = await createProgram(context, { argv });

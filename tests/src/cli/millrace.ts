@@ -1,9 +1,12 @@
-// The `millrace` command as a process, for tests: run it to its end, or start a broker with it.
+// The `millrace` command for tests. Starting Node costs half a second of CPU, so `millrace` runs a
+// command in the test's process. `millraceProcess` and `startBroker` start the built command.
 
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { runCommandLine } from "@millrace/cli/internal";
+import { captureTerminal } from "./in-process.js";
 
 export const main = fileURLToPath(new URL("../../../packages/cli/dist/main.cjs", import.meta.url));
 
@@ -17,6 +20,9 @@ export interface RunOptions {
   /** Standard input; it ends behind it. */
   readonly input?: string | Uint8Array;
   readonly env?: Readonly<Record<string, string>>;
+}
+
+export interface ProcessOptions extends RunOptions {
   readonly onStart?: (child: ChildProcessWithoutNullStreams) => void;
   /** Called with everything written to standard output so far. */
   readonly onOutput?: (stdout: string, child: ChildProcessWithoutNullStreams) => void;
@@ -24,18 +30,45 @@ export interface RunOptions {
   readonly onNote?: (stderr: string, child: ChildProcessWithoutNullStreams) => void;
 }
 
-function launch(parameters: readonly string[], env: Readonly<Record<string, string>> = {}) {
+/** Returns the test's environment with `env`, and without the developer's broker and profiles. */
+function environmentWith(env: RunOptions["env"]): NodeJS.ProcessEnv {
+  const { MILLRACE_BOOTSTRAP: _own, MILLRACE_PROFILE: _profile, ...inherited } = process.env;
+  return { ...inherited, XDG_CONFIG_HOME: "/nonexistent", ...env };
+}
+
+/** Runs `millrace PARAMETERS` to its end in the test's process. */
+export async function millrace(
+  parameters: readonly string[],
+  options: RunOptions = {},
+): Promise<Result> {
+  const env = environmentWith(options.env);
+  const { terminal, written } = captureTerminal(
+    options.input === undefined ? [] : [options.input],
+    env,
+  );
+  const { signal } = new AbortController();
+  const code = await runCommandLine(parameters, { terminal, env, signal });
+  return { code, ...written };
+}
+
+function launch(
+  parameters: readonly string[],
+  env?: RunOptions["env"],
+): ChildProcessWithoutNullStreams {
   if (!existsSync(main)) {
     throw new Error(`${main} is missing: run \`npm run build\` first`);
   }
-  const { MILLRACE_BOOTSTRAP: _own, MILLRACE_PROFILE: _profile, ...environment } = process.env;
-  // Nobody's own profiles: no such directory.
-  const hermetic = { ...environment, XDG_CONFIG_HOME: "/nonexistent" };
-  return spawn(process.execPath, [main, ...parameters], { env: { ...hermetic, ...env } });
+  return spawn(process.execPath, [main, ...parameters], { env: environmentWith(env) });
 }
 
-/** Runs `millrace PARAMETERS` to its end. */
-export function millrace(parameters: readonly string[], options: RunOptions = {}): Promise<Result> {
+/**
+ * Runs `millrace PARAMETERS` to its end as a process: for signals, pipes, the process's exit code,
+ * and commands that start brokers.
+ */
+export function millraceProcess(
+  parameters: readonly string[],
+  options: ProcessOptions = {},
+): Promise<Result> {
   const child = launch(parameters, options.env);
   options.onStart?.(child);
   let stdout = "";

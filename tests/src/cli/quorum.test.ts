@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { ClusterProcesses } from "../process/cluster-processes.js";
 import { millrace, type Result } from "./millrace.js";
@@ -26,6 +27,7 @@ it("millrace cluster quorum, upgrade and recover tell who decides, and let a sur
       if (quorum.voters.map(({ nodeId }) => nodeId).join() === expected.join()) {
         return quorum;
       }
+      await sleep(50);
     }
   };
 

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { millrace, startBroker } from "./millrace.js";
+import { millrace, millraceProcess, startBroker } from "./millrace.js";
 
 let directory = "";
 
@@ -24,7 +24,7 @@ it("names the advertised address that consumers cannot reach, as JSON for progra
     await millrace(["topics", "create", "far"], { env });
     await millrace(["produce", "far"], { env, input: "a record to wait for\n" });
     const reading = ["consume", "far", "--from", "earliest", "--until-end", "--json"];
-    const { code, stderr, stdout } = await millrace(reading, {
+    const { code, stderr, stdout } = await millraceProcess(reading, {
       env,
       onNote: (_, child) => void child.kill("SIGINT"),
     });
@@ -47,7 +47,7 @@ it("says that a tail waits for its broker, and that it goes on", async () => {
   await millrace(["topics", "create", "near"], { env });
   await millrace(["produce", "near"], { env, input: "before\n" });
   let restart: Promise<unknown> | undefined;
-  const { stderr, stdout } = await millrace(
+  const { stderr, stdout } = await millraceProcess(
     ["consume", "near", "--from", "earliest", "--max", "2"],
     {
       env,

@@ -9,7 +9,7 @@ import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Millrace } from "millrace";
 import { expect, it } from "vitest";
-import { type Broker, millrace, startBroker } from "../cli/millrace.js";
+import { type Broker, millraceProcess, startBroker } from "../cli/millrace.js";
 import { closings, directory, outcome } from "./scene.js";
 
 const PASSWORD = "canary-of-a-password-4711";
@@ -103,7 +103,7 @@ it("are nowhere: in no log, list of processes, metric, page, answer or file", as
   expect(await outcome(setting)).not.toBe("served");
 
   let command: Promise<string> | undefined;
-  const listed = await millrace(["topics", "list"], {
+  const listed = await millraceProcess(["topics", "list"], {
     env: { MILLRACE_BOOTSTRAP: broker.url, MILLRACE_USER: "alice", MILLRACE_PASSWORD: PASSWORD },
     onStart: ({ pid = -1 }) => {
       command = shownBySystem(pid);

@@ -1,0 +1,105 @@
+// Runs one command line: reads the profile, runs the command, prints its error, and returns the
+// exit code. Signals and closed pipes belong to the process, in run.ts.
+
+import { setMaxListeners } from "node:events";
+import { CommanderError } from "commander";
+import { commandWords } from "./catalogue.js";
+import { commandDefaults } from "./commands/profile/profile-defaults.js";
+import type { CommandContext, CommandDefaults } from "./context.js";
+import { type ExitCode, exitCodes } from "./exit-codes.js";
+import { createProgram } from "./program.js";
+import { jsonLine } from "./terminal/json.js";
+import { wrapWords } from "./terminal/text.js";
+
+const silentCodes: ReadonlySet<string> = new Set(["CLI", "UNEXPECTED", "USAGE"]);
+
+/** Prints an error on standard error and returns its exit code. */
+export async function printError(
+  context: CommandContext,
+  error: unknown,
+  asJson: boolean,
+): Promise<ExitCode> {
+  // Loaded when needed: it knows the protocol's errors.
+  const { describeError } = await import("./describe-error.js");
+  const { cause, code, message, hint, exitCode } = describeError(error);
+  const { terminal, env } = context;
+  if (asJson) {
+    terminal.note(jsonLine({ error: { code, message, cause: cause ?? null, hint: hint ?? null } }));
+  } else {
+    const { dim, red } = terminal.noteColors;
+    const label = silentCodes.has(code) ? "" : ` ${dim(`(${code})`)}`;
+    const texts = [`${red("error:")} ${message}${label}`, cause && `because: ${cause}`, hint];
+    const width = terminal.noteColumns === undefined ? undefined : terminal.noteColumns - 2;
+    const lines = texts.flatMap((text) => (text === undefined ? [] : wrapWords(text, width)));
+    terminal.note(lines.join("\n  "));
+  }
+  if ((env["MILLRACE_DEBUG"] ?? "") !== "" && error instanceof Error) {
+    terminal.note(error.stack ?? "");
+    if (error.cause !== undefined) {
+      terminal.note(`caused by: ${error.cause instanceof Error ? error.cause.stack : error.cause}`);
+    }
+  }
+  return exitCode;
+}
+
+/** Commands that must work whatever the profile file says: those that mend it, and plain help. */
+function readDefaults(argv: readonly string[], env: CommandContext["env"]): CommandDefaults {
+  const [first] = commandWords(argv);
+  const isIndependent = first === undefined || first === "profile" || first.startsWith("complet");
+  if (isIndependent) {
+    try {
+      return commandDefaults(argv, env);
+    } catch {
+      return {};
+    }
+  }
+  return commandDefaults(argv, env);
+}
+
+async function execute(context: CommandContext, argv: readonly string[]): Promise<number> {
+  const asJson = argv.includes("--json") || context.defaults.json === true;
+  try {
+    const program = await createProgram(context, { argv });
+    await program.parseAsync(argv, { from: "user" });
+    return context.exitCode;
+  } catch (error) {
+    if (error instanceof CommanderError) {
+      return toldByCommander(context, error, argv.includes("--json"));
+    }
+    if (context.signal.aborted) {
+      // The terminal shows ^C; the shell's prompt gets a line of its own.
+      context.terminal.streams.stderr.write(context.terminal.showsProgress ? "\n" : "");
+      return exitCodes.INTERRUPTED;
+    }
+    return printError(context, error, asJson);
+  }
+}
+
+/** Help and version end with 0; everything else was a usage mistake, which commander has printed for people. */
+function toldByCommander(context: CommandContext, error: CommanderError, asJson: boolean): number {
+  if (error.exitCode === 0) {
+    return exitCodes.OK;
+  }
+  if (asJson) {
+    const message = error.message.replace(/^error: /, "");
+    context.terminal.note(jsonLine({ error: { code: "USAGE", message, cause: null, hint: null } }));
+  }
+  return exitCodes.USAGE;
+}
+
+/** Runs `millrace ARGV` and returns its exit code. An error is printed, not thrown. */
+export async function runCommandLine(
+  argv: readonly string[],
+  surroundings: Pick<CommandContext, "terminal" | "env" | "signal">,
+): Promise<number> {
+  // Commands pass this one signal to many concurrent calls.
+  setMaxListeners(0, surroundings.signal);
+  const base = { ...surroundings, exitCode: exitCodes.OK };
+  let defaults: CommandDefaults;
+  try {
+    defaults = readDefaults(argv, base.env);
+  } catch (error) {
+    return printError({ ...base, defaults: {} }, error, argv.includes("--json"));
+  }
+  return execute({ ...base, defaults }, argv);
+}
