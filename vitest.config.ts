@@ -1,5 +1,7 @@
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
+import { globSync } from "tinyglobby";
+import { defineConfig, mergeConfig, type TestUserConfig, type ViteUserConfig } from "vitest/config";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const packages = [
@@ -23,11 +25,51 @@ const packages = [
   "testing",
 ];
 
+export const allTests = [
+  "{packages,apps}/*/src/**/*.test.ts",
+  "tests/src/**/*.test.ts",
+  "scripts/**/*.test.ts",
+  "bench/peers/src/**/*.test.ts",
+];
+
+/** The long fault runs. `npm run test:system` runs these, and `npm test` runs all other tests. */
+const faultRuns = [
+  "packages/runtime/src/**/hostile-client.test.ts",
+  "packages/storage/src/**/{commit-journal,compaction-crash,crash-points}.test.ts",
+  "tests/src/{bad-input,durability,exhaustive,properties,sim}/**/*.test.ts",
+  "tests/src/cli/{demo,doctor-outage,quorum}.test.ts",
+  "tests/src/cluster/rolling-upgrade.test.ts",
+  "tests/src/kafka/transactions.test.ts",
+  "tests/src/security/moving.test.ts",
+];
+
+/**
+ * Loading the sources takes longer than most test files run, so the files share a process and its
+ * modules. A file gets a process of its own if its text matches one of these patterns.
+ */
+const needsOwnProcess = [
+  // It replaces a module, a method, the clock or the environment.
+  /\bvi\s*\.(mock|doMock|spyOn|stub|useFakeTimers)/,
+  // It uses or measures the state of the whole process.
+  /globalThis|process\.(memoryUsage|chdir|on)|"node:v8"|"@opentelemetry\//,
+  // It imports a helper that registers hooks while it loads.
+  /\/scene\.js"/,
+];
+
+/** These tests break real sockets on purpose, and some depend on the state of the event loop. */
+const platformTests = /^packages\/runtime\/src\/(node|browser)\//;
+
+const quickTests = globSync(allTests, { cwd: source("."), ignore: faultRuns });
+const isolated = quickTests.filter((path) => {
+  const text = readFileSync(source(path), "utf8");
+  return platformTests.test(path) || needsOwnProcess.some((pattern) => pattern.test(text));
+});
+
 /**
  * Unit tests run against the sources, so that a package can be tested without building the others.
  * Tests that start processes use the built output; `npm test` builds first.
  */
-export default defineConfig({
+export const common = {
   resolve: {
     alias: [
       {
@@ -48,18 +90,28 @@ export default defineConfig({
     ],
   },
   test: {
-    include: [
-      "packages/*/src/**/*.test.ts",
-      "apps/*/src/**/*.test.ts",
-      "tests/src/**/*.test.ts",
-      "scripts/**/*.test.ts",
-      "bench/peers/src/**/*.test.ts",
-    ],
     exclude: ["**/node_modules/**", "**/dist/**"],
-    // No measure of speed: a machine may be busy. It only ends what hangs.
     setupFiles: [source("./vitest.setup.ts")],
+    // No measure of speed: a machine may be busy. It only ends what hangs.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+  },
+} satisfies ViteUserConfig;
+
+const project = (test: TestUserConfig): ViteUserConfig => mergeConfig(common, { test });
+
+export default defineConfig({
+  test: {
     maxWorkers: 2,
+    projects: [
+      project({
+        name: "shared",
+        include: allTests,
+        exclude: [...isolated, ...faultRuns],
+        isolate: false,
+      }),
+      project({ name: "isolated", include: isolated }),
+      project({ name: "system", include: faultRuns }),
+    ],
   },
 });

@@ -5,15 +5,20 @@
 import fc from "fast-check";
 import { expect } from "vitest";
 
-// Byte after byte, as vitest does it, a megabyte takes half a second.
-expect.addEqualityTesters([
-  (left: unknown, right: unknown): boolean | undefined =>
-    left instanceof Uint8Array &&
-    right instanceof Uint8Array &&
-    left.constructor === right.constructor
-      ? Buffer.compare(left, right) === 0
-      : undefined,
-]);
+// This file runs before every test file. A shared process would collect one tester per file.
+const IS_TESTER_ADDED = Symbol.for("millrace.isTesterAdded");
+if (!Reflect.has(globalThis, IS_TESTER_ADDED)) {
+  Reflect.set(globalThis, IS_TESTER_ADDED, true);
+  // Byte after byte, as vitest does it, a megabyte takes half a second.
+  expect.addEqualityTesters([
+    (left: unknown, right: unknown): boolean | undefined =>
+      left instanceof Uint8Array &&
+      right instanceof Uint8Array &&
+      left.constructor === right.constructor
+        ? Buffer.compare(left, right) === 0
+        : undefined,
+  ]);
+}
 
 const DEFAULT_SEED = 20_261_121;
 

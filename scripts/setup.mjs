@@ -10,6 +10,9 @@ import { fileURLToPath } from "node:url";
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const turbo = join(root, "node_modules", "turbo", "bin", "turbo");
 const nodeWanted = [20, 19];
+// .ci/run names its checkout here after the first step has built it.
+// biome-ignore lint/suspicious/noUndeclaredEnvVars: this script does not run through turbo.
+const isReady = process.env.MILLRACE_READY_CHECKOUT === root;
 
 function fail(message) {
   process.stderr.write(`setup: ${message}\n`);
@@ -137,7 +140,7 @@ if (process.argv.includes("--packages-only")) {
     ],
     "building the packages",
   );
-} else {
+} else if (!isReady) {
   installDependencies();
   build();
   linkCommands();

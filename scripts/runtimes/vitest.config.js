@@ -2,13 +2,15 @@
 
 import { fileURLToPath } from "node:url";
 import { mergeConfig } from "vitest/config";
-import config from "../../vitest.config.js";
+import { allTests, common } from "../../vitest.config.js";
 
 const replacement = fileURLToPath(new URL("./server-in-node.js", import.meta.url));
 
-export default mergeConfig(config, {
+export default mergeConfig(common, {
   resolve: { alias: [{ find: /^@millrace\/server$/, replacement }] },
   test: {
+    include: allTests,
+    maxWorkers: 2,
     // Its broker runs in the same process.
     exclude: ["apps/sdk/src/default-bootstrap.test.ts"],
     // Bun by itself finds no `z` in it.

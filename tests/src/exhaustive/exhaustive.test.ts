@@ -1,25 +1,45 @@
+import { spawn } from "node:child_process";
+import { json } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { damageKinds } from "./damage-cases.js";
-import { runCases } from "./run-cases.js";
+import { type RunResult, runCases } from "./run-cases.js";
 import type { WrapCrc } from "./segment-judge.js";
 import { buildSegmentScene } from "./segment-scene.js";
-import { runStateFileCases } from "./state-files.js";
 
 const { compute } = createNodeRuntime();
 
+const command = fileURLToPath(new URL("../../dist/exhaustive/main.js", import.meta.url));
+
 /** A sample of what `npm run exhaustive` does in full; primes, so that every bit of a byte has its turn. */
-const STRIDES = { truncation: 131, "bit flip": 1009, "zeroed sector": 3 } as const;
+const STRIDES = { truncation: 31, "bit flip": 31, "zeroed sector": 3, "state files": 31 } as const;
+/** The bit flips of one place take ten seconds on an idle machine. */
+const TIMEOUT_MS = 600_000;
+
+/** Runs the built command, because vitest's module loader slows the storage engine down. */
+async function runSample(kind: keyof typeof STRIDES, place = "middle"): Promise<RunResult> {
+  const sample = ["--kind", kind, "--place", place, "--sample", String(STRIDES[kind])];
+  const child = spawn(process.execPath, [command, ...sample, "--workers", "1", "--json"], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  onTestFinished(() => void child.kill());
+  const report = (await json(child.stdout)) as { results: [{ result: RunResult }] };
+  return report.results[0].result;
+}
 
 describe.each(["start", "middle", "end"] as const)(
   "a damaged segment with the recovery point at its %s",
   (place) => {
-    it.each(damageKinds)("serves nothing wrong and loses nothing it may not: %s", async (kind) => {
-      const scene = await buildSegmentScene(place);
-      const result = await runCases({ scene, compute, kind, stride: STRIDES[kind] });
-      expect(result.cases).toBeGreaterThan(40);
-      expect(result.problems).toEqual([]);
-    });
+    it.each(damageKinds)(
+      "serves nothing wrong and loses nothing it may not: %s",
+      async (kind) => {
+        const result = await runSample(kind, place);
+        expect(result.cases).toBeGreaterThan(40);
+        expect(result.problems).toEqual([]);
+      },
+      TIMEOUT_MS,
+    );
 
     it("would serve wrong records if the CRC were not looked at (negative control)", async () => {
       const scene = await buildSegmentScene(place);
@@ -48,7 +68,7 @@ describe("the judge", () => {
 
 describe("a damaged state file", () => {
   it("changes no read, or is refused with the reason", async () => {
-    const result = await runStateFileCases({ compute, stride: 37 });
+    const result = await runSample("state files");
     expect(result.cases).toBeGreaterThan(300);
     expect(Object.keys(result.verdicts).sort()).toEqual([
       "refused with the reason",

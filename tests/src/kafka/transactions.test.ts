@@ -76,7 +76,9 @@ it("keeps out the instance that another one replaced, and rolls back what that o
  */
 async function work(isDone: Promise<unknown>): Promise<void> {
   const sender = await producer("billing-0");
-  const consumer = kafka.consumer({ groupId: "billing", heartbeatInterval: 100 });
+  // After a kill, the group waits for the previous member's session: 30 s by default.
+  const sessionTimeout = 6_000;
+  const consumer = kafka.consumer({ groupId: "billing", heartbeatInterval: 100, sessionTimeout });
   await consumer.connect();
   await consumer.subscribe({ topics: ["orders"], fromBeginning: true });
   let isBroken = false;

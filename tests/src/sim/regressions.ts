@@ -1,4 +1,4 @@
-// Seeds that once failed, by suite, each with what it found. Every `npm test` runs them.
+// Seeds that once failed, by suite, each with what it found. `npm run test:system` runs them.
 //
 // A change of what seeds draw makes other worlds of them, and an entry from before it proves nothing any more: it goes, and
 // the bug's own test in its package stays.
