@@ -1,43 +1,25 @@
-// The public consumer: an async iterable of records, with its positions. Wires the parts together
-// and decides what an error of a partition means for the consumer.
+// The public API of a consumer: an async iterable of records, with its positions.
 
-import { warnerOf } from "@millrace/client-core/internal";
-import type { MillraceError, Offset, TopicPartition } from "@millrace/protocol";
-import type { ClusterPort } from "./cluster-port.js";
+import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ConsumerBatch } from "./consumer-batch.js";
-import {
-  type ConsumerConfig,
-  type ConsumerConstructorOptions,
-  readConsumerOptions,
-  startPosition,
-} from "./consumer-config.js";
-import { type ConsumerEvents, EventListeners } from "./consumer-events.js";
+import { type ConsumerConstructorOptions, startPosition } from "./consumer-config.js";
+import { ConsumerCore } from "./consumer-core.js";
+import type { ConsumerEvents } from "./consumer-events.js";
 import type { ConsumerRecord } from "./consumer-record.js";
-import { Fetcher } from "./fetching/fetcher.js";
-import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
 import { matchesPattern } from "./group-options.js";
 import { type CommittedPosition, noGroup } from "./groups/committer.js";
-import { Group } from "./groups/group.js";
-import { ChosenPartitions } from "./partitions/assignment.js";
-import { type ConsumerHealth, summarize } from "./partitions/consumer-health.js";
+import type { ConsumerHealth } from "./partitions/consumer-health.js";
 import {
   lagOf,
   type PartitionLag,
   type PartitionOffset,
   queryEndOffsets,
 } from "./partitions/offset-query.js";
-import { fatalError, mayPass } from "./partitions/partition-failure.js";
 import type { PartitionState } from "./partitions/partition-state.js";
-import { Pauses } from "./partitions/pauses.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
-import { Subscription } from "./partitions/subscription.js";
 import type { RecordHandler, TransactionHandler } from "./processing/record-handler.js";
-import { Run } from "./processing/run.js";
-import { settled } from "./processing/run-end.js";
 import type { RunOptions, TransactionalRunOptions } from "./processing/run-options.js";
-import { Readiness } from "./readiness.js";
-import { BatchReader } from "./reading/batch-reader.js";
-import { Delivery, type IterationOptions } from "./reading/delivery.js";
+import type { IterationOptions } from "./reading/delivery.js";
 import { BatchIteration, RecordIteration } from "./reading/iterators.js";
 
 /**
@@ -46,72 +28,11 @@ import { BatchIteration, RecordIteration } from "./reading/iterators.js";
  * loop. After `break`, a new loop continues after the last delivered record.
  */
 export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable {
-  readonly #client: ClusterPort;
-  readonly #ownsClient: boolean;
-  readonly #config: ConsumerConfig;
-  readonly #events: EventListeners;
-  readonly #buffer: PrefetchBuffer;
-  readonly #reader: BatchReader;
-  readonly #delivery: Delivery;
-  readonly #subscription: Subscription;
-  readonly #group: Group | undefined;
-  readonly #fetcher: Fetcher;
-  readonly #readiness: Readiness;
-  #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
-  readonly #pauses = new Pauses();
-  #hasStarted = false;
-  #closing: Promise<void> | undefined;
+  readonly #core: ConsumerCore;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(options: ConsumerConstructorOptions) {
-    const { client, ownsClient, config } = readConsumerOptions(options);
-    this.#client = client;
-    this.#ownsClient = ownsClient;
-    this.#config = config;
-    const { runtime } = this.#client;
-    const isReady = (): boolean => this.#subscription.isReady;
-    this.#readiness = new Readiness({ clock: runtime.clock, isReady });
-    this.#events = new EventListeners(runtime, () => this.health());
-    this.#buffer = new PrefetchBuffer(this.#config);
-    this.#reader = new BatchReader({
-      ...this.#config,
-      compute: runtime.compute,
-      buffer: this.#buffer,
-      groupId: config.group?.id,
-      onGap: (gap) => this.#events.tellGap(gap),
-    });
-    this.#delivery = new Delivery({
-      reader: this.#reader,
-      clock: runtime.clock,
-      warn: warnerOf(runtime.logger),
-      onDemand: () => {
-        this.#group?.membership.readerCame();
-        this.#start();
-      },
-      checkSession: () => this.#group?.checkSession(),
-      onTaken: () => this.#fetcher.wake(),
-    });
-    this.#group = this.#createGroup();
-    this.#subscription = new Subscription({
-      source: this.#group ?? new ChosenPartitions(this.#config),
-      client: this.#client,
-      config: this.#config,
-      isPaused: (partition) => this.#pauses.has(partition),
-      onChanged: () => this.#partitionsChanged(),
-      onGap: (gap) => this.#events.tellGap(gap),
-      discard: (state) => this.#buffer.discard(state),
-      onFatal: (error) => this.#fail(error),
-    });
-    this.#fetcher = new Fetcher({
-      client: this.#client,
-      config: this.#config,
-      buffer: this.#buffer,
-      partitions: () => this.#subscription.states(),
-      isActive: () => this.#delivery.isWanted,
-      onRecords: () => this.#delivery.notify(),
-      onPartitionError: (state, error) => this.#partitionFailed(state, error),
-      onStaleMetadata: () => this.#subscription.update(),
-    });
+    this.#core = new ConsumerCore(options);
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord> {
@@ -120,12 +41,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
 
   /** Iterates over single records. */
   records(options: IterationOptions = {}): AsyncIterableIterator<ConsumerRecord> {
-    return new RecordIteration(this.#delivery, options);
+    return new RecordIteration(this.#core.delivery, options);
   }
 
   /** Iterates over the batches as producers wrote them, which is cheaper for many records. */
   batches(options: IterationOptions = {}): AsyncIterableIterator<ConsumerBatch> {
-    return new BatchIteration(this.#delivery, options);
+    return new BatchIteration(this.#core.delivery, options);
   }
 
   /**
@@ -141,28 +62,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   run(handler: TransactionHandler, options: TransactionalRunOptions): Promise<void>;
   run(handler: RecordHandler, options?: RunOptions): Promise<void>;
   async run(handler: RecordHandler | TransactionHandler, options: RunOptions = {}): Promise<void> {
-    const run = new Run(
-      {
-        runtime: this.#client.runtime,
-        delivery: this.#delivery,
-        journal: this.#group?.positions,
-        config: this.#config,
-        onFailed: (failure) => this.#events.tell("failed", failure),
-        onRejected: () => this.#group?.membership.readerFailed(),
-        rewind: (state) => this.#rewind(state),
-      },
-      handler as RecordHandler,
-      options,
-    );
-    const done = run.execute();
-    if (this.#run !== undefined) {
-      // Refused: one at a time.
-      return done;
-    }
-    this.#run = { run, done };
-    await done.finally(() => {
-      this.#run = undefined;
-    });
+    await this.#core.run(handler as RecordHandler, options);
   }
 
   /**
@@ -170,13 +70,16 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors; `CLOSED`
    */
   ready(): Promise<void> {
-    this.#start();
-    return this.#readiness.wait();
+    this.#core.start();
+    return this.#core.readiness.wait();
   }
 
   /** Returns the assigned partitions. The list is complete once `ready()` has resolved. */
   partitions(): TopicPartition[] {
-    return [...this.#subscription.states()].map(({ topic, partition }) => ({ topic, partition }));
+    return [...this.#core.subscription.states()].map(({ topic, partition }) => ({
+      topic,
+      partition,
+    }));
   }
 
   /**
@@ -218,11 +121,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    */
   seek(topic: string, partition: number, to: Offset | StartPosition): void {
     const start = startPosition(typeof to === "number" ? { offset: to } : to, "to");
-    this.#restart(this.#subscription.state(topic, partition), start);
-    if (this.#readiness.recover({ topic, partition })) {
-      this.#delivery.recover();
-    }
-    this.#wakeAll();
+    this.#core.seek({ topic, partition }, start);
   }
 
   /**
@@ -233,7 +132,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    */
   pause(partitions?: readonly TopicPartition[]): void {
     this.#setPaused(true, partitions);
-    this.#run?.run.wake();
+    this.#core.wakeRun();
   }
 
   /**
@@ -242,12 +141,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    */
   resume(partitions?: readonly TopicPartition[]): void {
     this.#setPaused(false, partitions);
-    this.#wakeAll();
+    this.#core.wakeAll();
   }
 
   /** Returns the paused partitions. */
   paused(): TopicPartition[] {
-    return [...this.#subscription.states()]
+    return [...this.#core.subscription.states()]
       .filter((state) => state.isPausedByUser)
       .map(({ topic, partition }) => ({ topic, partition }));
   }
@@ -260,7 +159,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    *   `FENCED_MEMBER_EPOCH` when another member has a partition by now; what the last attempt threw
    */
   async commit(positions?: readonly (TopicPartition & CommittedPosition)[]): Promise<void> {
-    await (this.#group ?? noGroup()).positions.commit(positions);
+    await (this.#core.group ?? noGroup()).positions.commit(positions);
   }
 
   /**
@@ -270,10 +169,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   async endOffsets(): Promise<Required<PartitionOffset>[]> {
     await this.ready();
     try {
-      return await queryEndOffsets(this.#client, this.#config, [...this.#subscription.states()]);
+      return await queryEndOffsets(this.#core.client, this.#core.config, [
+        ...this.#core.subscription.states(),
+      ]);
     } catch (error) {
       // A leader may have moved. The next call then asks the new one.
-      this.#subscription.update();
+      this.#core.subscription.update();
       throw error;
     }
   }
@@ -286,7 +187,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     const ends = await this.endOffsets();
     return ends.flatMap((end) => {
       // The partition may have gone while the leaders were asked.
-      const state = this.#subscription.find(end.topic, end.partition);
+      const state = this.#core.subscription.find(end.topic, end.partition);
       return state === undefined ? [] : lagOf(end, state.position);
     });
   }
@@ -296,12 +197,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * request. Alert on `stalledMs > 30_000`, and on a `busyMs` that no handler needs.
    */
   health(): ConsumerHealth {
-    const own = this.#subscription.health((state) => ({
-      ...this.#fetcher.activity(state),
-      ...this.#run?.run.activity(state),
-    }));
-    const partitions = this.#group?.health(own) ?? own;
-    return summarize(partitions.map((each) => ({ ...each, ...this.#readiness.end })));
+    return this.#core.health();
   }
 
   /** Subscribes to `gap`, `failed`, `stalled` or `recovered`. Returns the unsubscribe function. */
@@ -309,7 +205,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     name: Name,
     listener: (event: ConsumerEvents[Name]) => void,
   ): () => void {
-    return this.#events.add(name, listener);
+    return this.#core.events.add(name, listener);
   }
 
   /**
@@ -317,36 +213,18 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Idempotent.
    */
   close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
-    this.#closing ??= this.#close(options.timeoutMs);
-    return this.#closing;
+    return this.#core.close(options.timeoutMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #close(timeoutMs: number | undefined): Promise<void> {
-    this.#delivery.close();
-    this.#readiness.close();
-    this.#events.close();
-    this.#run?.run.end();
-    this.#group?.retire();
-    // The caller of `run` is told what a handler threw.
-    await settled(this.#run?.done, this.#client.runtime, timeoutMs);
-    this.#run?.run.abandon();
-    this.#fetcher.close();
-    await this.#group?.close();
-    this.#subscription.close();
-    if (this.#ownsClient) {
-      await this.#client.close();
-    }
-  }
-
   #setPaused(isPaused: boolean, partitions: readonly TopicPartition[] | undefined): void {
     // All partitions are checked before one is changed.
     const states =
-      partitions?.map((each) => this.#stateIfHeld(each)) ?? this.#subscription.states();
-    this.#pauses.set(isPaused, partitions);
+      partitions?.map((each) => this.#stateIfHeld(each)) ?? this.#core.subscription.states();
+    this.#core.pauses.set(isPaused, partitions);
     for (const state of states) {
       if (state !== undefined) {
         state.isPausedByUser = isPaused;
@@ -359,100 +237,17 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * @throws MillraceError `INVALID_ARGUMENT` for other partitions that the consumer does not read
    */
   #stateIfHeld({ partition, topic }: TopicPartition): PartitionState | undefined {
-    const { group, topics } = this.#config;
+    const { group, topics } = this.#core.config;
     return group !== undefined && (topics.includes(topic) || matchesPattern(group, topic))
-      ? this.#subscription.find(topic, partition)
-      : this.#subscription.state(topic, partition);
+      ? this.#core.subscription.find(topic, partition)
+      : this.#core.subscription.state(topic, partition);
   }
 
   #offsets(offsetOf: (state: PartitionState) => Offset): Required<PartitionOffset>[] {
-    const started = [...this.#subscription.states()].filter((state) => state.isStarted);
+    const started = [...this.#core.subscription.states()].filter((state) => state.isStarted);
     return started.map((state) => {
       const { topic, topicId, partition } = state;
       return { topic, topicId, partition, offset: offsetOf(state) };
     });
-  }
-
-  #start(): void {
-    if (!this.#hasStarted && this.#closing === undefined) {
-      this.#hasStarted = true;
-      void this.#group?.start();
-      this.#subscription.update();
-    }
-    this.#fetcher.wake();
-  }
-
-  #restart(state: PartitionState, start: StartPosition): void {
-    this.#buffer.discard(state);
-    state.restart(start);
-    if (!state.isStarted) {
-      this.#subscription.update();
-    }
-  }
-
-  #rewind(state: PartitionState): void {
-    if (this.#closing === undefined) {
-      this.#restart(state, { offset: state.processedPosition });
-      this.#fetcher.interrupt();
-    }
-  }
-
-  #createGroup(): Group | undefined {
-    const { group } = this.#config;
-    return (
-      group &&
-      new Group({
-        client: this.#client,
-        config: { ...this.#config, group },
-        onChanged: () => this.#subscription.update(),
-        onHeld: () => {
-          this.#readiness.settle();
-          this.#wakeAll();
-        },
-        delivery: this.#delivery,
-        states: () => this.#subscription.states(),
-        drop: (states) => this.#subscription.drop(states),
-        run: () => this.#run?.run,
-        onFatal: (error) => this.#fail(error),
-      })
-    );
-  }
-
-  #wakeAll(): void {
-    this.#fetcher.interrupt();
-    this.#delivery.notify();
-    this.#run?.run.wake();
-  }
-
-  #partitionsChanged(): void {
-    this.#group?.admit();
-    this.#readiness.settle();
-    this.#fetcher.wake();
-  }
-
-  #fail(error: MillraceError): void {
-    this.#readiness.fail(error);
-    this.#delivery.fail(error);
-  }
-
-  #partitionFailed(state: PartitionState, error: MillraceError): void {
-    if (error.code === "OFFSET_OUT_OF_RANGE") {
-      this.#fetcher.rest(state, error);
-      // First everything that was fetched before is handed out; then the broker says it again.
-      if (state.position === state.fetchOffset) {
-        state.lose();
-        this.#subscription.update();
-      }
-      return;
-    }
-    const fatal = fatalError(state, error);
-    if (fatal !== undefined) {
-      this.#fail(fatal);
-      return;
-    }
-    this.#fetcher.rest(state, error);
-    if (error.refreshMetadata || mayPass(error)) {
-      this.#subscription.update();
-    }
   }
 }

@@ -1,8 +1,7 @@
-// The metadata on a node of the cluster: the committed image, which its broker follows; this node's part in deciding what
-// comes next, which may be to lead, to vote or only to follow, and changes while it runs; and the way of each command to the
-// node that decides.
+// The metadata on one node of the cluster: connects its log and image with the quorum, and with the
+// roles of leader and follower, which change while the node runs.
 
-import { isMillraceError, MillraceError, type NodeId, type Offset } from "@millrace/protocol";
+import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import {
   type AbortControllerLike,
   type AbortSignalLike,
@@ -14,12 +13,9 @@ import type {
   ClusterMetadata,
   ControllerLink,
   ControllerRuntime,
-  ForwardedAnswer,
   OtherNodes,
   QuorumStatus,
 } from "./cluster-metadata.js";
-import type { AlterVotersRequest } from "./commands/alter-voters.js";
-import type { BrokerIncarnation } from "./commands/broker-session.js";
 import type { TopicPolicy } from "./commands/command.js";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import { readBarrier } from "./commands/read-barrier.js";
@@ -32,14 +28,12 @@ import { whenDecidedElsewhere } from "./quorum/begin-anew.js";
 import { Quorum } from "./quorum/quorum.js";
 import { quorumStatus } from "./quorum/quorum-status.js";
 import { VoterKeeper } from "./quorum/voter-keeper.js";
+import { CommandRouter, stopping } from "./replication/command-router.js";
 import { MetadataFollower } from "./replication/metadata-follower.js";
 import { MetadataLeader } from "./replication/metadata-leader.js";
 import { MetadataSource } from "./replication/metadata-source.js";
 import { Waiters } from "./replication/waiters.js";
 
-/** A command waits this long for a controller: elections take a second or two. */
-const CONTROLLER_WAIT_MS = 10_000;
-const RETRY_MS = 200;
 /** Another voter takes over within one round of messages, if it can. */
 const HANDOVER_MS = 1_500;
 
@@ -66,6 +60,7 @@ export class Controller implements ClusterMetadata {
   readonly #leader: MetadataLeader;
   readonly #follower: MetadataFollower;
   readonly #voters: VoterKeeper;
+  readonly #router: CommandRouter;
   readonly #closing: AbortControllerLike = createAbortController();
   /** Those who wait for another controller. */
   readonly #news: Waiters;
@@ -114,13 +109,23 @@ export class Controller implements ClusterMetadata {
     this.#voters = new VoterKeeper({
       ...common,
       quorum,
-      submit: (name, request) => this.#decide(name, request),
+      submit: (name, request) => this.#router.decide(name, request),
+    });
+    this.#router = new CommandRouter({
+      ...common,
+      quorum,
+      leader: this.#leader,
+      follower: this.#follower,
+      voters: this.#voters,
+      news: this.#news,
+      controllerId: () => this.controllerId,
+      isClosed: () => this.#closed !== undefined,
     });
     this.link = new MetadataSource({
       clock: runtime.clock,
       store,
       controllerId: () => this.controllerId,
-      submit: (name, request) => this.#serve(name, request),
+      submit: (name, request) => this.#router.serve(name, request),
       receive: (message) => quorum.receive(message),
     });
     store.onApplied = () => {
@@ -232,7 +237,7 @@ export class Controller implements ClusterMetadata {
     name: N,
     request: CommandRequest<N>,
   ): Promise<CommandResponse<N>> {
-    const response = await this.#route(name, this.#completed(name, request));
+    const response = await this.#router.submit(name, this.#completed(name, request));
     if (name === "registerBroker") {
       await this.#registered(response as RegisterBrokerResponse);
     }
@@ -271,82 +276,6 @@ export class Controller implements ClusterMetadata {
     await this.#store.close();
   }
 
-  /** Where it is decided here, that happens at once: commands take effect in the order of the calls. */
-  #route(name: CommandName, request: unknown): Promise<unknown> {
-    if (this.#closed !== undefined) {
-      return Promise.reject(stopping());
-    }
-    return this.#leader.taking === undefined
-      ? this.#forward(name, request)
-      : this.#decide(name, request);
-  }
-
-  #decide(name: CommandName, request: unknown): Promise<unknown> {
-    const { taking: active } = this.#leader;
-    if (active === undefined) {
-      return Promise.reject(noController());
-    }
-    if (name === "brokerHeartbeat") {
-      const { nodeId, brokerEpoch } = request as BrokerIncarnation;
-      const answer = active.submit(name, request);
-      if (this.image.brokers.get(nodeId)?.brokerEpoch === brokerEpoch) {
-        this.#voters.heard(nodeId);
-      }
-      return answer;
-    }
-    return name === "alterVoters"
-      ? this.#voters.change(request as AlterVotersRequest, (step) => active.submit(name, step))
-      : active.submit(name, request);
-  }
-
-  /** Tries until a controller takes it, for some seconds. */
-  async #forward(name: CommandName, request: unknown): Promise<unknown> {
-    const { clock } = this.#options.runtime;
-    const untilMs = clock.monotonicMs() + CONTROLLER_WAIT_MS;
-    for (;;) {
-      try {
-        return await this.#attempt(name, request);
-      } catch (error) {
-        const isWorthIt = isMillraceError(error) && error.code === "NOT_CONTROLLER";
-        const isOver = clock.monotonicMs() >= untilMs || this.#closed !== undefined;
-        if (!isWorthIt || isOver) {
-          throw error;
-        }
-      }
-      await this.#news.wait(RETRY_MS);
-    }
-  }
-
-  async #attempt(name: CommandName, request: unknown): Promise<unknown> {
-    const { controllerId } = this;
-    const { nodes, runtime } = this.#options;
-    if (this.#leader.taking !== undefined) {
-      return await this.#decide(name, request);
-    }
-    if (controllerId === -1 || controllerId === this.nodeId || nodes === undefined) {
-      throw noController();
-    }
-    try {
-      const { response, endOffset } = await nodes.at(controllerId).submit(name, request);
-      await this.#store.view.whenAt(endOffset, { clock: runtime.clock });
-      return response;
-    } catch (error) {
-      if (isMillraceError(error) && error.refreshMetadata) {
-        this.#follower.doubt();
-      }
-      throw error;
-    }
-  }
-
-  /** A command of another node. A leader that was just elected takes it when it can. */
-  async #serve(name: CommandName, request: unknown): Promise<ForwardedAnswer> {
-    while (this.#quorum.isLeading && this.#leader.active === undefined) {
-      await this.#news.wait();
-    }
-    const response = await this.#decide(name, request);
-    return { response, endOffset: this.#store.view.endOffset };
-  }
-
   #tell(): void {
     this.#news.wake();
     const id = this.controllerId;
@@ -380,11 +309,3 @@ export class Controller implements ClusterMetadata {
     }
   }
 }
-
-const stopping = (): MillraceError => new MillraceError("NOT_CONTROLLER", "this node is stopping");
-
-const noController = (): MillraceError =>
-  new MillraceError(
-    "NOT_CONTROLLER",
-    "no node decides the metadata at the moment: a majority of the voters must be running",
-  );

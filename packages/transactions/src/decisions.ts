@@ -1,127 +1,17 @@
-// What becomes of each command. The epoch rises with every transaction that ends, so whatever is delayed or repeated meets
-// the transaction that it was meant for, or none (KIP-890).
+// The decisions that open and end a transaction. The epoch rises with every transaction that ends,
+// so a delayed or repeated request meets the transaction that it was meant for, or none (KIP-890).
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { ProducerId, TransactionRecord, WireErrorName } from "@millrace/protocol";
 import type {
   CommandOf,
-  TopicPartitions,
   TransactionCommand,
   TransactionDecision,
   TransactionName,
 } from "./command.js";
-import type { TransactionsConfig } from "./config.js";
+import { EPOCH_MAX, idleMsOf, overdueAt, record, refused } from "./decision-parts.js";
 import { joined, partitionsMissing } from "./partitions.js";
 import { isEnding, type Transaction, type TransactionState } from "./state.js";
-
-/** A marker may have it, a transaction may not: nothing could fence that one. */
-export const EPOCH_MAX = 32_767;
-
-export const refused = (
-  error: WireErrorName,
-  message: string,
-): { readonly error: WireErrorName; readonly message: string } => ({ error, message });
-
-export const record = (producerId: ProducerId, body: Transaction | null): TransactionRecord => ({
-  kind: "transaction",
-  producerId,
-  body,
-});
-
-/** A producer has one timer: its transaction is open for too long, or it is idle for too long. */
-export const overdueAt = (
-  name: TransactionName,
-  atMs: number,
-): TimerChange<TransactionCommand> => ({
-  timer: `transaction/${name.producerId}`,
-  atMs,
-  command: { kind: "overdue", producerId: name.producerId, epoch: name.epoch },
-});
-
-export const timeoutProblem = ({ config }: TransactionState, timeoutMs: number) =>
-  timeoutMs < 1 || timeoutMs > config.timeoutMaxMs
-    ? refused(
-        "INVALID_TRANSACTION_TIMEOUT",
-        `the timeout is ${timeoutMs} ms; 1 to ${config.timeoutMaxMs} are possible (transaction.max.timeout.ms)`,
-      )
-    : undefined;
-
-export function register(
-  state: TransactionState,
-  { clientId, owner, producerId, timeoutMs }: CommandOf<"register">,
-  at: Moment,
-): TransactionDecision<"register"> {
-  const problem = timeoutProblem(state, timeoutMs);
-  if (problem !== undefined) {
-    return problem;
-  }
-  const known = state.transactions.get(producerId);
-  if (known !== undefined) {
-    return { answer: { producerId, epoch: known.epoch } };
-  }
-  return created(state, { producerId, owner, clientId, timeoutMs }, at);
-}
-
-/**
- * Returns a transactional id that was never used. It can be evicted, so that invented ids cannot
- * block other clients.
- */
-const firstUnused = ({ config, transactions }: TransactionState): ProducerId | undefined => {
-  for (const [producerId, { epoch, state, transactionalId }] of transactions) {
-    if (transactionalId !== null && state === "idle" && epoch === config.firstEpoch) {
-      return producerId;
-    }
-  }
-  return undefined;
-};
-
-/** Creates a new producer. */
-export function created(
-  state: TransactionState,
-  {
-    producerId,
-    ...settings
-  }: Pick<Transaction, "clientId" | "owner" | "timeoutMs"> &
-    Partial<Pick<Transaction, "formerId" | "transactionalId">> &
-    Pick<TransactionName, "producerId">,
-  at: Moment,
-): TransactionDecision<"register"> {
-  const { config, transactions } = state;
-  const isFull = transactions.size >= config.producersMax;
-  const displaced = isFull ? firstUnused(state) : undefined;
-  if (isFull && displaced === undefined) {
-    return refused(
-      "THROTTLING_QUOTA_EXCEEDED",
-      `the coordinator knows ${transactions.size} producers of transactions already; try again later`,
-    );
-  }
-  const body: Transaction = {
-    epoch: config.firstEpoch,
-    state: "idle",
-    wasCommitted: false,
-    openedAtMs: 0,
-    partitions: [],
-    transactionalId: null,
-    keepsEpoch: false,
-    formerId: null,
-    ...settings,
-  };
-  const name = { producerId, epoch: body.epoch };
-  return {
-    answer: name,
-    records: [
-      ...(displaced === undefined ? [] : [record(displaced, null)]),
-      record(producerId, body),
-    ],
-    timers: [overdueAt(name, at.monotonicMs + idleMsOf(config, body))],
-  };
-}
-
-/** How long a producer is remembered that does nothing. */
-export const idleMsOf = (
-  { idleMs, transactionalIdMs }: TransactionsConfig,
-  { transactionalId }: Pick<Transaction, "transactionalId">,
-): number => (transactionalId === null ? idleMs : transactionalIdMs);
 
 /**
  * The result is undefined when there is none, or another principal owns it. An id that is used up
@@ -287,44 +177,6 @@ export function disconnected(
   });
   const atMs = at.monotonicMs + config.disconnectGraceMs;
   return { answer: undefined, timers: open.map((name) => overdueAt(name, atMs)) };
-}
-
-export function endings(
-  state: TransactionState,
-  { after }: CommandOf<"endings">,
-  at: Moment,
-): TransactionDecision<"endings"> {
-  const newest = state.news.get("newest") ?? -1;
-  const untilMs = at.submittedMs + ENDINGS_WAIT_MS;
-  if (newest <= after && at.monotonicMs < untilMs) {
-    return { waitFor: state.news.changeOf("newest"), untilMs };
-  }
-  const due = [...state.endings].filter(([, offset]) => offset > after);
-  return {
-    answer: {
-      newest: Math.max(newest, after),
-      endings: due.map(([producerId, decidedAt]) => {
-        const { epoch, keepsEpoch, partitions, wasCommitted } = state.transactions.get(
-          producerId,
-        ) as Transaction;
-        return { producerId, epoch, keepsEpoch, isCommit: wasCommitted, decidedAt, partitions };
-      }),
-    },
-  };
-}
-const ENDINGS_WAIT_MS = 60_000;
-
-export function marked(
-  { endings: unheard, transactions }: TransactionState,
-  { decidedAt, producerId }: CommandOf<"marked">,
-): TransactionDecision<"marked"> {
-  const transaction = transactions.get(producerId);
-  const isDue = transaction !== undefined && unheard.get(producerId) === decidedAt;
-  const idle = { state: "idle", openedAtMs: 0, partitions: [] as readonly TopicPartitions[] };
-  return {
-    answer: undefined,
-    records: isDue ? [record(producerId, { ...transaction, ...idle })] : [],
-  };
 }
 
 export function overdue(

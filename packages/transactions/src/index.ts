@@ -14,7 +14,7 @@ export type {
   TransactionName,
 } from "./command.js";
 export { type TransactionsConfig, transactionsConfigDefaults } from "./config.js";
-export { EPOCH_MAX } from "./decisions.js";
+export { EPOCH_MAX } from "./decision-parts.js";
 export { oldest } from "./listing.js";
 export type { Marker, WriteMarker } from "./marker-runner.js";
 export {

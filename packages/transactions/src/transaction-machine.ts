@@ -14,18 +14,10 @@ import type {
   TransactionDecision,
 } from "./command.js";
 import { type TransactionsConfig, transactionsConfigDefaults } from "./config.js";
-import {
-  abort,
-  disconnected,
-  end,
-  endings,
-  join,
-  lead,
-  marked,
-  overdue,
-  register,
-} from "./decisions.js";
+import { abort, disconnected, end, join, lead, overdue } from "./decisions.js";
 import { list } from "./listing.js";
+import { endings, marked } from "./marker-decisions.js";
+import { register } from "./producers.js";
 import { applyRecord, createState, type TransactionState } from "./state.js";
 import { takeOver } from "./transactional-ids.js";
 

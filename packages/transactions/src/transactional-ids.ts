@@ -3,16 +3,9 @@
 
 import type { Moment } from "@millrace/coordinator";
 import type { CommandOf, TransactionDecision, TransactionName } from "./command.js";
-import {
-  afterEnding,
-  created,
-  EPOCH_MAX,
-  ended,
-  overdueAt,
-  record,
-  refused,
-  timeoutProblem,
-} from "./decisions.js";
+import { EPOCH_MAX, overdueAt, record, refused } from "./decision-parts.js";
+import { afterEnding, ended } from "./decisions.js";
+import { created, timeoutProblem } from "./producers.js";
 import { isEnding, type Transaction, type TransactionState } from "./state.js";
 
 export function takeOver(

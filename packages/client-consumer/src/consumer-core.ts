@@ -1,0 +1,250 @@
+// The inside of a consumer: connects fetching, delivery, the group and the run, reacts to the
+// errors of partitions, and closes the parts in order.
+
+import { warnerOf } from "@millrace/client-core/internal";
+import type { MillraceError, TopicPartition } from "@millrace/protocol";
+import type { ClusterPort } from "./cluster-port.js";
+import {
+  type ConsumerConfig,
+  type ConsumerConstructorOptions,
+  readConsumerOptions,
+} from "./consumer-config.js";
+import { EventListeners } from "./consumer-events.js";
+import { Fetcher } from "./fetching/fetcher.js";
+import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
+import { Group } from "./groups/group.js";
+import { ChosenPartitions } from "./partitions/assignment.js";
+import { type ConsumerHealth, summarize } from "./partitions/consumer-health.js";
+import { fatalError, mayPass } from "./partitions/partition-failure.js";
+import type { PartitionState } from "./partitions/partition-state.js";
+import { Pauses } from "./partitions/pauses.js";
+import type { StartPosition } from "./partitions/start-lookup.js";
+import { Subscription } from "./partitions/subscription.js";
+import type { RecordHandler } from "./processing/record-handler.js";
+import { Run } from "./processing/run.js";
+import { settled } from "./processing/run-end.js";
+import type { RunOptions } from "./processing/run-options.js";
+import { Readiness } from "./readiness.js";
+import { BatchReader } from "./reading/batch-reader.js";
+import { Delivery } from "./reading/delivery.js";
+
+export class ConsumerCore {
+  readonly client: ClusterPort;
+  readonly #ownsClient: boolean;
+  readonly config: ConsumerConfig;
+  readonly events: EventListeners;
+  readonly #buffer: PrefetchBuffer;
+  readonly #reader: BatchReader;
+  readonly delivery: Delivery;
+  readonly subscription: Subscription;
+  readonly group: Group | undefined;
+  readonly #fetcher: Fetcher;
+  readonly readiness: Readiness;
+  #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
+  readonly pauses = new Pauses();
+  #hasStarted = false;
+  #closing: Promise<void> | undefined;
+
+  /** @throws MillraceError `INVALID_CONFIG_VALUE` */
+  constructor(options: ConsumerConstructorOptions) {
+    const { client, ownsClient, config } = readConsumerOptions(options);
+    this.client = client;
+    this.#ownsClient = ownsClient;
+    this.config = config;
+    const { runtime } = this.client;
+    const isReady = (): boolean => this.subscription.isReady;
+    this.readiness = new Readiness({ clock: runtime.clock, isReady });
+    this.events = new EventListeners(runtime, () => this.health());
+    this.#buffer = new PrefetchBuffer(this.config);
+    this.#reader = new BatchReader({
+      ...this.config,
+      compute: runtime.compute,
+      buffer: this.#buffer,
+      groupId: config.group?.id,
+      onGap: (gap) => this.events.tellGap(gap),
+    });
+    this.delivery = new Delivery({
+      reader: this.#reader,
+      clock: runtime.clock,
+      warn: warnerOf(runtime.logger),
+      onDemand: () => {
+        this.group?.membership.readerCame();
+        this.start();
+      },
+      checkSession: () => this.group?.checkSession(),
+      onTaken: () => this.#fetcher.wake(),
+    });
+    this.group = this.#createGroup();
+    this.subscription = new Subscription({
+      source: this.group ?? new ChosenPartitions(this.config),
+      client: this.client,
+      config: this.config,
+      isPaused: (partition) => this.pauses.has(partition),
+      onChanged: () => this.#partitionsChanged(),
+      onGap: (gap) => this.events.tellGap(gap),
+      discard: (state) => this.#buffer.discard(state),
+      onFatal: (error) => this.#fail(error),
+    });
+    this.#fetcher = new Fetcher({
+      client: this.client,
+      config: this.config,
+      buffer: this.#buffer,
+      partitions: () => this.subscription.states(),
+      isActive: () => this.delivery.isWanted,
+      onRecords: () => this.delivery.notify(),
+      onPartitionError: (state, error) => this.#partitionFailed(state, error),
+      onStaleMetadata: () => this.subscription.update(),
+    });
+  }
+
+  async run(handler: RecordHandler, options: RunOptions): Promise<void> {
+    const run = new Run(
+      {
+        runtime: this.client.runtime,
+        delivery: this.delivery,
+        journal: this.group?.positions,
+        config: this.config,
+        onFailed: (failure) => this.events.tell("failed", failure),
+        onRejected: () => this.group?.membership.readerFailed(),
+        rewind: (state) => this.#rewind(state),
+      },
+      handler,
+      options,
+    );
+    const done = run.execute();
+    if (this.#run !== undefined) {
+      // Refused: one at a time.
+      return done;
+    }
+    this.#run = { run, done };
+    await done.finally(() => {
+      this.#run = undefined;
+    });
+  }
+
+  seek({ topic, partition }: TopicPartition, start: StartPosition): void {
+    this.#restart(this.subscription.state(topic, partition), start);
+    if (this.readiness.recover({ topic, partition })) {
+      this.delivery.recover();
+    }
+    this.wakeAll();
+  }
+
+  health(): ConsumerHealth {
+    const own = this.subscription.health((state) => ({
+      ...this.#fetcher.activity(state),
+      ...this.#run?.run.activity(state),
+    }));
+    const partitions = this.group?.health(own) ?? own;
+    return summarize(partitions.map((each) => ({ ...each, ...this.readiness.end })));
+  }
+
+  wakeRun(): void {
+    this.#run?.run.wake();
+  }
+
+  close(timeoutMs: number | undefined): Promise<void> {
+    this.#closing ??= this.#close(timeoutMs);
+    return this.#closing;
+  }
+
+  async #close(timeoutMs: number | undefined): Promise<void> {
+    this.delivery.close();
+    this.readiness.close();
+    this.events.close();
+    this.#run?.run.end();
+    this.group?.retire();
+    // The caller of `run` is told what a handler threw.
+    await settled(this.#run?.done, this.client.runtime, timeoutMs);
+    this.#run?.run.abandon();
+    this.#fetcher.close();
+    await this.group?.close();
+    this.subscription.close();
+    if (this.#ownsClient) {
+      await this.client.close();
+    }
+  }
+
+  start(): void {
+    if (!this.#hasStarted && this.#closing === undefined) {
+      this.#hasStarted = true;
+      void this.group?.start();
+      this.subscription.update();
+    }
+    this.#fetcher.wake();
+  }
+
+  #restart(state: PartitionState, start: StartPosition): void {
+    this.#buffer.discard(state);
+    state.restart(start);
+    if (!state.isStarted) {
+      this.subscription.update();
+    }
+  }
+
+  #rewind(state: PartitionState): void {
+    if (this.#closing === undefined) {
+      this.#restart(state, { offset: state.processedPosition });
+      this.#fetcher.interrupt();
+    }
+  }
+
+  #createGroup(): Group | undefined {
+    const { group } = this.config;
+    return (
+      group &&
+      new Group({
+        client: this.client,
+        config: { ...this.config, group },
+        onChanged: () => this.subscription.update(),
+        onHeld: () => {
+          this.readiness.settle();
+          this.wakeAll();
+        },
+        delivery: this.delivery,
+        states: () => this.subscription.states(),
+        drop: (states) => this.subscription.drop(states),
+        run: () => this.#run?.run,
+        onFatal: (error) => this.#fail(error),
+      })
+    );
+  }
+
+  wakeAll(): void {
+    this.#fetcher.interrupt();
+    this.delivery.notify();
+    this.#run?.run.wake();
+  }
+
+  #partitionsChanged(): void {
+    this.group?.admit();
+    this.readiness.settle();
+    this.#fetcher.wake();
+  }
+
+  #fail(error: MillraceError): void {
+    this.readiness.fail(error);
+    this.delivery.fail(error);
+  }
+
+  #partitionFailed(state: PartitionState, error: MillraceError): void {
+    if (error.code === "OFFSET_OUT_OF_RANGE") {
+      this.#fetcher.rest(state, error);
+      // First everything that was fetched before is handed out; then the broker says it again.
+      if (state.position === state.fetchOffset) {
+        state.lose();
+        this.subscription.update();
+      }
+      return;
+    }
+    const fatal = fatalError(state, error);
+    if (fatal !== undefined) {
+      this.#fail(fatal);
+      return;
+    }
+    this.#fetcher.rest(state, error);
+    if (error.refreshMetadata || mayPass(error)) {
+      this.subscription.update();
+    }
+  }
+}

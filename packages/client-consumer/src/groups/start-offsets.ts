@@ -1,0 +1,172 @@
+// Looks up where a group member starts in the partitions that it gains: at the committed offset, or
+// at the configured first start.
+
+import type { Backoff } from "@millrace/client-core";
+import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
+import type { ClusterPort } from "../cluster-port.js";
+import type { ConsumerConfig } from "../consumer-config.js";
+import type { GroupConfig } from "../group-options.js";
+import { Contact } from "../partitions/contact.js";
+import { partitionKey } from "../partitions/partition-state.js";
+import { FoundProgress } from "../processing/run-progress.js";
+import type { CoordinatorLink } from "./coordinator-link.js";
+import { FirstStart } from "./first-start.js";
+import { GroupTopics } from "./group-topics.js";
+import type { Member, OwnedPartition } from "./member.js";
+import { persist } from "./persist.js";
+import type { Positions } from "./positions.js";
+import type { TakenPartitions } from "./taken-partitions.js";
+
+type FetchedOffset = ResponseOf<"offsetFetch">["partitions"][number];
+
+export interface StartOffsetsOptions {
+  readonly client: ClusterPort;
+  readonly config: ConsumerConfig & { readonly group: GroupConfig };
+  readonly link: CoordinatorLink;
+  readonly member: Member;
+  readonly positions: Positions;
+  readonly taken: TakenPartitions;
+  readonly backoff: Backoff;
+  isClosed(): boolean;
+  onChanged(): void;
+  onFatal(error: MillraceError): void;
+}
+
+export class StartOffsets {
+  readonly #options: StartOffsetsOptions;
+  readonly #topics: GroupTopics;
+  readonly #firstStart: FirstStart;
+  readonly #lookups = new Set<Contact>();
+  /** Assignments whose committed offsets are being looked up. */
+  #takingCount = 0;
+
+  constructor(options: StartOffsetsOptions) {
+    const { client, config, link } = options;
+    this.#options = options;
+    this.#topics = new GroupTopics(client);
+    this.#firstStart = new FirstStart({ client, config, link });
+  }
+
+  /** One for each lookup that is being retried. */
+  get contacts(): Iterable<Contact> {
+    return this.#lookups;
+  }
+
+  get isBusy(): boolean {
+    return this.#takingCount > 0;
+  }
+
+  /** Finds the topics, and prepares the start of partitions without a committed offset. */
+  async prepare(): Promise<void> {
+    const { topics, group } = this.#options.config;
+    await this.#persist(async () => {
+      const found = await this.#topics.look(topics, group);
+      if (!this.#options.isClosed()) {
+        await this.#firstStart.prepare(found);
+      }
+    });
+  }
+
+  /** Looks up where the gained partitions start, and adds them to `taken`. Never rejects. */
+  async take(gained: readonly OwnedPartition[]): Promise<void> {
+    const { groupId } = this.#options.member;
+    this.#takingCount++;
+    try {
+      await this.#persist(() => this.#topics.learn(gained.map(({ topicId }) => topicId)));
+      // A topic that was deleted, or that this user may not describe, has no offsets to look up.
+      const partitions = gained
+        .filter(({ topicId }) => this.#topics.nameOf(topicId) !== undefined)
+        .map(({ topicId, partition }) => ({ topicId, partition }));
+      const answer = await this.#persist(async () => {
+        const request = { groupId, partitions, withProgress: true };
+        const found = await this.#options.link.request("offsetFetch", request);
+        const failed = found.partitions.find(({ errorCode }) => errorCode !== 0);
+        if (failed !== undefined) {
+          throw new MillraceError("COORDINATOR_LOAD_IN_PROGRESS", failed.errorMessage ?? undefined);
+        }
+        return found;
+      });
+      const offsets = new Map(
+        answer.partitions.map((each) => [partitionKey(each.topicId, each.partition), each]),
+      );
+      for (const owned of gained) {
+        this.#takeOne(owned, offsets.get(partitionKey(owned.topicId, owned.partition)));
+      }
+    } catch (error) {
+      if (!this.#options.isClosed()) {
+        this.#options.onFatal(error as MillraceError);
+      }
+    }
+    this.#takingCount--;
+    this.#options.onChanged();
+  }
+
+  #takeOne(owned: OwnedPartition, committed: FetchedOffset | undefined): void {
+    const { topicId, partition } = owned;
+    const topic = this.#topics.nameOf(topicId);
+    if (topic === undefined || !this.#options.member.owns(owned)) {
+      // Deleted, or given to another member, while its offset was looked up.
+      return;
+    }
+    const { offset = -1, leaderEpoch = -1, progress = null } = committed ?? {};
+    if (offset < 0) {
+      this.#options.taken.add({
+        owned,
+        topic,
+        start: this.#firstStart.startOf(owned),
+        found: undefined,
+      });
+      return;
+    }
+    const found = progress && this.#read(progress, { topic, partition, offset });
+    const position = this.#options.positions.has({ owned, offset, leaderEpoch, progress });
+    this.#options.taken.add({
+      owned,
+      topic,
+      start: { ...position, topicId },
+      found: found ?? undefined,
+    });
+  }
+
+  /**
+   * Any client can have committed it. Unreadable progress counts as none, so some records are
+   * delivered again.
+   */
+  #read(
+    progress: Uint8Array,
+    place: { readonly topic: string; readonly partition: number; readonly offset: number },
+  ): FoundProgress | undefined {
+    try {
+      return new FoundProgress(place.offset, decodeOffsetProgress(progress));
+    } catch (error) {
+      this.#options.client.runtime.logger.warn(
+        { group: this.#options.member.groupId, ...place, error: String(error) },
+        "cannot decode the retry state of the committed offset; ignoring it",
+      );
+      return undefined;
+    }
+  }
+
+  /** Goes on until the consumer is closed. */
+  async #persist<T>(attempt: () => Promise<T>): Promise<T> {
+    const { runtime } = this.#options.client;
+    const contact = new Contact();
+    const work = {
+      operation: "looking up the group's positions",
+      group: this.#options.member.groupId,
+    };
+    const onRetry = (error: unknown): void => {
+      this.#lookups.add(contact);
+      contact.retrying(error, runtime, work);
+    };
+    const isOver = (): boolean => this.#options.isClosed();
+    try {
+      return await persist(
+        { clock: runtime.clock, backoff: this.#options.backoff, isOver, onRetry },
+        attempt,
+      );
+    } finally {
+      this.#lookups.delete(contact);
+    }
+  }
+}

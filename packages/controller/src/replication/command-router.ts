@@ -1,0 +1,128 @@
+// Routes each command to the active controller, on this node or another.
+
+import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
+import type { ControllerRuntime, ForwardedAnswer, OtherNodes } from "../cluster-metadata.js";
+import type { AlterVotersRequest } from "../commands/alter-voters.js";
+import type { BrokerIncarnation } from "../commands/broker-session.js";
+import type { CommandName } from "../commands/index.js";
+import type { MetadataStore } from "../log/metadata-store.js";
+import type { Quorum } from "../quorum/quorum.js";
+import type { VoterKeeper } from "../quorum/voter-keeper.js";
+import type { MetadataFollower } from "./metadata-follower.js";
+import type { MetadataLeader } from "./metadata-leader.js";
+import type { Waiters } from "./waiters.js";
+
+/** A command waits this long for a controller: elections take a second or two. */
+const CONTROLLER_WAIT_MS = 10_000;
+const RETRY_MS = 200;
+
+export interface CommandRouterOptions {
+  readonly runtime: ControllerRuntime;
+  readonly nodeId: NodeId;
+  readonly nodes: OtherNodes | undefined;
+  readonly store: MetadataStore;
+  readonly quorum: Quorum;
+  readonly leader: MetadataLeader;
+  readonly follower: MetadataFollower;
+  readonly voters: VoterKeeper;
+  /** Woken when the controller changes. */
+  readonly news: Waiters;
+  controllerId(): NodeId;
+  isClosed(): boolean;
+}
+
+export class CommandRouter {
+  readonly #options: CommandRouterOptions;
+
+  constructor(options: CommandRouterOptions) {
+    this.#options = options;
+  }
+
+  /** The active controller decides at once, so commands take effect in the order of the calls. */
+  submit(name: CommandName, request: unknown): Promise<unknown> {
+    if (this.#options.isClosed()) {
+      return Promise.reject(stopping());
+    }
+    return this.#options.leader.taking === undefined
+      ? this.#forward(name, request)
+      : this.decide(name, request);
+  }
+
+  /** Submits a command to the state machine on this node. */
+  decide(name: CommandName, request: unknown): Promise<unknown> {
+    const { taking: active } = this.#options.leader;
+    if (active === undefined) {
+      return Promise.reject(noController());
+    }
+    if (name === "brokerHeartbeat") {
+      const { nodeId, brokerEpoch } = request as BrokerIncarnation;
+      const answer = active.submit(name, request);
+      if (this.#options.store.view.image.brokers.get(nodeId)?.brokerEpoch === brokerEpoch) {
+        this.#options.voters.heard(nodeId);
+      }
+      return answer;
+    }
+    return name === "alterVoters"
+      ? this.#options.voters.change(request as AlterVotersRequest, (step) =>
+          active.submit(name, step),
+        )
+      : active.submit(name, request);
+  }
+
+  /** Tries until a controller takes it, for some seconds. */
+  async #forward(name: CommandName, request: unknown): Promise<unknown> {
+    const { clock } = this.#options.runtime;
+    const untilMs = clock.monotonicMs() + CONTROLLER_WAIT_MS;
+    for (;;) {
+      try {
+        return await this.#attempt(name, request);
+      } catch (error) {
+        const isWorthIt = isMillraceError(error) && error.code === "NOT_CONTROLLER";
+        const isOver = clock.monotonicMs() >= untilMs || this.#options.isClosed();
+        if (!isWorthIt || isOver) {
+          throw error;
+        }
+      }
+      await this.#options.news.wait(RETRY_MS);
+    }
+  }
+
+  async #attempt(name: CommandName, request: unknown): Promise<unknown> {
+    const controllerId = this.#options.controllerId();
+    const { nodeId, nodes, runtime, store } = this.#options;
+    if (this.#options.leader.taking !== undefined) {
+      return await this.decide(name, request);
+    }
+    if (controllerId === -1 || controllerId === nodeId || nodes === undefined) {
+      throw noController();
+    }
+    try {
+      const { response, endOffset } = await nodes.at(controllerId).submit(name, request);
+      await store.view.whenAt(endOffset, { clock: runtime.clock });
+      return response;
+    } catch (error) {
+      if (isMillraceError(error) && error.refreshMetadata) {
+        this.#options.follower.doubt();
+      }
+      throw error;
+    }
+  }
+
+  /** A command of another node. A leader that was just elected takes it when it can. */
+  async serve(name: CommandName, request: unknown): Promise<ForwardedAnswer> {
+    while (this.#options.quorum.isLeading && this.#options.leader.active === undefined) {
+      await this.#options.news.wait();
+    }
+    const response = await this.decide(name, request);
+    return { response, endOffset: this.#options.store.view.endOffset };
+  }
+}
+
+export const stopping = (): MillraceError =>
+  new MillraceError("NOT_CONTROLLER", "this node is stopping");
+
+const noController = (): MillraceError =>
+  new MillraceError(
+    "NOT_CONTROLLER",
+    "no node decides the metadata at the moment: a majority of the voters must be running",
+  );
