@@ -95,6 +95,7 @@ export const common = {
     // No measure of speed: a machine may be busy. It only ends what hangs.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000 } },
   },
 } satisfies ViteUserConfig;
 
