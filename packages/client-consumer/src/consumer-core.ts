@@ -72,7 +72,7 @@ export class ConsumerCore {
         this.start();
       },
       checkSession: () => this.group?.checkSession(),
-      onTaken: () => this.#fetcher.wake(),
+      onTaken: () => this.#fetcher.batchTaken(),
     });
     this.group = this.#createGroup();
     this.subscription = new Subscription({

@@ -15,6 +15,14 @@ import { byLeader } from "../partitions/offset-query.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import { Leader, type LeaderOptions } from "./leader.js";
 
+/**
+ * Planning a fetch visits every partition. A delivered batch pays for this many visits, so that
+ * small batches of many partitions cost no more than those of a few.
+ */
+const VISITS_PER_BATCH = 16;
+/** The longest time that freed buffer space waits for a plan. */
+const PLAN_DELAY_MS = 5;
+
 export interface FetcherOptions extends Omit<LeaderOptions, "backoff" | "onIdle" | "wakeAt"> {
   partitions(): Iterable<PartitionState>;
   /** A loop or `run` asks for records. */
@@ -28,6 +36,9 @@ export class Fetcher {
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isPlanned = false;
+  /** The partitions of the last plan, less those that delivered batches have paid for since. */
+  #visitsOwed = 0;
+  #isPlanDelayed = false;
   #isClosed = false;
 
   constructor(options: FetcherOptions) {
@@ -35,7 +46,18 @@ export class Fetcher {
     this.#backoff = retryBackoff(options.client, options.config);
   }
 
-  /** Something changed: room in the buffer, a position, a leader. */
+  /** A batch has left the buffer, so there may be room for a fetch. */
+  batchTaken(): void {
+    this.#visitsOwed -= VISITS_PER_BATCH;
+    if (this.#visitsOwed <= 0) {
+      this.wake();
+    } else if (!this.#isPlanDelayed && !this.#isClosed) {
+      this.#isPlanDelayed = true;
+      this.#wakeAt(this.#nowMs() + PLAN_DELAY_MS);
+    }
+  }
+
+  /** Plans the next fetches, because a position, a leader or the demand has changed. */
   wake(): void {
     if (!this.#isPlanned) {
       this.#isPlanned = true;
@@ -91,10 +113,12 @@ export class Fetcher {
 
   #fetchAll(): void {
     this.#isPlanned = false;
+    this.#isPlanDelayed = false;
     if (this.#isClosed || !this.#options.isActive()) {
       return;
     }
     const states = [...this.#options.partitions()].filter(({ leaderId }) => leaderId >= 0);
+    this.#visitsOwed = states.length;
     const led = byLeader(states, (state) => state);
     this.#forgetOthers(led);
     for (const [nodeId, own] of led) {
