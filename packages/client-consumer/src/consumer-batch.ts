@@ -1,4 +1,5 @@
-// One record batch of one partition, as the user sees it: iterate it for its records, as often as you like.
+// One record batch of one partition, as the user sees it: iterate it for its records, as often as
+// you like.
 
 import {
   isMillraceError,
@@ -20,7 +21,10 @@ export interface CorruptRange extends TopicPartition {
 /** Throws, or returns to skip the range. */
 export type OnCorrupt = (range: CorruptRange, cause: unknown) => void;
 
-/** The records of one batch, as the producer made it: all of one partition, decoded one by one while they are read. */
+/**
+ * The records of one batch, as the producer made it: all of one partition, decoded one by one while
+ * they are read.
+ */
 export class ConsumerBatch implements Iterable<ConsumerRecord> {
   readonly topic: string;
   readonly partition: number;

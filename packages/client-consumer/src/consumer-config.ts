@@ -46,17 +46,17 @@ export interface AssignedPartition {
 /** Options of a consumer. Only `topics` or `partitions` is required. */
 export interface ConsumerOptions extends GroupOptions {
   /**
-   * All partitions of these topics, also those added later. Either this or `partitions`. With a `group`, one of them may be
-   * a pattern, in which `*` stands for any characters and `?` for one: `"orders-*"`. Topics that match are read as soon as
-   * they exist.
+   * All partitions of these topics, also those added later. Either this or `partitions`. With a
+   * `group`, one of them may be a pattern, in which `*` stands for any characters and `?` for one:
+   * `"orders-*"`. Topics that match are read as soon as they exist.
    */
   readonly topics?: string | readonly string[] | undefined;
   readonly partitions?: readonly AssignedPartition[] | undefined;
   /**
-   * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive from now on),
-   * `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }` (the last n of each partition).
-   * It holds for a group's very first start only. Partitions and topics that appear later begin at
-   * their earliest record. Default `"latest"`.
+   * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive
+   * from now on), `{ offset }`, `{ timestamp }` (the first record at or after it), `{ last: n }`
+   * (the last n of each partition). It holds for a group's very first start only. Partitions and
+   * topics that appear later begin at their earliest record. Default `"latest"`.
    */
   readonly from?: StartPosition | undefined;
   /**
@@ -213,7 +213,9 @@ export interface ConsumerSurroundings {
   readonly aroundAttempt?: AroundAttempt | undefined;
 }
 
-/** With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`). */
+/**
+ * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
+ */
 export type ConsumerConstructorOptions = ConsumerOptions &
   ConsumerSurroundings &
   ({ readonly client: ClusterPort } | ClusterClientOptions);

@@ -11,9 +11,10 @@ import type { ConsumerHealth } from "./partitions/consumer-health.js";
  */
 export interface Gap extends TopicPartition {
   /**
-   * `"deleted"`: the log begins later now. `"recreated"`: the topic was deleted and created again. `"beyond-end"`: the log
-   * ends before the position. `"truncated"`: the log lost records that were handed out (an unclean election); reading goes on
-   * with what took their place. `"corrupt"`: a record batch cannot be read, and `onCorrupt` is `"skip"`.
+   * `"deleted"`: the log begins later now. `"recreated"`: the topic was deleted and created again.
+   * `"beyond-end"`: the log ends before the position. `"truncated"`: the log lost records that were
+   * handed out (an unclean election); reading goes on with what took their place. `"corrupt"`: a
+   * record batch cannot be read, and `onCorrupt` is `"skip"`.
    */
   readonly reason: "deleted" | "recreated" | "beyond-end" | "truncated" | "corrupt";
   /** The first missing offset. */

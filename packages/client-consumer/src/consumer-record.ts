@@ -1,5 +1,5 @@
-// A record as the user sees it. Nothing is decoded before it is asked for; bytes are views into what the broker
-// sent, so that reading costs no copy.
+// A record as the user sees it. Nothing is decoded before it is asked for; bytes are views into
+// what the broker sent, so that reading costs no copy.
 
 import {
   MillraceError,

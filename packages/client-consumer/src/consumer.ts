@@ -66,7 +66,8 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   }
 
   /**
-   * Resolves when every partition's start is known: with `from: "latest"`, records sent after that are read.
+   * Resolves when every partition's start is known: with `from: "latest"`, records sent after that
+   * are read.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors; `CLOSED`
    */
   ready(): Promise<void> {

@@ -1,4 +1,5 @@
-// The records of a dead-letter topic, and which of them are done with: a group of their own remembers it.
+// The records of a dead-letter topic, and which of them are done with: a group of their own
+// remembers it.
 
 import {
   AbortSource,
@@ -56,20 +57,24 @@ export function originalOf(
 /** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`. */
 const codes = /\b(?:http(?:\/[\d.]+)?|status(?:code)?|code|errno|exit)\W{1,3}\d{1,3}\b/;
 /**
- * All else is about the one record: places (`orders-5@17`), UUIDs, hexadecimal ids, and numbers, also as parts of a date, an address
- * or an amount.
+ * All else is about the one record: places (`orders-5@17`), UUIDs, hexadecimal ids, and numbers,
+ * also as parts of a date, an address or an amount.
  */
 const particulars =
   /[\w.-]+-\d+@\d+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b(?=[a-f]*\d)[\da-f]{4,}\b|\b\d+(?:[-.,:T]\d+)*/;
 const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 
-/** A failure's cause without what is about the one record, so that failures of one kind have one. */
+/**
+ * A failure's cause without what is about the one record, so that failures of one kind have one.
+ */
 export const kindOfFailure = (cause: string): string =>
   cause.replace(numbers, (_, code?: string) => code ?? "#");
 
 /** A letter is larger than its record, which may be as large as a consumer reads by default. */
 const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
-/** The last offsets of a partition may hold no record, so reading also looks for its end by time. */
+/**
+ * The last offsets of a partition may hold no record, so reading also looks for its end by time.
+ */
 const END_CHECK_MS = 20;
 
 /** A letter that was open when it was read. */

@@ -22,8 +22,9 @@ export type AssignmentListener = (partitions: readonly TopicPartition[]) => unkn
 /** For a consumer that shares its topics with others. */
 export interface GroupOptions {
   /**
-   * The name of the consumer group. Its members share the partitions of their topics: each partition has one of them. The
-   * group remembers how far it has come, so that a restart goes on there. `from` is for its very first start.
+   * The name of the consumer group. Its members share the partitions of their topics: each
+   * partition has one of them. The group remembers how far it has come, so that a restart goes on
+   * there. `from` is for its very first start.
    */
   readonly group?: string | undefined;
   /**
@@ -38,18 +39,19 @@ export interface GroupOptions {
    */
   readonly assignor?: "uniform" | "sticky" | "range" | "roundrobin" | undefined;
   /**
-   * The broker takes the partitions of a member that is silent for this long, in milliseconds. How long a record's handler
-   * takes does not matter. Default: the broker's `group.consumer.session.timeout.ms`, 30,000.
+   * The broker takes the partitions of a member that is silent for this long, in milliseconds. How
+   * long a record's handler takes does not matter. Default: the broker's
+   * `group.consumer.session.timeout.ms`, 30,000.
    */
   readonly sessionTimeoutMs?: number | undefined;
   /**
-   * How long, in milliseconds, this member may finish records of a partition that goes to another one. Then the partition
-   * is taken away. Default 300,000, at most 1,800,000.
+   * How long, in milliseconds, this member may finish records of a partition that goes to another
+   * one. Then the partition is taken away. Default 300,000, at most 1,800,000.
    */
   readonly rebalanceTimeoutMs?: number | undefined;
   /**
-   * Whether processed positions are committed in the background, when a partition goes to another member, and at `close()`.
-   * Default true. Otherwise call `commit()`.
+   * Whether processed positions are committed in the background, when a partition goes to another
+   * member, and at `close()`. Default true. Otherwise call `commit()`.
    */
   readonly autoCommit?: boolean | undefined;
   /** How often to commit in the background, in milliseconds, if there is news. Default 1,000. */
@@ -128,7 +130,8 @@ export function matchesPattern(group: GroupConfig | undefined, topic: string): b
 
 /**
  * Undefined without a group.
- * @throws MillraceError `INVALID_CONFIG_VALUE` for an option that needs a group, and for more than one pattern
+ * @throws MillraceError `INVALID_CONFIG_VALUE` for an option that needs a group, and for more than
+ *   one pattern
  */
 export function readGroupConfig(
   given: Given,

@@ -1,4 +1,5 @@
-// Whether the consumer can be read: not yet, now, or no more, and why. Calls of `ready()` wait here.
+// Whether the consumer can be read: not yet, now, or no more, and why. Calls of `ready()` wait
+// here.
 
 import { MillraceError, type TopicPartition } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
@@ -56,7 +57,10 @@ export class Readiness {
     this.settle();
   }
 
-  /** The user went elsewhere in a partition. Returns whether that ends the failure: it was about the old place. */
+  /**
+   * The user went elsewhere in a partition. Returns whether that ends the failure: it was about the
+   * old place.
+   */
   recover({ topic, partition }: TopicPartition): boolean {
     const details = this.#failure?.error.details;
     if (details?.["topic"] !== topic || details["partition"] !== partition) {

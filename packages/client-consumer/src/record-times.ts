@@ -1,4 +1,5 @@
-// When records were written, by looking at them: how old the first open record of a group is, for example.
+// When records were written, by looking at them: how old the first open record of a group is, for
+// example.
 
 import type { TimestampMs } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";

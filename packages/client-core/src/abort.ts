@@ -1,5 +1,5 @@
-// Abort signals without the platform's `AbortController`: making one, listening to one, waiting under one.
-// Every listener that is added here is removed again when the wait is over.
+// Abort signals without the platform's `AbortController`: making one, listening to one, waiting
+// under one. Every listener that is added here is removed again when the wait is over.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -49,7 +49,10 @@ interface Listening {
   stop(): void;
 }
 
-/** One listener for all waits under a signal: Node warns of a leak when a signal has more than ten, and a program has one for SIGTERM. */
+/**
+ * One listener for all waits under a signal: Node warns of a leak when a signal has more than ten,
+ * and a program has one for SIGTERM.
+ */
 const listening = new WeakMap<AbortSignalLike, Listening>();
 
 function listenTo(signal: AbortSignalLike): Listening {
@@ -70,7 +73,10 @@ function listenTo(signal: AbortSignalLike): Listening {
   return begun;
 }
 
-/** Calls `listener` once when `signal` aborts; not at all when it has already. Returns how to stop listening. */
+/**
+ * Calls `listener` once when `signal` aborts; not at all when it has already. Returns how to stop
+ * listening.
+ */
 export function onAbort(signal: AbortSignalLike | undefined, listener: () => void): () => void {
   if (signal === undefined || signal.aborted) {
     return nothing;

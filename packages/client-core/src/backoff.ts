@@ -1,5 +1,6 @@
-// Delays between attempts: exponential, with equal jitter (half of each delay is random), so that clients
-// that lost the same broker do not come back in one wave. Pure but for the given source of randomness.
+// Delays between attempts: exponential, with equal jitter (half of each delay is random), so that
+// clients that lost the same broker do not come back in one wave. Pure but for the given source of
+// randomness.
 
 import type { Random } from "@millrace/runtime";
 
@@ -22,8 +23,8 @@ export class Backoff {
   }
 
   /**
-   * The delay before the attempt that follows failed attempt number `attempt` (0 the first): at least half of
-   * `min(maxMs, initialMs * 2^attempt)`, less than all of it.
+   * The delay before the attempt that follows failed attempt number `attempt` (0 the first): at
+   * least half of `min(maxMs, initialMs * 2^attempt)`, less than all of it.
    */
   delayMs(attempt: number): number {
     // 2^52 times anything is beyond every cap; a larger exponent would only reach Infinity.

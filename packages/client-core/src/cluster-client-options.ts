@@ -1,4 +1,5 @@
-// Options of a `ClusterClient`: what they mean, their defaults, and the check that refuses bad ones.
+// Options of a `ClusterClient`: what they mean, their defaults, and the check that refuses bad
+// ones.
 
 import { CLIENT_ID_LENGTH_MAX } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";

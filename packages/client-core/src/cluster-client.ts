@@ -1,6 +1,6 @@
-// The one object that producers, consumers and admins stand on: it sends a request to the right node over a
-// connection that is made when needed, knows the topics, and repeats what may be repeated. It does no I/O
-// until it is asked for something.
+// The one object that producers, consumers and admins stand on: it sends a request to the right
+// node over a connection that is made when needed, knows the topics, and repeats what may be
+// repeated. It does no I/O until it is asked for something.
 
 import {
   type ApiName,
@@ -75,7 +75,8 @@ export class ClusterClient {
         identity: this.#identity,
         live: new Set(),
         authenticate: login && ((step, peer) => login.run(step, peer)),
-        // Last, here and wherever many clients have such an object: else V8 gives each a shape of its own.
+        // Last, here and wherever many clients have such an object: else V8 gives each a shape of
+        // its own.
         ...this.#config,
       },
       backoff: this.#backoff,
@@ -109,9 +110,9 @@ export class ClusterClient {
 
   /**
    * ONE attempt. Waits for a connection and for the broker's credits, within `timeoutMs`.
-   * @throws MillraceError `CONNECTION_FAILED` (never sent), `NETWORK_EXCEPTION` (the connection broke: outcome
-   * unknown), `REQUEST_TIMED_OUT` (sent; outcome unknown), `ABORTED`, `CLOSED`, `PROTOCOL_VIOLATION`,
-   * `BROKER_OVERLOADED`, or the error the broker answered with.
+   * @throws MillraceError `CONNECTION_FAILED` (never sent), `NETWORK_EXCEPTION` (the connection
+   *   broke: outcome unknown), `REQUEST_TIMED_OUT` (sent; outcome unknown), `ABORTED`, `CLOSED`,
+   *   `PROTOCOL_VIOLATION`, `BROKER_OVERLOADED`, or the error the broker answered with.
    */
   request<Name extends ApiName>(
     target: Target,
@@ -132,10 +133,11 @@ export class ClusterClient {
   }
 
   /**
-   * Repeats `operation` while it fails with errors that are worth repeating, with a backoff between, and
-   * refreshes the metadata where the error asks for it. `operation` gets the number of the attempt (0, 1, ...)
-   * and the time that is left (`Infinity` without `timeoutMs`).
-   * @throws the last error when it is not worth repeating or the time is over; MillraceError `ABORTED`, `CLOSED`.
+   * Repeats `operation` while it fails with errors that are worth repeating, with a backoff
+   * between, and refreshes the metadata where the error asks for it. `operation` gets the number of
+   * the attempt (0, 1, ...) and the time that is left (`Infinity` without `timeoutMs`).
+   * @throws the last error when it is not worth repeating or the time is over; MillraceError
+   *   `ABORTED`, `CLOSED`.
    */
   async retry<T>(
     operation: (attempt: number, remainingMs: number) => Promise<T>,
@@ -165,7 +167,9 @@ export class ClusterClient {
     }
   }
 
-  /** Rejects what is pending with `CLOSED` and resolves when every connection is gone. Idempotent. */
+  /**
+   * Rejects what is pending with `CLOSED` and resolves when every connection is gone. Idempotent.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -291,7 +295,10 @@ export class ClusterClient {
     this.metadata.invalidate(`node ${nodeId} cannot be reached`);
   }
 
-  /** Perhaps it is frozen, or cut off from here. If the others do not count on it any more, nothing here waits for it. */
+  /**
+   * Perhaps it is frozen, or cut off from here. If the others do not count on it any more, nothing
+   * here waits for it.
+   */
   async #onSilent(nodeId: NodeId): Promise<void> {
     this.#suspects.add(nodeId);
     try {

@@ -1,5 +1,5 @@
-// Producers, consumers and admins stand on a client that others use too, or on one of their own. Their constructors
-// read both cases here.
+// Producers, consumers and admins stand on a client that others use too, or on one of their own.
+// Their constructors read both cases here.
 
 import { ClusterClient } from "./cluster-client.js";
 import {

@@ -9,22 +9,27 @@ import type { AbortSignalLike } from "@millrace/runtime";
 export type Target = { readonly nodeId: NodeId } | "any" | "controller";
 
 export interface RequestOptions {
-  /** Record batches that travel behind the body; not copied, so they must not change until the answer. */
+  /**
+   * Record batches that travel behind the body; not copied, so they must not change until the
+   * answer.
+   */
   readonly records?: readonly Uint8Array[] | undefined;
   /** From the call to the answer, connecting included. Default: the client's `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /**
-   * Each channel to a node is a connection of its own, so that a long poll on one never holds up another.
-   * Requests of one channel to one node are sent in call order. Default `"default"`.
+   * Each channel to a node is a connection of its own, so that a long poll on one never holds up
+   * another. Requests of one channel to one node are sent in call order. Default `"default"`.
    */
   readonly channel?: Channel | undefined;
   /**
-   * Called when the request has to wait for a connection. The function takes it back, so that it fails with `CONNECTION_FAILED`, and
-   * returns false when it has left.
+   * Called when the request has to wait for a connection. The function takes it back, so that it
+   * fails with `CONNECTION_FAILED`, and returns false when it has left.
    */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
-  /** A request that must follow this one. A node that lacks it gets neither: `UNSUPPORTED_VERSION`. */
+  /**
+   * A request that must follow this one. A node that lacks it gets neither: `UNSUPPORTED_VERSION`.
+   */
   readonly followedBy?: ApiName | undefined;
 }
 

@@ -4,7 +4,10 @@ import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 
 export interface RetryOptions {
-  /** When it is over the last error is thrown. Default: none, it goes on until it succeeds or is aborted. */
+  /**
+   * When it is over the last error is thrown. Default: none, it goes on until it succeeds or is
+   * aborted.
+   */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /** Names the work in the warning that a lasting failure gets. Default "a request". */

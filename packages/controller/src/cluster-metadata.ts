@@ -1,5 +1,5 @@
-// The metadata as every node has it, and what nodes ask of each other for it. Each node may become the one that decides; a
-// broker does not see the difference.
+// The metadata as every node has it, and what nodes ask of each other for it. Each node may become
+// the one that decides; a broker does not see the difference.
 
 import type { NodeId, Offset } from "@millrace/protocol";
 import type { FollowerProgress, LogEnd, Message, Voter } from "@millrace/raft";
@@ -37,14 +37,18 @@ export interface ClusterMetadata {
   /** The controller does not answer this node: another one may have taken over. */
   doubtController(): void;
   /**
-   * Runs a command, on whichever node the controller is; waits some seconds for one. Resolves when its records are committed
-   * and in this node's image.
-   * @throws MillraceError the command's wire error; `THROTTLING_QUOTA_EXCEEDED` when too many wait; `NOT_CONTROLLER`
-   *   after `close`, or when no controller was there in time: nothing was done; `NETWORK_EXCEPTION` and `REQUEST_TIMED_OUT`
-   *   when it is not known whether it took effect; `KAFKA_STORAGE_ERROR` when the metadata log failed
+   * Runs a command, on whichever node the controller is; waits some seconds for one. Resolves when
+   * its records are committed and in this node's image.
+   * @throws MillraceError the command's wire error; `THROTTLING_QUOTA_EXCEEDED` when too many wait;
+   *   `NOT_CONTROLLER` after `close`, or when no controller was there in time: nothing was done;
+   *   `NETWORK_EXCEPTION` and `REQUEST_TIMED_OUT` when it is not known whether it took effect;
+   *   `KAFKA_STORAGE_ERROR` when the metadata log failed
    */
   submit<N extends CommandName>(name: N, request: CommandRequest<N>): Promise<CommandResponse<N>>;
-  /** Lets another node decide, because this one is about to stop. Resolves when it does, or when there is none. */
+  /**
+   * Lets another node decide, because this one is about to stop. Resolves when it does, or when
+   * there is none.
+   */
   resign(): Promise<void>;
   /** Waits for the commands already submitted; refuses new ones. Idempotent. */
   close(): Promise<void>;
@@ -58,7 +62,10 @@ export interface QuorumStatus {
   readonly voters: readonly Voter[];
   /** Which kinds of records the log may have. */
   readonly metadataVersion: number;
-  /** Where the log of the controller ends. Only the controller knows how far the voters are: else -1 and none. */
+  /**
+   * Where the log of the controller ends. Only the controller knows how far the voters are: else -1
+   * and none.
+   */
   readonly endOffset: Offset;
   readonly progress: readonly FollowerProgress[];
   /** How far this node has the log, committed or not. */
@@ -79,8 +86,9 @@ export interface ControllerLink {
   /** -1 while it is not known. */
   readonly controllerId: NodeId;
   /**
-   * Committed batches from `fromOffset` on, whole and back to back. Waits for the next one while there is none, and then
-   * answers without after some seconds. `snapshot`: the log begins later; fetch this one first.
+   * Committed batches from `fromOffset` on, whole and back to back. Waits for the next one while
+   * there is none, and then answers without after some seconds. `snapshot`: the log begins later;
+   * fetch this one first.
    * @throws MillraceError `OFFSET_OUT_OF_RANGE` when this node does not know that much
    */
   fetchMetadata(fromOffset: Offset, signal: AbortSignalLike): Promise<MetadataBatches>;

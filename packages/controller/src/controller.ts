@@ -141,9 +141,10 @@ export class Controller implements ClusterMetadata {
   }
 
   /**
-   * Loads what this node has of the metadata, and begins to take its part. The only voter is the controller when this
-   * resolves; for others see `whenReady`.
-   * @throws MillraceError `CORRUPT_MESSAGE` (the log is damaged, and no other node has it), `UNSUPPORTED_VERSION` (a newer version wrote it)
+   * Loads what this node has of the metadata, and begins to take its part. The only voter is the
+   * controller when this resolves; for others see `whenReady`.
+   * @throws MillraceError `CORRUPT_MESSAGE` (the log is damaged, and no other node has it),
+   *   `UNSUPPORTED_VERSION` (a newer version wrote it)
    */
   static async open(options: ControllerOptions): Promise<Controller> {
     const { logs, nodeId, nodes, runtime, maxRecordBytesBetweenSnapshots, signal } = options;
@@ -228,7 +229,10 @@ export class Controller implements ClusterMetadata {
     this.#follower.doubt();
   }
 
-  /** Resolves when the image holds everything that was committed when this was called. @throws as `submit` */
+  /**
+   * Resolves when the image holds everything that was committed when this was called.
+   * @throws as `submit`
+   */
   async whenReady(): Promise<void> {
     await readBarrier(this);
   }
@@ -300,7 +304,9 @@ export class Controller implements ClusterMetadata {
       : request;
   }
 
-  /** The disk must know the new epoch before it holds anything that this incarnation is counted for. */
+  /**
+   * The disk must know the new epoch before it holds anything that this incarnation is counted for.
+   */
   async #registered({ nodeId, brokerEpoch }: RegisterBrokerResponse): Promise<void> {
     if (nodeId === this.nodeId) {
       await this.#store.log.whenFlushed(brokerEpoch);

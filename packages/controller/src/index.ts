@@ -1,6 +1,6 @@
 /**
- * Cluster metadata as a replicated state machine: records, the image they make, the commands that decide
- * them, and the controller that commits them.
+ * Cluster metadata as a replicated state machine: records, the image they make, the commands that
+ * decide them, and the controller that commits them.
  * @packageDocumentation
  */
 

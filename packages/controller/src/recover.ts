@@ -31,7 +31,10 @@ export interface RecoveredQuorum {
   readonly isApplied: boolean;
 }
 
-/** @throws MillraceError `KAFKA_STORAGE_ERROR` (in use), `CORRUPT_MESSAGE` (the metadata are damaged) */
+/**
+ * @throws MillraceError `KAFKA_STORAGE_ERROR` (in use), `CORRUPT_MESSAGE` (the metadata are
+ *   damaged)
+ */
 export async function recoverQuorum(options: RecoverQuorumOptions): Promise<RecoveredQuorum> {
   const { apply, path, runtime } = options;
   const { fileSystem } = runtime;
@@ -63,7 +66,8 @@ async function recover(
     const { log, nodes, view, votes } = store;
     const endOffset = log.logEndOffset;
     const voters = nodes.voters.map((voter) => voter.nodeId);
-    // Whether the lost voters had confirmed the last changes is not known. This node has them, so they count.
+    // Whether the lost voters had confirmed the last changes is not known. This node has them, so
+    // they count.
     store.commitTo(endOffset);
     await view.whenAt(endOffset, { clock: runtime.clock });
     const epoch = Math.max(0, store.end.epoch);

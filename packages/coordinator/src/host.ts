@@ -1,4 +1,5 @@
-// One state machine in a shard: its state, its timers, and the commands that wait for a change of an entry.
+// One state machine in a shard: its state, its timers, and the commands that wait for a change of
+// an entry.
 
 import type { MillraceError } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
@@ -59,7 +60,8 @@ export class Host<Task extends Waiter> {
 
   /**
    * Does what a decision says, and returns how to undo it.
-   * @param source the place of the first record, and the timer that submitted the command: it is over
+   * @param source the place of the first record, and the timer that submitted the command: it is
+   *   over
    */
   apply(
     effects: Effects<unknown, unknown>,

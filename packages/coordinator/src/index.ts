@@ -1,6 +1,6 @@
 /**
- * Runs replicated state machines over a log: commands in, records committed, answers out. Pure: no I/O, no clock and no
- * randomness of its own.
+ * Runs replicated state machines over a log: commands in, records committed, answers out. Pure: no
+ * I/O, no clock and no randomness of its own.
  * @packageDocumentation
  */
 

@@ -34,7 +34,10 @@ export class OpenBatches {
     return this.#batches.length === 0;
   }
 
-  /** Adds the records of one command. False when they do not fit into one batch; nothing is added then. */
+  /**
+   * Adds the records of one command. False when they do not fit into one batch; nothing is added
+   * then.
+   */
   add(
     records: readonly EncodedRecord[],
     options: { readonly timestampMs: TimestampMs; readonly mayUseReserve: boolean },

@@ -1,5 +1,6 @@
-// The way of a command from its decision to its response. Records are applied at once. At the end of the turn of the event
-// loop all of them go to the log as one batch. What the log takes back is undone.
+// The way of a command from its decision to its response. Records are applied at once. At the end
+// of the turn of the event loop all of them go to the log as one batch. What the log takes back is
+// undone.
 
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClientRuntime, Compute } from "@millrace/runtime";
@@ -11,7 +12,9 @@ import { Steps } from "./steps.js";
 import { type Undo, undoAll } from "./store.js";
 import type { Task } from "./task.js";
 
-/** A change may wake every member of a large group: they are decided again in slices of this length. */
+/**
+ * A change may wake every member of a large group: they are decided again in slices of this length.
+ */
 const SLICE_MS = 5;
 
 /** What a shard takes of a runtime. */
@@ -110,8 +113,8 @@ export class Pipeline {
   }
 
   /**
-   * Undoes what saw or wrote anything behind `endOffset`. Commands whose records the log did not take get its reason. The
-   * others are decided again: a full disk refuses no heartbeat.
+   * Undoes what saw or wrote anything behind `endOffset`. Commands whose records the log did not
+   * take get its reason. The others are decided again: a full disk refuses no heartbeat.
    */
   takeBack(endOffset: Offset, reason: MillraceError): void {
     const undone = this.#steps.undoTo(endOffset);
@@ -168,7 +171,10 @@ export class Pipeline {
     }
   }
 
-  /** What another machine does in the same batch. Undefined: the command writes nothing, or brings none. */
+  /**
+   * What another machine does in the same batch. Undefined: the command writes nothing, or brings
+   * none.
+   */
   #jointDecision({ companion }: Task, decision: AnyDecision, at: Moment): AnyDecision | undefined {
     const count = "records" in decision ? (decision.records?.length ?? 0) : 0;
     if (companion === undefined || count === 0) {
@@ -181,7 +187,10 @@ export class Pipeline {
     return joint;
   }
 
-  /** Each record as a step of its own: what the log has committed of them stays when it takes the others back. */
+  /**
+   * Each record as a step of its own: what the log has committed of them stays when it takes the
+   * others back.
+   */
   #writeEach(task: Task, { records = [], mayUseReserve }: AnyEffects, nowMs: number): void {
     for (const record of records) {
       const effects = { records: [record], mayUseReserve };
@@ -191,7 +200,10 @@ export class Pipeline {
     }
   }
 
-  /** Applies the effects and hands their records to the open batch, never parted; returns how to undo them. */
+  /**
+   * Applies the effects and hands their records to the open batch, never parted; returns how to
+   * undo them.
+   */
   #apply(parts: readonly Part[], nowMs: number): readonly Undo[] {
     const records = parts.flatMap(({ host, effects }) => this.#encode(host, effects.records ?? []));
     let undos: readonly Undo[] = [];
@@ -220,7 +232,9 @@ export class Pipeline {
     return undos;
   }
 
-  /** Stops as soon as the records cannot fit into a batch: a client may have asked for far too much. */
+  /**
+   * Stops as soon as the records cannot fit into a batch: a client may have asked for far too much.
+   */
   #encode({ machine }: Host<Task>, records: readonly unknown[]): readonly EncodedRecord[] {
     let sizeBytes = 0;
     return records.map((record) => {

@@ -48,8 +48,8 @@ export async function replay(options: ReplayOptions): Promise<void> {
 
 /**
  * The records of whole batches, back to back.
- * @throws ProtocolError `CORRUPT_MESSAGE` when a batch is damaged or compressed; `UNSUPPORTED_VERSION` for the end of a
- *   transaction
+ * @throws ProtocolError `CORRUPT_MESSAGE` when a batch is damaged or compressed;
+ *   `UNSUPPORTED_VERSION` for the end of a transaction
  */
 export function* storedRecords(
   bytes: Uint8Array,

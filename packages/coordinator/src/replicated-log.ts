@@ -9,7 +9,10 @@ export interface ReplicatedLog {
   readonly endOffset: Offset;
   /** Everything below survives any failure that the log is made for. Only moves forward. */
   readonly committedOffset: Offset;
-  /** Queues one batch. It may still be taken back, until it is committed. The log owns the bytes from now on. */
+  /**
+   * Queues one batch. It may still be taken back, until it is committed. The log owns the bytes
+   * from now on.
+   */
   append(batch: Uint8Array, options: ShardAppendOptions): ShardAppendOutcome;
   /** Whole batches, back to back, from `fromOffset` to where the log ends now. */
   read(fromOffset: Offset): AsyncIterable<Uint8Array>;
@@ -29,11 +32,14 @@ export type ShardAppendOutcome =
 export interface ReplicatedLogEvents {
   /** `committedOffset` moved. */
   onCommitted(): void;
-  /** The log ends at `endOffset` now: what stood behind it was never committed. `reason` is what its callers get. */
+  /**
+   * The log ends at `endOffset` now: what stood behind it was never committed. `reason` is what its
+   * callers get.
+   */
   onTakenBack(endOffset: Offset, reason: MillraceError): void;
   /**
-   * This node leads the log no more, or can no longer tell what is in it. `reason` is what callers get; without it they
-   * get the machine's `notLeader`.
+   * This node leads the log no more, or can no longer tell what is in it. `reason` is what callers
+   * get; without it they get the machine's `notLeader`.
    */
   onLost(reason?: MillraceError): void;
 }

@@ -13,7 +13,9 @@ const MAX_WAITING_DEFAULT = 10_000;
 export interface ShardOptions {
   readonly runtime: ShardRuntime;
   readonly log: ReplicatedLog;
-  /** The largest batch that the log takes, in bytes. The records of one command must fit into it. */
+  /**
+   * The largest batch that the log takes, in bytes. The records of one command must fit into it.
+   */
   readonly maxBatchBytes: number;
   /** Commands without a response; further ones get `THROTTLING_QUOTA_EXCEEDED`. Default 10,000. */
   readonly maxWaiting?: number | undefined;
@@ -24,17 +26,19 @@ export interface Coordinator<State, Command, Answer> {
   /** To look at; it may hold what is not committed yet. */
   readonly state: State;
   /**
-   * Decides the command at once, in the order of the calls. Resolves when the log has committed its records and
-   * everything else that the response depends on.
-   * @throws MillraceError the decision's error. `NOT_COORDINATOR` or `NOT_CONTROLLER`: this node does not lead the log,
-   *   or stopped leading it before the response was safe. `COORDINATOR_LOAD_IN_PROGRESS`: `load` has not ended.
-   *   `THROTTLING_QUOTA_EXCEEDED`: too many commands wait. `POLICY_VIOLATION`: the records do not fit into one batch. The
-   *   log's reason, such as `STORAGE_FULL`, when it took the records back. The refusal of the companion.
+   * Decides the command at once, in the order of the calls. Resolves when the log has committed its
+   * records and everything else that the response depends on.
+   * @throws MillraceError the decision's error. `NOT_COORDINATOR` or `NOT_CONTROLLER`: this node
+   *   does not lead the log, or stopped leading it before the response was safe.
+   *   `COORDINATOR_LOAD_IN_PROGRESS`: `load` has not ended. `THROTTLING_QUOTA_EXCEEDED`: too many
+   *   commands wait. `POLICY_VIOLATION`: the records do not fit into one batch. The log's reason,
+   *   such as `STORAGE_FULL`, when it took the records back. The refusal of the companion.
    */
   submit(command: Command, companion?: Companion): Promise<Answer>;
   /**
-   * The command, to be brought along by a command of another machine of the same shard. It is decided if that one writes
-   * records: then the log has the records of both, or none. It cannot wait, and its response goes nowhere.
+   * The command, to be brought along by a command of another machine of the same shard. It is
+   * decided if that one writes records: then the log has the records of both, or none. It cannot
+   * wait, and its response goes nowhere.
    */
   companion(command: Command): Companion;
 }
@@ -54,7 +58,9 @@ export class Shard {
     this.#options = options;
   }
 
-  /** Adds a state machine; before `load` only. The records of several machines may share a batch. */
+  /**
+   * Adds a state machine; before `load` only. The records of several machines may share a batch.
+   */
   host<State, Command, Answer, Rec>(
     machine: StateMachine<State, Command, Answer, Rec>,
   ): Coordinator<State, Command, Answer> {
@@ -86,10 +92,11 @@ export class Shard {
   }
 
   /**
-   * Replays the log from `fromOffset` (default 0) on and begins to serve. Call it once, when this node leads the log and
-   * the log takes nothing back any more of what it holds.
-   * @throws MillraceError `CORRUPT_MESSAGE` or `UNSUPPORTED_VERSION` for a record that no machine understands, and what
-   *   `submit` throws when the log was lost meanwhile. The shard is closed then.
+   * Replays the log from `fromOffset` (default 0) on and begins to serve. Call it once, when this
+   * node leads the log and the log takes nothing back any more of what it holds.
+   * @throws MillraceError `CORRUPT_MESSAGE` or `UNSUPPORTED_VERSION` for a record that no machine
+   *   understands, and what `submit` throws when the log was lost meanwhile. The shard is closed
+   *   then.
    */
   async load(fromOffset: Offset = 0): Promise<void> {
     const { log, runtime, maxBatchBytes } = this.#options;
@@ -125,8 +132,8 @@ export class Shard {
   }
 
   /**
-   * Refuses new commands and those that wait for a change, with the machine's `notLeader`. Resolves when all others have
-   * their responses. Idempotent.
+   * Refuses new commands and those that wait for a change, with the machine's `notLeader`. Resolves
+   * when all others have their responses. Idempotent.
    */
   async close(): Promise<void> {
     if (this.#phase === "leading") {

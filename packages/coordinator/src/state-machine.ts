@@ -1,5 +1,5 @@
-// What a coordinator is made of: a state machine whose commands are pure, and whose state changes only by applying
-// records. Types only; shard.ts runs them.
+// What a coordinator is made of: a state machine whose commands are pure, and whose state changes
+// only by applying records. Types only; shard.ts runs them.
 
 import type {
   Offset,
@@ -14,29 +14,34 @@ import type { Store } from "./store.js";
 /**
  * One kind of replicated state: consumer groups, the cluster's metadata, transactions.
  *
- * The shard calls `decide` for each command, applies the records of the decision at once, and releases the response when
- * the log has committed them. What the log takes back, the shard undoes. After a failover the next leader replays the
- * log with the same `apply` and gets the same state.
+ * The shard calls `decide` for each command, applies the records of the decision at once, and
+ * releases the response when the log has committed them. What the log takes back, the shard undoes.
+ * After a failover the next leader replays the log with the same `apply` and gets the same state.
  */
 export interface StateMachine<State, Command, Answer, Rec> {
   /** What callers get when this node stops leading the log. */
   readonly notLeader: "NOT_COORDINATOR" | "NOT_CONTROLLER";
   readonly codec: RecordCodec<Rec>;
-  /** The empty state. Everything that `apply` changes must come from `store`, or be undone through `store.onUndo`. */
+  /**
+   * The empty state. Everything that `apply` changes must come from `store`, or be undone through
+   * `store.onUndo`.
+   */
   create(store: Store): State;
   /**
-   * What to do about a command. Pure: it changes nothing, and all that it needs besides the state is in `at`. It may be
-   * called again for the same command: after a wait, and when the log took back something that it had seen.
+   * What to do about a command. Pure: it changes nothing, and all that it needs besides the state
+   * is in `at`. It may be called again for the same command: after a wait, and when the log took
+   * back something that it had seen.
    */
   decide(state: State, command: Command, at: Moment): Decision<Answer, Rec, Command>;
   /**
-   * Changes the state. It looks at nothing but its arguments, refuses nothing, and accepts every record that `decide` or
-   * an earlier version ever returned: the record may be replayed years later.
+   * Changes the state. It looks at nothing but its arguments, refuses nothing, and accepts every
+   * record that `decide` or an earlier version ever returned: the record may be replayed years
+   * later.
    */
   apply(state: State, record: Rec, place: Place): void;
   /**
-   * Called once after loading, before the first command: sets the timers that the former leader had, and gives every
-   * member a full session. Its response is ignored.
+   * Called once after loading, before the first command: sets the timers that the former leader
+   * had, and gives every member a full session. Its response is ignored.
    */
   lead(state: State, at: Moment): Decision<void, Rec, Command>;
 }
@@ -47,7 +52,8 @@ export interface RecordCodec<Rec> {
   encode(record: Rec): EncodedRecord;
   /**
    * Undefined for a record of another machine on the same log.
-   * @throws ProtocolError `CORRUPT_MESSAGE`, or `UNSUPPORTED_VERSION` for a record that a newer version wrote
+   * @throws ProtocolError `CORRUPT_MESSAGE`, or `UNSUPPORTED_VERSION` for a record that a newer
+   *   version wrote
    */
   decode(key: Uint8Array | null, value: Uint8Array | null): Rec | undefined;
 }
@@ -63,7 +69,10 @@ export interface Moment {
   readonly nowMs: TimestampMs;
   /** The monotonic clock, in milliseconds: for every duration, `untilMs` and timers. */
   readonly monotonicMs: number;
-  /** When the command was submitted, by the monotonic clock. A wait of `n` ms ends at `submittedMs + n`. */
+  /**
+   * When the command was submitted, by the monotonic clock. A wait of `n` ms ends at
+   * `submittedMs + n`.
+   */
   readonly submittedMs: number;
   /** Where the first record of this decision will stand in the log. */
   readonly offset: Offset;
@@ -84,12 +93,12 @@ export interface Place {
 }
 
 /**
- * What becomes of a command: a response, a wait, or an error. A response or an error leaves when everything that the
- * decision may have seen is committed.
+ * What becomes of a command: a response, a wait, or an error. A response or an error leaves when
+ * everything that the decision may have seen is committed.
  *
- * A wait is the only way to wait. The command is decided again when the entry behind `waitFor` changes (see
- * `StoreMap.changeOf`), and once more when the monotonic clock reaches `untilMs`. A decision that still waits then gets
- * `REQUEST_TIMED_OUT`.
+ * A wait is the only way to wait. The command is decided again when the entry behind `waitFor`
+ * changes (see `StoreMap.changeOf`), and once more when the monotonic clock reaches `untilMs`. A
+ * decision that still waits then gets `REQUEST_TIMED_OUT`.
  */
 export type Decision<Answer, Rec, Command> =
   | (Effects<Rec, Command> & { readonly answer: Answer })
@@ -101,14 +110,19 @@ export interface Effects<Rec, Command> {
   /** Written to the log, all or none, and applied at once. */
   readonly records?: readonly Rec[] | undefined;
   /**
-   * The records may be parted, and so be more than one batch can hold. After a failure the first of them may have taken
-   * effect without the others. Default false.
+   * The records may be parted, and so be more than one batch can hold. After a failure the first of
+   * them may have taken effect without the others. Default false.
    */
   readonly isDivisible?: boolean | undefined;
-  /** Applied and never written: a new leader does not know them. Last heartbeats, members that are joining. */
+  /**
+   * Applied and never written: a new leader does not know them. Last heartbeats, members that are
+   * joining.
+   */
   readonly volatile?: readonly Rec[] | undefined;
   readonly timers?: readonly TimerChange<Command>[] | undefined;
-  /** The records help to free space: on a full disk they may use the log's reserve. Default false. */
+  /**
+   * The records help to free space: on a full disk they may use the log's reserve. Default false.
+   */
   readonly mayUseReserve?: boolean | undefined;
 }
 

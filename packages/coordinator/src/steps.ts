@@ -1,5 +1,5 @@
-// What was decided and may still be taken back, in the order of the decisions. Each step knows where the log ended after
-// it: it stands when the log has committed everything up to there.
+// What was decided and may still be taken back, in the order of the decisions. Each step knows
+// where the log ended after it: it stands when the log has committed everything up to there.
 
 import type { Offset } from "@millrace/protocol";
 import { type Undo, undoAll } from "./store.js";
@@ -36,7 +36,10 @@ export class Steps {
     return this.#steps.splice(0);
   }
 
-  /** Undoes and removes the steps that saw or wrote anything behind `endOffset`, and returns them, oldest first. */
+  /**
+   * Undoes and removes the steps that saw or wrote anything behind `endOffset`, and returns them,
+   * oldest first.
+   */
   undoTo(endOffset: Offset): readonly Step[] {
     const first = this.#steps.findIndex((step) => step.endOffset > endOffset);
     const undone = first < 0 ? [] : this.#steps.splice(first);

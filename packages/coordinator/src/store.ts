@@ -1,5 +1,5 @@
-// Memory whose changes can be taken back. A state machine keeps all its state in maps of a store; the shard notes how to
-// undo what each command changed, until the log has committed it.
+// Memory whose changes can be taken back. A state machine keeps all its state in maps of a store;
+// the shard notes how to undo what each command changed, until the log has committed it.
 
 /** Takes one change back. */
 export type Undo = () => void;
@@ -20,7 +20,10 @@ export class Store {
     return new StoreMap<Key, Value>(this, name);
   }
 
-  /** For state that is no entry of a map, such as a counter: `undo` takes back a change that was just made. */
+  /**
+   * For state that is no entry of a map, such as a counter: `undo` takes back a change that was
+   * just made.
+   */
   onUndo(undo: Undo): void {
     this.#undos?.push(undo);
   }
@@ -58,8 +61,9 @@ export function undoAll(undos: readonly Undo[]): void {
 }
 
 /**
- * A map of entries that are replaced, never changed: `set` freezes them. The order of the entries is no part of the
- * state (an undone deletion puts its entry last), so a decision that depends on an order must sort.
+ * A map of entries that are replaced, never changed: `set` freezes them. The order of the entries
+ * is no part of the state (an undone deletion puts its entry last), so a decision that depends on
+ * an order must sort.
  */
 export class StoreMap<Key extends EntryKey, Value> extends Map<Key, Value> {
   readonly #store: Store;

@@ -1,10 +1,14 @@
-// The timers of one state machine, by name. They are state like any other: a change that the log takes back is undone.
+// The timers of one state machine, by name. They are state like any other: a change that the log
+// takes back is undone.
 
 import { afterInput, type Clock, type Timer } from "@millrace/runtime";
 import type { TimerChange } from "./state-machine.js";
 import type { Store } from "./store.js";
 
-/** Between two attempts of a command whose records the log took back: a full disk refuses as fast as it is asked. */
+/**
+ * Between two attempts of a command whose records the log took back: a full disk refuses as fast as
+ * it is asked.
+ */
 const RETRY_MS = 500;
 
 interface Entry<Command> {

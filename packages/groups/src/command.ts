@@ -28,7 +28,9 @@ export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
   readonly classic?: ClassicDescription | undefined;
 };
 
-/** `instanceId`: of a member of a classic group, so that a former one is told from its successor. */
+/**
+ * `instanceId`: of a member of a classic group, so that a former one is told from its successor.
+ */
 export type CommitRequest = RequestOf<"offsetCommit"> & { readonly instanceId?: string | null };
 
 type OwnHeartbeat = RequestOf<"consumerGroupHeartbeat">;
@@ -40,7 +42,10 @@ export type HeartbeatRequest = Omit<OwnHeartbeat, "partitions"> & {
 };
 
 interface Exchanges {
-  /** The member sent a request. Goes before the request itself, which may be refused: it is alive all the same. */
+  /**
+   * The member sent a request. Goes before the request itself, which may be refused: it is alive
+   * all the same.
+   */
   readonly heard: [MemberName & { readonly client: ClientInfo }, undefined];
   readonly heartbeat: [
     { readonly request: HeartbeatRequest; readonly client: ClientInfo },
@@ -62,7 +67,9 @@ interface Exchanges {
     },
     ResponseOf<"offsetCommit">,
   ];
-  /** The producer's transaction has ended: its offsets count now, or are forgotten. May be repeated. */
+  /**
+   * The producer's transaction has ended: its offsets count now, or are forgotten. May be repeated.
+   */
   readonly transactionEnded: [
     {
       readonly producerId: ProducerId;
@@ -78,7 +85,10 @@ interface Exchanges {
   readonly describe: [{ readonly groupId: string }, GroupDescription];
   /** False: it takes further steps; ask again. */
   readonly delete: [{ readonly groupId: string }, boolean];
-  /** `epoch`: the group's when the caller looked what its members read. False: it has changed since, and nothing is deleted. */
+  /**
+   * `epoch`: the group's when the caller looked what its members read. False: it has changed since,
+   * and nothing is deleted.
+   */
   readonly deleteOffsets: [
     {
       readonly groupId: string;

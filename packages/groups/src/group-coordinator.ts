@@ -151,7 +151,10 @@ export class GroupCoordinator {
     return this.#submit({ kind: "syncClassic", request: { ...request, assignments } });
   }
 
-  /** Kafka's Heartbeat. @throws MillraceError `REBALANCE_IN_PROGRESS` and others that say to join again */
+  /**
+   * Kafka's Heartbeat.
+   * @throws MillraceError `REBALANCE_IN_PROGRESS` and others that say to join again
+   */
   async heartbeatClassic(request: ClassicMemberName, connection: GroupConnection): Promise<void> {
     this.#hear(request, clientOf(connection));
     const answer = this.#submit({ kind: "heartbeatClassic", request });
@@ -186,7 +189,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * The positions of a transaction, stored with the command that ends it. All are, or that command is refused.
+   * The positions of a transaction, stored with the command that ends it. All are, or that command
+   * is refused.
    * @throws MillraceError `UNKNOWN_TOPIC_ID`
    */
   commitWith(request: CommitRequest): Companion {
@@ -196,7 +200,10 @@ export class GroupCoordinator {
     return this.#groups.companion({ kind: "commitAll", request });
   }
 
-  /** The offsets that were committed in this transaction count now, or are forgotten. May be repeated. */
+  /**
+   * The offsets that were committed in this transaction count now, or are forgotten. May be
+   * repeated.
+   */
   async transactionEnded(ended: Omit<CommandOf<"transactionEnded">, "kind">): Promise<void> {
     await this.#submit({ kind: "transactionEnded", ...ended });
   }
@@ -230,8 +237,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Deletes what was committed for some partitions. False: the group is not as it was at `epoch` any more; look again whether its
-   * members read them.
+   * Deletes what was committed for some partitions. False: the group is not as it was at `epoch`
+   * any more; look again whether its members read them.
    */
   async deleteOffsets({
     partitions,
@@ -303,7 +310,8 @@ export class GroupCoordinator {
       this.#connections.add(connection);
       whenClosed(() => {
         this.#connections.delete(connection);
-        // Without leadership there is nothing to do: the next coordinator gives every member a full session.
+        // Without leadership there is nothing to do: the next coordinator gives every member a full
+        // session.
         this.#submit({ kind: "disconnected", connection }).catch(() => undefined);
       });
     }

@@ -1,5 +1,5 @@
-// Consumer groups as a state machine for `@millrace/coordinator`: which function decides which command, and what a new leader
-// begins with.
+// Consumer groups as a state machine for `@millrace/coordinator`: which function decides which
+// command, and what a new leader begins with.
 
 import type { Moment, StateMachine, TimerChange } from "@millrace/coordinator";
 import { decodeGroupRecord, encodeGroupRecord, type GroupRecord } from "@millrace/protocol";
@@ -90,7 +90,10 @@ export interface GroupMachineOptions {
   readonly config?: GroupsConfig | undefined;
   /** See `GroupState`. Default: nothing. */
   readonly filledElsewhere?: (() => number) | undefined;
-  /** No other node ever led these groups, so each connection of a member ended with the process before. Default: others may have. */
+  /**
+   * No other node ever led these groups, so each connection of a member ended with the process
+   * before. Default: others may have.
+   */
   readonly isAlone?: (() => boolean) | undefined;
 }
 
@@ -120,8 +123,9 @@ export function createGroupMachine({
 }
 
 /**
- * Every member gets a full session, since its connection to the former leader may still stand. If that cannot be, a member that lives
- * comes soon, and what others had is not kept from those who are there.
+ * Every member gets a full session, since its connection to the former leader may still stand. If
+ * that cannot be, a member that lives comes soon, and what others had is not kept from those who
+ * are there.
  */
 function* firstTimers(
   { config, groups }: GroupState,

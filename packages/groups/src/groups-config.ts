@@ -7,7 +7,10 @@ export interface GroupsConfig {
   readonly sessionTimeoutMinMs: number;
   /** `group.consumer.max.session.timeout.ms` */
   readonly sessionTimeoutMaxMs: number;
-  /** `group.disconnect.grace.ms`: a member whose connection broke keeps its partitions for this long. */
+  /**
+   * `group.disconnect.grace.ms`: a member whose connection broke keeps its partitions for this
+   * long.
+   */
   readonly disconnectGraceMs: number;
   /** How long a member may take to give up a partition, unless it says otherwise. */
   readonly rebalanceTimeoutMs: number;
@@ -15,9 +18,15 @@ export interface GroupsConfig {
   readonly groupSizeMax: number;
   /** `offset.metadata.max.bytes` */
   readonly offsetMetadataMaxBytes: number;
-  /** `offsets.retention.minutes`, in milliseconds: how long a group without members keeps its offsets. */
+  /**
+   * `offsets.retention.minutes`, in milliseconds: how long a group without members keeps its
+   * offsets.
+   */
   readonly offsetsRetentionMs: number;
-  /** `group.initial.rebalance.delay.ms`: how long the first members of a classic group wait for others. */
+  /**
+   * `group.initial.rebalance.delay.ms`: how long the first members of a classic group wait for
+   * others.
+   */
   readonly initialRebalanceDelayMs: number;
   /** At least this long between two assignments of one group. */
   readonly assignmentIntervalMs: number;

@@ -5,7 +5,10 @@ import type { GroupCommand, MemberName } from "./command.js";
 
 type Timer = TimerChange<GroupCommand>;
 
-/** When it rings, the member is removed: nothing was heard of it. `atMs` null stops it, here and below. */
+/**
+ * When it rings, the member is removed: nothing was heard of it. `atMs` null stops it, here and
+ * below.
+ */
 export function sessionTimer({ groupId, memberId }: MemberName, atMs: number | null): Timer {
   const timer = `session/${groupId}/${memberId}`;
   return atMs === null
@@ -31,7 +34,10 @@ export function joinTimer(groupId: string, atMs: number): Timer {
   return { timer: `join/${groupId}`, atMs, command: { kind: "joinOver", groupId } };
 }
 
-/** When it rings, members of a classic group that did not ask for their partitions are removed. `atMs` null stops it. */
+/**
+ * When it rings, members of a classic group that did not ask for their partitions are removed.
+ * `atMs` null stops it.
+ */
 export function syncTimer(groupId: string, atMs: number | null): Timer {
   const timer = `sync/${groupId}`;
   return atMs === null ? { timer, atMs } : { timer, atMs, command: { kind: "syncOver", groupId } };

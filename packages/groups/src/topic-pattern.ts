@@ -1,5 +1,5 @@
-// Topics by pattern: `*` stands for any characters, `?` for one. Not a regular expression: the cost of a match is bounded by
-// the lengths, whatever a client writes.
+// Topics by pattern: `*` stands for any characters, `?` for one. Not a regular expression: the cost
+// of a match is bounded by the lengths, whatever a client writes.
 
 /** Returns why the pattern is invalid; undefined when it is valid. */
 export function topicPatternProblem(pattern: string): string | undefined {

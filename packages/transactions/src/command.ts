@@ -9,7 +9,9 @@ import type {
   TransactionRecordBody,
 } from "@millrace/protocol";
 
-/** A transaction is known by the producer that writes it, and by its epoch: each has another one. */
+/**
+ * A transaction is known by the producer that writes it, and by its epoch: each has another one.
+ */
 export interface TransactionName {
   readonly producerId: ProducerId;
   readonly epoch: ProducerEpoch;
@@ -20,7 +22,10 @@ export type TopicPartitions = TransactionRecordBody["partitions"][number];
 /** A transaction that has ended, and what its partitions have to hear. */
 export interface Ending {
   readonly producerId: ProducerId;
-  /** Of the markers: one more than that of the transaction, so that nothing of it can be written behind them. */
+  /**
+   * Of the markers: one more than that of the transaction, so that nothing of it can be written
+   * behind them.
+   */
   readonly epoch: ProducerEpoch;
   /** But for clients that have one epoch for all transactions. */
   readonly keepsEpoch: boolean;
@@ -73,19 +78,24 @@ interface Exchanges {
     } & Owned,
     TransactionName,
   ];
-  /** Partitions that are about to store records of the transaction. They may do so once the response is there. */
+  /**
+   * Partitions that are about to store records of the transaction. They may do so once the response
+   * is there.
+   */
   readonly join: [
     TransactionName &
       Owned & {
         readonly partitions: readonly TopicPartitions[];
-        /** The client itself says it, before it writes: it has one epoch for all its transactions. */
+        /**
+         * The client itself says it, before it writes: it has one epoch for all its transactions.
+         */
         readonly isAnnounced?: boolean;
       },
     undefined,
   ];
   /**
-   * Commits or rolls back. The same call may be repeated until its response arrives. `nextEpoch`: of the producer's next
-   * transaction; null: it needs a new id.
+   * Commits or rolls back. The same call may be repeated until its response arrives. `nextEpoch`:
+   * of the producer's next transaction; null: it needs a new id.
    */
   readonly end: [
     TransactionName &
@@ -99,8 +109,8 @@ interface Exchanges {
   /** For operators: aborts an open transaction of any producer. */
   readonly abort: [TransactionName, undefined];
   /**
-   * The oldest first. `transactionalId`: that of one client, also when none of its transactions is open. `producers`: only theirs, each by
-   * its id or its transactional id; none: of all.
+   * The oldest first. `transactionalId`: that of one client, also when none of its transactions is
+   * open. `producers`: only theirs, each by its id or its transactional id; none: of all.
    */
   readonly list: [
     {

@@ -9,9 +9,15 @@ export interface TransactionsConfig {
   readonly disconnectGraceMs: number;
   /** A producer without a transaction is forgotten after this time. */
   readonly idleMs: number;
-  /** `transactional.id.expiration.ms`: the same for one with a transactional id, since its client cannot ask for another. */
+  /**
+   * `transactional.id.expiration.ms`: the same for one with a transactional id, since its client
+   * cannot ask for another.
+   */
   readonly transactionalIdMs: number;
-  /** How long the next transaction of a producer may wait until all partitions know how the last one ended. */
+  /**
+   * How long the next transaction of a producer may wait until all partitions know how the last one
+   * ended.
+   */
   readonly joinWaitMs: number;
   /** Producers that one coordinator remembers. It bounds what clients can fill. */
   readonly producersMax: number;

@@ -198,7 +198,10 @@ export function overdue(
     : { answer: undefined, records: [record(producerId, null)], mayUseReserve: true };
 }
 
-/** A new leader does not know how long the transactions of the former one were open: each gets its whole time again. */
+/**
+ * A new leader does not know how long the transactions of the former one were open: each gets its
+ * whole time again.
+ */
 export function lead(
   { config, transactions }: TransactionState,
   at: Moment,
@@ -211,7 +214,10 @@ export function lead(
   return { answer: undefined, timers };
 }
 
-/** The next transaction begins when all partitions know how this one ended: their markers would end it, too. */
+/**
+ * The next transaction begins when all partitions know how this one ended: their markers would end
+ * it, too.
+ */
 export function afterEnding(
   { config, transactions }: TransactionState,
   producerId: ProducerId,

@@ -1,5 +1,6 @@
 /**
- * Transactions as a pure state machine: epochs, the partitions that join, and how each transaction ends.
+ * Transactions as a pure state machine: epochs, the partitions that join, and how each transaction
+ * ends.
  * @packageDocumentation
  */
 

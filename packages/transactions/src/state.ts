@@ -17,7 +17,10 @@ export interface TransactionState {
   readonly transactions: StoreMap<ProducerId, Transaction>;
   /** The producer that has a transactional id now. */
   readonly transactionalIds: StoreMap<string, ProducerId>;
-  /** Transactions of which partitions have to hear that they ended, each with the offset of the record that decided it. */
+  /**
+   * Transactions of which partitions have to hear that they ended, each with the offset of the
+   * record that decided it.
+   */
   readonly endings: StoreMap<ProducerId, Offset>;
   /** The offset of the last such record; one entry. */
   readonly news: StoreMap<"newest", Offset>;

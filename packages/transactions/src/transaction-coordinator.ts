@@ -1,4 +1,5 @@
-// What the broker uses: the transactions of one shard. Requests in, answers out, and markers to the partitions.
+// What the broker uses: the transactions of one shard. Requests in, answers out, and markers to the
+// partitions.
 
 import type { Companion, Coordinator, Shard } from "@millrace/coordinator";
 import { isMillraceError } from "@millrace/protocol";
@@ -41,7 +42,9 @@ export class TransactionCoordinator {
     });
   }
 
-  /** Tells partitions how their transactions ended, until `stop`. Call it when the shard has loaded. */
+  /**
+   * Tells partitions how their transactions ended, until `stop`. Call it when the shard has loaded.
+   */
   run(): Promise<void> {
     return this.#markers.run();
   }

@@ -1,4 +1,5 @@
-// Transactions as a state machine for `@millrace/coordinator`: which function decides which command.
+// Transactions as a state machine for `@millrace/coordinator`: which function decides which
+// command.
 
 import type { Moment, StateMachine } from "@millrace/coordinator";
 import {

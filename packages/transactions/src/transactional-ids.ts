@@ -1,5 +1,6 @@
-// Transactional ids: the names by which Kafka's clients take over from a former instance of themselves. All producer ids that a
-// transactional id ever has are coordinated where the transactional id is.
+// Transactional ids: the names by which Kafka's clients take over from a former instance of
+// themselves. All producer ids that a transactional id ever has are coordinated where the
+// transactional id is.
 
 import type { Moment } from "@millrace/coordinator";
 import type { CommandOf, TransactionDecision, TransactionName } from "./command.js";
@@ -48,7 +49,8 @@ export function takeOver(
     const waitFor = state.transactions.changeOf(producerId);
     return { ...ended(state, { producerId }, at), waitFor, untilMs };
   }
-  // The epoch behind the last one stays free when another client takes over: it answers repeated requests of the former one.
+  // The epoch behind the last one stays free when another client takes over: it answers repeated
+  // requests of the former one.
   const epoch = name.epoch + (former === null ? 2 : 1);
   const settings = { owner, clientId, timeoutMs, transactionalId };
   if (epoch < EPOCH_MAX) {
@@ -74,7 +76,10 @@ function isAnsweredAgain(
     : former.producerId === transactions.get(producerId)?.formerId && epoch === config.firstEpoch;
 }
 
-/** The epochs of the old id are used up. What it had is remembered for a while, and nothing can be written with it. */
+/**
+ * The epochs of the old id are used up. What it had is remembered for a while, and nothing can be
+ * written with it.
+ */
 function withNewId(
   state: TransactionState,
   producer: Parameters<typeof created>[1],

@@ -37,7 +37,10 @@ const topic = {
 
 /** Events that wait for the topic. */
 const WAITING_MAX = 10_000;
-/** A batch of the largest events stays below the topic's largest, also when JSON writes each character as six. */
+/**
+ * A batch of the largest events stays below the topic's largest, also when JSON writes each
+ * character as six.
+ */
 const PER_BATCH_MAX = 20;
 const TEXTS_PER_EVENT_MAX = 20;
 const TEXT_LENGTH_MAX = 300;
@@ -251,7 +254,10 @@ export class Audit implements LoginWatch {
     };
   }
 
-  /** Resolves when every replica in sync has it. A try that timed out may have worked: then events are there twice. */
+  /**
+   * Resolves when every replica in sync has it. A try that timed out may have worked: then events
+   * are there twice.
+   */
   async #send(events: readonly AuditEvent[]): Promise<void> {
     const builder = new RecordBatchBuilder();
     for (const event of events) {

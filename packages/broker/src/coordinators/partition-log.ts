@@ -38,8 +38,8 @@ export class PartitionLog implements ReplicatedLog {
   }
 
   /**
-   * Resolves when the log takes nothing back any more of what it holds: an earlier leader's records may not be written yet.
-   * Those that listen hear when all of it is committed.
+   * Resolves when the log takes nothing back any more of what it holds: an earlier leader's records
+   * may not be written yet. Those that listen hear when all of it is committed.
    */
   async whenFlushed(): Promise<void> {
     const { log } = this.#partition;

@@ -1,5 +1,6 @@
-// The ends of transactions whose producers keep their epoch (EndTxn up to version 4). A marker that was sent twice may be late, and
-// would end the producer's next transaction: no epoch tells them apart. So who wrote one remembers which it was.
+// The ends of transactions whose producers keep their epoch (EndTxn up to version 4). A marker that
+// was sent twice may be late, and would end the producer's next transaction: no epoch tells them
+// apart. So who wrote one remembers which it was.
 
 import type { TopicId } from "@millrace/protocol";
 import type { Marker } from "@millrace/transactions";

@@ -1,4 +1,5 @@
-// The cluster's topics as coordinators of groups need them, and what changed between two looks at the metadata.
+// The cluster's topics as coordinators of groups need them, and what changed between two looks at
+// the metadata.
 
 import type { ClusterMetadata, MetadataRecord, TopicImage } from "@millrace/controller";
 import type { GroupTopic, GroupTopics } from "@millrace/groups";

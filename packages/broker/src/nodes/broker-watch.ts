@@ -1,5 +1,6 @@
-// The controller notices at once that a broker's process has ended: its connection closes, and its address refuses a new one,
-// or says that it is starting. A broker that does not answer at all is left to its session.
+// The controller notices at once that a broker's process has ended: its connection closes, and its
+// address refuses a new one, or says that it is starting. A broker that does not answer at all is
+// left to its session.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
@@ -7,7 +8,10 @@ import { DialError, type Logger, type ServerRuntime } from "@millrace/runtime";
 import { dialedUrl, RUNNING_QUERY } from "./node-url.js";
 
 const DIAL_TIMEOUT_MS = 1_000;
-/** A process that ends closes one socket after the other: its port may still take a connection, and drop it. */
+/**
+ * A process that ends closes one socket after the other: its port may still take a connection, and
+ * drop it.
+ */
 const ENDING_DIALS_MAX = 20;
 const ENDING_PAUSE_MS = 20;
 
@@ -35,7 +39,10 @@ export class BrokerWatch {
     this.#takeOver(controller.controllerId);
   }
 
-  /** The former controller heard the brokers before this node does, and may itself be the one that is gone. */
+  /**
+   * The former controller heard the brokers before this node does, and may itself be the one that
+   * is gone.
+   */
   #takeOver(controllerId: NodeId): void {
     const { image, nodeId } = this.#options.controller;
     if (controllerId === nodeId) {
@@ -64,7 +71,8 @@ export class BrokerWatch {
   #look({ nodeId, brokerEpoch }: Incarnation): void {
     this.#check({ nodeId, brokerEpoch }).catch((error: unknown) => {
       if (isMillraceError(error) && error.retriable) {
-        // This node stops, or another one took over, which looks for itself. Else the broker's session ends soon.
+        // This node stops, or another one took over, which looks for itself. Else the broker's
+        // session ends soon.
         this.#logger.debug({ nodeId, reason: reasonOf(error) }, "a broker is left to its session");
       } else {
         this.#logger.warn({ nodeId, error }, "a broker whose process ended is not fenced yet");
@@ -94,7 +102,10 @@ export class BrokerWatch {
     }
   }
 
-  /** A broker that reaches others, and that they do not reach, gets no replicas and says nothing of it. */
+  /**
+   * A broker that reaches others, and that they do not reach, gets no replicas and says nothing of
+   * it.
+   */
   async #tellUnreachable(nodeId: NodeId): Promise<void> {
     const url = this.#options.controller.image.brokers.get(nodeId)?.nodeUrl ?? null;
     const problem = url === null ? undefined : await this.#dial(url);

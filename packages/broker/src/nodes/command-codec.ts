@@ -1,5 +1,5 @@
-// The requests and answers of the controller's commands as bytes. They are plain values: maps, lists, texts, whole numbers,
-// true, false, null and byte strings.
+// The requests and answers of the controller's commands as bytes. They are plain values: maps,
+// lists, texts, whole numbers, true, false, null and byte strings.
 
 import { checkedItem, decodeCbor, type Schema } from "@millrace/protocol";
 

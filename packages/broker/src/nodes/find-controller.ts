@@ -62,7 +62,10 @@ export interface FoundLog {
   readonly epoch: LeaderEpoch;
 }
 
-/** The newest metadata log of the cluster. @throws MillraceError `NOT_CONTROLLER` when no node of it answers */
+/**
+ * The newest metadata log of the cluster.
+ * @throws MillraceError `NOT_CONTROLLER` when no node of it answers
+ */
 export async function findNewestLog(
   urls: readonly string[],
   options: FindOptions & { readonly clusterId: string },

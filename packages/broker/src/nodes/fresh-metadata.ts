@@ -1,5 +1,5 @@
-// This node hears of a change some milliseconds after the controller has made it. Before it says that there is no such topic, it
-// makes sure that it has heard of the newest ones.
+// This node hears of a change some milliseconds after the controller has made it. Before it says
+// that there is no such topic, it makes sure that it has heard of the newest ones.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { readBarrier } from "@millrace/controller/internal";
@@ -21,7 +21,10 @@ export class FreshMetadata {
     this.#controller = controller;
   }
 
-  /** Resolves when this node's image holds everything that was committed before the call; after a second also without. */
+  /**
+   * Resolves when this node's image holds everything that was committed before the call; after a
+   * second also without.
+   */
   whenCurrent(): Promise<void> {
     if (this.#running === undefined) {
       return this.#ask();

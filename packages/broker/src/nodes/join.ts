@@ -1,9 +1,10 @@
-// How a node with an empty data directory finds its cluster. It asks all addresses that it was given. If one of them has a
-// cluster, the node joins that; the first node of the list founds one, once all others have said that they have none. So
-// all nodes can be started by the same command, in any order.
+// How a node with an empty data directory finds its cluster. It asks all addresses that it was
+// given. If one of them has a cluster, the node joins that; the first node of the list founds one,
+// once all others have said that they have none. So all nodes can be started by the same command,
+// in any order.
 //
-// Two nodes that were given different lists may both take themselves for the first. Each says so before it asks the others
-// for the last time, so at least one of the two hears of the other.
+// Two nodes that were given different lists may both take themselves for the first. Each says so
+// before it asks the others for the last time, so at least one of the two hears of the other.
 
 import type { CommandRequest } from "@millrace/controller";
 import {
@@ -199,7 +200,9 @@ function describeSilent(replies: readonly Reply[]): string | undefined {
   return texts.length === 0 ? undefined : texts.join("; ");
 }
 
-/** Gets the node its id. The cluster knows it from now on, and takes it for stopped until it starts. */
+/**
+ * Gets the node its id. The cluster knows it from now on, and takes it for stopped until it starts.
+ */
 async function register(
   options: JoinOptions,
   found: { readonly clusterId: string; readonly nodeUrl: string },
@@ -237,8 +240,8 @@ async function register(
 
 /**
  * For a node that has its data directory already. Nodes that do not answer have no say.
- * @throws MillraceError `INCONSISTENT_CLUSTER_ID` when one of them belongs to another cluster; `SASL_AUTHENTICATION_FAILED` when
- *   none of them has the secret of this node
+ * @throws MillraceError `INCONSISTENT_CLUSTER_ID` when one of them belongs to another cluster;
+ *   `SASL_AUTHENTICATION_FAILED` when none of them has the secret of this node
  */
 export async function assertSameCluster(
   urls: readonly string[],

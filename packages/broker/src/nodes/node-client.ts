@@ -1,5 +1,5 @@
-// This node's connections to the others: made when they are needed, made again at once when they break, and each proved by
-// the cluster's secret before its first request.
+// This node's connections to the others: made when they are needed, made again at once when they
+// break, and each proved by the cluster's secret before its first request.
 
 import {
   type Answer,
@@ -172,7 +172,10 @@ export async function askAt<Name extends ApiName>(
   }
 }
 
-/** A proved connection to the node at this address, whichever it is and whatever its cluster. To be closed. */
+/**
+ * A proved connection to the node at this address, whichever it is and whatever its cluster. To be
+ * closed.
+ */
 export function openAt(
   url: string,
   { runtime, secret, signal }: Pick<AskOptions<ApiName>, "runtime" | "secret" | "signal">,

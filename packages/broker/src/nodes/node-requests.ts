@@ -5,14 +5,18 @@ import { type ApiName, MillraceError, type NodeId, type RequestOf } from "@millr
 import type { AbortSignalLike } from "@millrace/runtime";
 
 /**
- * Each channel to a node is a connection of its own: elections wait for nothing, heartbeats and commands never wait behind
- * records, and replicas that are in sync never wait behind those that catch up.
+ * Each channel to a node is a connection of its own: elections wait for nothing, heartbeats and
+ * commands never wait behind records, and replicas that are in sync never wait behind those that
+ * catch up.
  */
 export type NodeChannelName = "raft" | "control" | "replica" | "catch-up";
 
 export interface NodeRequestOptions {
   readonly channel: NodeChannelName;
-  /** Record batches that travel behind the body; not copied, so they must not change until the response. */
+  /**
+   * Record batches that travel behind the body; not copied, so they must not change until the
+   * response.
+   */
   readonly records?: Uint8Array | undefined;
   /** From the call to the response, connecting included. Default 30 s. */
   readonly timeoutMs?: number | undefined;
@@ -22,8 +26,9 @@ export interface NodeRequestOptions {
 export interface NodeRequests {
   /**
    * One attempt. Requests of one channel to one node are sent in the order of the calls.
-   * @throws MillraceError `CONNECTION_FAILED` (never sent), `NETWORK_EXCEPTION` and `REQUEST_TIMED_OUT` (the outcome is
-   *   unknown), `BROKER_NOT_AVAILABLE` (no such node), `ABORTED`, `CLOSED`, or the error that the node answered with.
+   * @throws MillraceError `CONNECTION_FAILED` (never sent), `NETWORK_EXCEPTION` and
+   *   `REQUEST_TIMED_OUT` (the outcome is unknown), `BROKER_NOT_AVAILABLE` (no such node),
+   *   `ABORTED`, `CLOSED`, or the error that the node answered with.
    */
   request<Name extends ApiName>(
     nodeId: NodeId,

@@ -3,18 +3,24 @@
 import type { MetadataImage } from "@millrace/controller";
 
 /**
- * Ends the address that a node dials, so that the other side lets it in though all seats of clients are taken. It proves
- * nothing: who does not prove itself then is sent away.
+ * Ends the address that a node dials, so that the other side lets it in though all seats of clients
+ * are taken. It proves nothing: who does not prove itself then is sent away.
  */
 export const NODE_QUERY = "?node";
 
-/** The same, to find out whether the broker there runs: while it starts, it lets in nodes and refuses this. */
+/**
+ * The same, to find out whether the broker there runs: while it starts, it lets in nodes and
+ * refuses this.
+ */
 export const RUNNING_QUERY = "?running";
 
 export const dialedUrl = (nodeUrl: string, query = NODE_QUERY): string =>
   `${nodeUrl}${/^\w+:\/\/[^/]+$/.test(nodeUrl) ? "/" : ""}${query}`;
 
-/** In `hello`, instead of a node's id, from one without a cluster: it waits for another to found it, or founds it itself. */
+/**
+ * In `hello`, instead of a node's id, from one without a cluster: it waits for another to found it,
+ * or founds it itself.
+ */
 export const WAITING_NODE_ID = -1;
 export const FOUNDING_NODE_ID = -2;
 

@@ -1,5 +1,5 @@
-// The other nodes, as the metadata of this one needs them: found through any that answers, asked and followed over the
-// connections between nodes.
+// The other nodes, as the metadata of this one needs them: found through any that answers, asked
+// and followed over the connections between nodes.
 
 import {
   type CommandName,
@@ -39,7 +39,10 @@ const RAFT_TIMEOUT_MS = 2_000;
 export interface RemoteNodesOptions {
   readonly nodeId: NodeId;
   readonly requests: NodeRequests;
-  /** Asks the nodes that are known, and those at `urls`. @throws MillraceError when none of them knows the controller */
+  /**
+   * Asks the nodes that are known, and those at `urls`.
+   * @throws MillraceError when none of them knows the controller
+   */
   readonly find: (urls: readonly string[]) => Promise<FoundController>;
   /** Asks the same nodes for theirs. @throws MillraceError when none answers */
   readonly findNewestLog: (urls: readonly string[]) => Promise<FoundLog>;

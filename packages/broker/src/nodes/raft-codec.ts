@@ -11,7 +11,10 @@ type Fields = Partial<Omit<Body, "from" | "to">>;
 
 const noPlace = { endOffset: 0, epoch: -1 } as const;
 
-/** Field by field: with spread objects it takes a hundred times as long, and a cluster at rest does little else. */
+/**
+ * Field by field: with spread objects it takes a hundred times as long, and a cluster at rest does
+ * little else.
+ */
 export function raftBody({ from, to, message }: Omit<QuorumMessage, "batches">): Body {
   const fields: Fields = message;
   const { endOffset, epoch } = "log" in message ? message.log : noPlace;

@@ -1,4 +1,5 @@
-// Nodes that this broker did not let in, and why. Their own logs say it, too, but an operator looks at the cluster first.
+// Nodes that this broker did not let in, and why. Their own logs say it, too, but an operator looks
+// at the cluster first.
 
 import { isMillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";

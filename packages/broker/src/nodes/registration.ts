@@ -1,7 +1,8 @@
-// A broker's word to the controller that it is there: at every start a record in the metadata log, then, while another node is
-// the controller, a heartbeat several times a session. On a disk without room for even the record, the broker serves
-// reads and deletions under the leadership it had, takes no records (its partitions have no epoch of this start yet), and
-// says it again until it is written.
+// A broker's word to the controller that it is there: at every start a record in the metadata log,
+// then, while another node is the controller, a heartbeat several times a session. On a disk
+// without room for even the record, the broker serves reads and deletions under the leadership it
+// had, takes no records (its partitions have no epoch of this start yet), and says it again until
+// it is written.
 
 import type { ClusterMetadata, CommandRequest, PartitionsOfTopic } from "@millrace/controller";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
@@ -11,7 +12,10 @@ import type { LogManager } from "@millrace/storage";
 import { type NodeRequests, noNodes } from "./node-requests.js";
 
 const RETRY_MS = 200;
-/** A broker that stops does not wait longer for a controller: when the whole cluster stops, there comes none. */
+/**
+ * A broker that stops does not wait longer for a controller: when the whole cluster stops, there
+ * comes none.
+ */
 const ELECTION_MS = 2_000;
 /** Signs of life in the time after which the controller gives the broker up. */
 const HEARTBEATS_PER_SESSION = 5;
@@ -54,7 +58,10 @@ export class Registration {
     return this.#incarnation !== undefined;
   }
 
-  /** No controller has answered for longer than this broker's session: there is none, or this node is cut off. */
+  /**
+   * No controller has answered for longer than this broker's session: there is none, or this node
+   * is cut off.
+   */
   get isControllerSilent(): boolean {
     const { clock, controller, sessionTimeoutMs } = this.#options;
     const isAnotherNode = controller.controllerId !== controller.nodeId;
@@ -114,7 +121,10 @@ export class Registration {
     }
   }
 
-  /** Others lead while this broker's disk is full. Does nothing when the controller knows it, and on a node that is alone. */
+  /**
+   * Others lead while this broker's disk is full. Does nothing when the controller knows it, and on
+   * a node that is alone.
+   */
   async reportDisk(isDiskFull: boolean): Promise<void> {
     const { nodeId, image } = this.#options.controller;
     const isKnown = image.brokers.get(nodeId)?.isDiskFull === isDiskFull;
@@ -123,7 +133,9 @@ export class Registration {
     }
   }
 
-  /** Lets others lead before this broker stops. Resolves when they do, as far as there are others. */
+  /**
+   * Lets others lead before this broker stops. Resolves when they do, as far as there are others.
+   */
   async resign(): Promise<void> {
     const { clock, controller, logger } = this.#options;
     const incarnation = this.#incarnation;
@@ -143,7 +155,8 @@ export class Registration {
       await clock.sleep(RETRY_MS);
     }
     if (controller.controllerId === controller.nodeId) {
-      // No other node can decide. Its handover is the last change that others hear of, and only those that wait for news get it.
+      // No other node can decide. Its handover is the last change that others hear of, and only
+      // those that wait for news get it.
       await clock.sleep(NEWS_PAUSE_MS);
     }
     const { remainingLeaders } = await controller.submit("controlledShutdown", incarnation);
@@ -169,7 +182,10 @@ export class Registration {
     }
   }
 
-  /** The first heartbeat comes at once: over its connection the controller hears when the process ends. */
+  /**
+   * The first heartbeat comes at once: over its connection the controller hears when the process
+   * ends.
+   */
   #speak(): void {
     const { clock, controller } = this.#options;
     const isAlone = controller.image.brokers.size < 2;

@@ -22,7 +22,8 @@ export interface InternalTopic {
 }
 
 /**
- * Creates it with as many replicas as new topics get, unless it is there. Resolves when this node's logs of it are ready.
+ * Creates it with as many replicas as new topics get, unless it is there. Resolves when this node's
+ * logs of it are ready.
  * @throws MillraceError why it cannot be created
  */
 export async function createInternalTopic(
@@ -47,7 +48,10 @@ export async function createInternalTopic(
   return image;
 }
 
-/** The error for a user's topic that has the name of an internal one, which the first release allowed. */
+/**
+ * The error for a user's topic that has the name of an internal one, which the first release
+ * allowed.
+ */
 export const takenByUser = (name: string): MillraceError =>
   new MillraceError(
     "INVALID_TOPIC_EXCEPTION",

@@ -1,5 +1,5 @@
-// One incremental fetch session with one broker (KIP-227), seen from the client: which partitions the broker has
-// on its list, and so which have to be named in the next request. Pure.
+// One incremental fetch session with one broker (KIP-227), seen from the client: which partitions
+// the broker has on its list, and so which have to be named in the next request. Pure.
 
 import type { RequestOf } from "@millrace/protocol";
 
@@ -53,8 +53,9 @@ export class FetchSession {
   }
 
   /**
-   * The answer is lost, or the broker forgot the session: begin with a full request. It names the old session, so that
-   * the broker ends that one (and its long poll, if one is left) and does not keep a slot for it.
+   * The answer is lost, or the broker forgot the session: begin with a full request. It names the
+   * old session, so that the broker ends that one (and its long poll, if one is left) and does not
+   * keep a slot for it.
    */
   reset(): void {
     this.#epoch = 0;

@@ -1,5 +1,5 @@
-// Keeps the buffer full while records are wanted: says which partitions are to be fetched, and when to look again. The
-// requests are each leader's.
+// Keeps the buffer full while records are wanted: says which partitions are to be fetched, and when
+// to look again. The requests are each leader's.
 
 import type { Backoff } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
@@ -65,7 +65,9 @@ export class Fetcher {
     }
   }
 
-  /** Ends the long polls, so that a changed position or a resumed partition need not wait for them. */
+  /**
+   * Ends the long polls, so that a changed position or a resumed partition need not wait for them.
+   */
   interrupt(): void {
     for (const leader of this.#leaders.values()) {
       leader.interrupt();
@@ -129,7 +131,10 @@ export class Fetcher {
     }
   }
 
-  /** A node that leads nothing any more may lead again later. Its old trouble says nothing about that time. */
+  /**
+   * A node that leads nothing any more may lead again later. Its old trouble says nothing about
+   * that time.
+   */
   #forgetOthers(led: ReadonlyMap<number, unknown>): void {
     for (const [nodeId, leader] of this.#leaders) {
       if (!led.has(nodeId)) {
@@ -164,7 +169,8 @@ export class Fetcher {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
       this.wake();
     };
-    // This timer keeps the process alive: between two attempts there may be no open socket that does.
+    // This timer keeps the process alive: between two attempts there may be no open socket that
+    // does.
     const { clock } = this.#options.client.runtime;
     this.#timer = clock.setTimer(delayMs, onTime, { keepsAlive: true });
   }

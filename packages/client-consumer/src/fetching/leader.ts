@@ -1,4 +1,5 @@
-// The fetches to one leader: one request at a time, from what to ask for to the state of its partitions.
+// The fetches to one leader: one request at a time, from what to ask for to the state of its
+// partitions.
 
 import { AbortSource, type Backoff } from "@millrace/client-core";
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
@@ -12,11 +13,15 @@ import { type FetchPartition, FetchSession, type SessionRequest } from "./fetch-
 import type { PrefetchBuffer } from "./prefetch-buffer.js";
 
 /**
- * After an answer of this size the next request leaves before the loop hears of the records: it goes through them in one
- * go, CRCs included, and a request that is sent meanwhile waits for its end.
+ * After an answer of this size the next request leaves before the loop hears of the records: it
+ * goes through them in one go, CRCs included, and a request that is sent meanwhile waits for its
+ * end.
  */
 const LARGE_ANSWER_BYTES = 64 * 1024;
-/** While one partition's buffer is full, the others of its leader are asked this often, without a long poll. */
+/**
+ * While one partition's buffer is full, the others of its leader are asked this often, without a
+ * long poll.
+ */
 const CROWDED_POLL_MS = 25;
 
 /** The request was interrupted, or its session is gone: the leader is not in trouble. */
@@ -122,8 +127,8 @@ export class Leader {
   }
 
   /**
-   * While a partition's buffer is full, a long poll would keep it waiting after the buffer has been used up: there are
-   * short ones now and then.
+   * While a partition's buffer is full, a long poll would keep it waiting after the buffer has been
+   * used up: there are short ones now and then.
    */
   #mayPoll(isCrowded: boolean, nowMs: number): boolean {
     if (isCrowded && this.#crowdedUntilMs > nowMs) {
@@ -187,7 +192,8 @@ export class Leader {
         continue;
       }
       const error = applyFetched(asked.state, entry, bytes, this.#options.buffer);
-      // An answer that names another leader needs no rest and no question: that one is asked next (KIP-951).
+      // An answer that names another leader needs no rest and no question: that one is asked next
+      // (KIP-951).
       const isMoved = asked.state.follow(entry);
       if (error === undefined) {
         hasRecords ||= bytes.length > 0;

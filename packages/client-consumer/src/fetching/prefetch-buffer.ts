@@ -45,7 +45,10 @@ export class PrefetchBuffer {
     this.#turns.add(state);
   }
 
-  /** The partition whose turn it is, with its oldest chunk; undefined when there is nothing to hand out. */
+  /**
+   * The partition whose turn it is, with its oldest chunk; undefined when there is nothing to hand
+   * out.
+   */
   peek(): Turn | undefined {
     for (const state of this.#turns) {
       if (!state.isPaused && !state.isCrowded) {
@@ -60,8 +63,9 @@ export class PrefetchBuffer {
   }
 
   /**
-   * The chunk's next batch is being handed out: there is room for others, and the next turn is another partition's. The
-   * batch stays until the position has passed it, so that a loop may be left in its middle.
+   * The chunk's next batch is being handed out: there is room for others, and the next turn is
+   * another partition's. The batch stays until the position has passed it, so that a loop may be
+   * left in its middle.
    */
   open({ state, chunk }: Turn, { sizeBytes, lastOffset }: BatchHeader): void {
     this.#release(state, chunk, chunk.at + sizeBytes);

@@ -99,8 +99,10 @@ export class Committer {
   }
 
   /**
-   * One attempt, after those before it, with what `commits` says then. Resolves when all of it is stored.
-   * @throws MillraceError what a request throws; the first partition's error when one was refused. The others are stored.
+   * One attempt, after those before it, with what `commits` says then. Resolves when all of it is
+   * stored.
+   * @throws MillraceError what a request throws; the first partition's error when one was refused.
+   *   The others are stored.
    */
   commit(commits: () => readonly Commit[]): Promise<void> {
     const turn = this.#last.then(() => this.#send(commits()));

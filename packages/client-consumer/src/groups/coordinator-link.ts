@@ -1,4 +1,5 @@
-// The way to the node that coordinates a group. It is looked up when it is needed, and again when it may have moved.
+// The way to the node that coordinates a group. It is looked up when it is needed, and again when
+// it may have moved.
 
 import { errorFromItem, type RequestOptions } from "@millrace/client-core";
 import {
@@ -10,7 +11,10 @@ import {
 } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 
-/** Heartbeats and commits of all groups of a client share one connection to each node, apart from records. */
+/**
+ * Heartbeats and commits of all groups of a client share one connection to each node, apart from
+ * records.
+ */
 const CHANNEL = "heartbeat";
 
 export class CoordinatorLink {
@@ -25,7 +29,8 @@ export class CoordinatorLink {
   }
 
   /**
-   * One attempt. After a failure that another node might not have, the next request looks for the coordinator again.
+   * One attempt. After a failure that another node might not have, the next request looks for the
+   * coordinator again.
    * @throws MillraceError what `ClusterClient.request` throws, and `findCoordinator` answers
    */
   async request<Name extends ApiName>(

@@ -21,7 +21,8 @@ export class GroupTopics {
 
   /**
    * Returns the current topics that the member names or its pattern matches.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` for a name that does not exist, and what a request throws
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` for a name that does not exist, and what a
+   *   request throws
    */
   async look(names: readonly string[], group: GroupConfig): Promise<readonly GroupTopic[]> {
     const { metadata } = this.#client;
@@ -39,7 +40,10 @@ export class GroupTopics {
     return [...topics, ...matching];
   }
 
-  /** Finds out what these are called. Those that are gone stay unknown. @throws MillraceError what a request throws */
+  /**
+   * Finds out what these are called. Those that are gone stay unknown.
+   * @throws MillraceError what a request throws
+   */
   async learn(topicIds: Iterable<TopicId>): Promise<void> {
     const unknown = [...new Set(topicIds)].filter((topicId) => !this.#names.has(topicId));
     if (unknown.length > 0) {

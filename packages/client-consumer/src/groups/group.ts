@@ -188,12 +188,18 @@ export class Group implements PartitionSource {
     return names.map((topic) => ({ topic, partition: null, ...activity }));
   }
 
-  /** Call it before a record is begun: partitions may be another member's by now, and are paused then. */
+  /**
+   * Call it before a record is begun: partitions may be another member's by now, and are paused
+   * then.
+   */
   checkSession(): void {
     this.membership.checkSession();
   }
 
-  /** Others may have each partition as soon as no record of it is being worked on. Call it before `close`. */
+  /**
+   * Others may have each partition as soon as no record of it is being worked on. Call it before
+   * `close`.
+   */
   retire(): void {
     this.membership.retire();
     // A member with a name of its own comes back, and its partitions wait for it.

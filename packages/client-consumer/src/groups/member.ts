@@ -1,5 +1,5 @@
-// One consumer's part in a group, as a state machine: what to tell the coordinator, and what its answers mean for the
-// partitions. Pure; the shell sends, waits and retries.
+// One consumer's part in a group, as a state machine: what to tell the coordinator, and what its
+// answers mean for the partitions. Pure; the shell sends, waits and retries.
 
 import type { RequestOf, ResponseOf, TopicId } from "@millrace/protocol";
 import { partitionKey } from "../partitions/partition-state.js";
@@ -12,7 +12,9 @@ export type MemberSettings = NonNullable<HeartbeatRequest["settings"]>;
 export interface OwnedPartition {
   readonly topicId: TopicId;
   readonly partition: number;
-  /** Since which the member has it. A commit repeats it, so that a former owner's commit is refused. */
+  /**
+   * Since which the member has it. A commit repeats it, so that a former owner's commit is refused.
+   */
   readonly epoch: number;
 }
 
@@ -59,7 +61,10 @@ export class Member {
     return this.#epoch;
   }
 
-  /** A heartbeat was answered that had waited for news: there is no partition for this member at the moment. */
+  /**
+   * A heartbeat was answered that had waited for news: there is no partition for this member at the
+   * moment.
+   */
   get hasWaited(): boolean {
     return this.#hasWaited;
   }
@@ -86,8 +91,8 @@ export class Member {
   }
 
   /**
-   * The next heartbeat. Send it as soon as the last one is answered, or there is something to tell. `isUrgent`: its answer
-   * shall not wait for news.
+   * The next heartbeat. Send it as soon as the last one is answered, or there is something to tell.
+   * `isUrgent`: its answer shall not wait for news.
    */
   heartbeat(isUrgent = false): HeartbeatRequest {
     const hasNews = this.#epoch === 0 || this.#areSettingsNews;
@@ -116,12 +121,18 @@ export class Member {
     return this.#adopt(answer);
   }
 
-  /** The member is done with a partition that was revoked: send a heartbeat at once, so that it can move on. */
+  /**
+   * The member is done with a partition that was revoked: send a heartbeat at once, so that it can
+   * move on.
+   */
   released({ topicId, partition }: Pick<OwnedPartition, "topicId" | "partition">): void {
     this.#releasing.delete(partitionKey(topicId, partition));
   }
 
-  /** A commit was refused because the partition has another owner. Returns whether the member still held it. */
+  /**
+   * A commit was refused because the partition has another owner. Returns whether the member still
+   * held it.
+   */
   fenced({ topicId, partition }: Pick<OwnedPartition, "topicId" | "partition">): boolean {
     const key = partitionKey(topicId, partition);
     const wasOwned = this.#owned.delete(key);

@@ -1,5 +1,5 @@
-// The shell of a group's member: one heartbeat is always under way, and its answers say what the consumer reads. Which
-// partitions are whose is decided in member.ts.
+// The shell of a group's member: one heartbeat is always under way, and its answers say what the
+// consumer reads. Which partitions are whose is decided in member.ts.
 
 import { AbortSource, Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -44,7 +44,10 @@ export interface MembershipOptions {
   onRevoked(partitions: readonly OwnedPartition[]): void;
   /** Others may have them already. */
   onLost(partitions: readonly OwnedPartition[]): void;
-  /** Others may have the partitions, because the coordinator or this process was silent: begin nothing new until `onTrusted`. */
+  /**
+   * Others may have the partitions, because the coordinator or this process was silent: begin
+   * nothing new until `onTrusted`.
+   */
   onDoubt(): void;
   onTrusted(): void;
   /** The group does not take this member. */
@@ -60,7 +63,9 @@ export class Membership {
   #isInDoubt = false;
   /** How long the coordinator waits for a member whose connection is lost. */
   #graceMs = 0;
-  /** Until then the partitions are this member's, if its connection stands. undefined: it has none. */
+  /**
+   * Until then the partitions are this member's, if its connection stands. undefined: it has none.
+   */
   #sessionEnd: Times | undefined;
   /** This process was awake shortly before. undefined: it does not matter yet. */
   #awakeUntil: Times | undefined;
@@ -107,7 +112,10 @@ export class Membership {
     }
   }
 
-  /** The consumer is closing: once the group does not know the member any more, it does not join again. */
+  /**
+   * The consumer is closing: once the group does not know the member any more, it does not join
+   * again.
+   */
   retire(): void {
     this.#isRetired = true;
     this.#restTimer?.cancel();
@@ -122,7 +130,9 @@ export class Membership {
     this.tell();
   }
 
-  /** A run has failed. The member gives up its partitions unless another run or loop begins soon. */
+  /**
+   * A run has failed. The member gives up its partitions unless another run or loop begins soon.
+   */
   readerFailed(): void {
     const { client, member } = this.#options;
     const { clock, logger } = client.runtime;
@@ -150,8 +160,8 @@ export class Membership {
   }
 
   /**
-   * Leaves the group, so that others take over at once. `isRestarting`: a member with a name of its own comes back, and
-   * its partitions wait for it. Never rejects.
+   * Leaves the group, so that others take over at once. `isRestarting`: a member with a name of its
+   * own comes back, and its partitions wait for it. Never rejects.
    */
   async close(isRestarting: boolean): Promise<void> {
     this.#isClosed = true;
@@ -178,7 +188,8 @@ export class Membership {
     for (let failureCount = 0; !this.#isClosed; ) {
       this.#beat = new AbortSource();
       try {
-        // The answer must not wait for news when it shall say that the partitions are still the member's.
+        // The answer must not wait for news when it shall say that the partitions are still the
+        // member's.
         await this.#once(failureCount > 0 || this.#isInDoubt);
         failureCount = 0;
       } catch (error) {
@@ -298,7 +309,8 @@ export class Membership {
     if (isSessionOver && hasSlept) {
       client.runtime.logger.warn({ group: member.groupId }, STOOD_STILL);
     }
-    // Elsewhere only an answer that counts moves it on. Before the first one, the member would seem to have slept again and again.
+    // Elsewhere only an answer that counts moves it on. Before the first one, the member would seem
+    // to have slept again and again.
     this.#awakeUntil &&= later(now, this.#graceMs);
     this.#doubt();
     return true;

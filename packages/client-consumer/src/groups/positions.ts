@@ -1,4 +1,5 @@
-// How far a member has come, and what of it the group knows: commits in the background, on request, and at the end.
+// How far a member has come, and what of it the group knows: commits in the background, on request,
+// and at the end.
 
 import type { Backoff } from "@millrace/client-core";
 import { LASTING_MS } from "@millrace/client-core/internal";
@@ -32,7 +33,10 @@ const RESULTS_MS = 10;
 const RESULTS_AGAIN_MS = 100;
 /** The time limit for retrying a commit that a caller awaits. */
 const COMMIT_MS = 10_000;
-/** The last ones of a consumer that closes. Containers are killed 10 seconds after they were told to stop. */
+/**
+ * The last ones of a consumer that closes. Containers are killed 10 seconds after they were told to
+ * stop.
+ */
 const LAST_COMMIT_MS = 5_000;
 
 export interface PositionsOptions {
@@ -308,7 +312,8 @@ export class Positions implements GroupJournal {
 
   #warn(error: unknown, message: string): void {
     const { code } = error as Partial<MillraceError>;
-    // The partition is another member's: `onLost` tells the user. Or its topic is gone or forbidden: the subscription does.
+    // The partition is another member's: `onLost` tells the user. Or its topic is gone or
+    // forbidden: the subscription does.
     if (code === undefined || !toldElsewhere.has(code)) {
       this.#options.runtime.logger.warn({ group: this.groupId, error: String(error) }, message);
     }

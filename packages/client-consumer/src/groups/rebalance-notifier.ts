@@ -1,4 +1,5 @@
-// Tells the user which partitions come and go: one listener after the other, so that no partition is told to go before it was told to come.
+// Tells the user which partitions come and go: one listener after the other, so that no partition
+// is told to go before it was told to come.
 
 import { describeError } from "@millrace/client-core/internal";
 import type { Logger } from "@millrace/runtime";

@@ -6,9 +6,15 @@ import type { Trouble } from "./contact.js";
 
 /** Whether a consumer gets what it is to read. */
 export interface ConsumerHealth {
-  /** For how many milliseconds the partition that has been stalled longest could not be read; 0: none is stalled. */
+  /**
+   * For how many milliseconds the partition that has been stalled longest could not be read; 0:
+   * none is stalled.
+   */
   readonly stalledMs: number;
-  /** For how many milliseconds a handler of `run` has been at work on its record, the longest of all; 0: none is. */
+  /**
+   * For how many milliseconds a handler of `run` has been at work on its record, the longest of
+   * all; 0: none is.
+   */
   readonly busyMs: number;
   readonly partitions: readonly PartitionHealth[];
 }
@@ -54,7 +60,10 @@ export interface PausedPartition {
     | "revoked";
 }
 
-/** It cannot be read at the moment. The consumer goes on trying, unless the loop has ended with this error. */
+/**
+ * It cannot be read at the moment. The consumer goes on trying, unless the loop has ended with this
+ * error.
+ */
 export interface StalledPartition {
   readonly state: "stalled";
   readonly code: ErrorName;

@@ -1,5 +1,5 @@
-// Whether what was asked for comes: since when it does not, and why. For a broker that refuses or breaks off, and for
-// one that keeps silent. `health()` and the log both draw on it.
+// Whether what was asked for comes: since when it does not, and why. For a broker that refuses or
+// breaks off, and for one that keeps silent. `health()` and the log both draw on it.
 
 import { Backoff } from "@millrace/client-core";
 import { logRetry, type RetriedWork } from "@millrace/client-core/internal";
@@ -13,7 +13,10 @@ interface RetryOptions {
   readonly retryBackoffMaxMs: number;
 }
 
-/** An answer may be this late before its lateness counts: busy machines and slow lines are no trouble. */
+/**
+ * An answer may be this late before its lateness counts: busy machines and slow lines are no
+ * trouble.
+ */
 const GRACE_MS = 1_000;
 
 export interface Trouble {

@@ -1,4 +1,5 @@
-// `listOffsets` for many partitions: one request to each leader, several when they are more than one may ask for.
+// `listOffsets` for many partitions: one request to each leader, several when they are more than
+// one may ask for.
 
 import { errorFromItem } from "@millrace/client-core";
 import {
@@ -66,7 +67,8 @@ export function byLeader<Item>(
 
 /**
  * Asks the leaders of the queries' partitions and hands each answer to `onAnswer`.
- * @throws MillraceError what a request throws, or `onAnswer`; answers of other leaders count nevertheless.
+ * @throws MillraceError what a request throws, or `onAnswer`; answers of other leaders count
+ *   nevertheless.
  */
 export async function queryOffsets<Query extends OffsetQuery>(
   client: ClusterPort,

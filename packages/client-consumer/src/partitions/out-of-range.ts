@@ -1,6 +1,6 @@
-// The rule for a position that the log does not have, wherever it comes from: a user's option, a seek, a committed offset,
-// or a consumer that was too slow for the topic's retention. Nothing that is still there is skipped, unless the user
-// wants that. Pure.
+// The rule for a position that the log does not have, wherever it comes from: a user's option, a
+// seek, a committed offset, or a consumer that was too slow for the topic's retention. Nothing that
+// is still there is skipped, unless the user wants that. Pure.
 
 import { MillraceError, type Offset, type TopicPartition } from "@millrace/protocol";
 import type { Gap } from "../consumer-events.js";
@@ -9,7 +9,10 @@ import type { LogRange } from "./start-lookup.js";
 /** As `ConsumerOptions.onOutOfRange`; undefined is its default. */
 export type OutOfRangePolicy = "earliest" | "latest" | "fail" | undefined;
 
-/** A position that the partition's leader refused, or that was kept for an earlier topic of the same name. */
+/**
+ * A position that the partition's leader refused, or that was kept for an earlier topic of the same
+ * name.
+ */
 export interface LostPosition extends TopicPartition {
   readonly offset: Offset;
   readonly isOfEarlierTopic: boolean;

@@ -3,8 +3,8 @@
 //   processedPosition <= position <= fetchOffset
 //   done with            next to hand out  next to ask for
 //
-// `generation` changes whenever the consumer is sent elsewhere: what was fetched or handed out for an earlier
-// one counts no more.
+// `generation` changes whenever the consumer is sent elsewhere: what was fetched or handed out for
+// an earlier one counts no more.
 
 import { AbortSource, type CurrentLeader } from "@millrace/client-core";
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
@@ -26,8 +26,9 @@ export interface FetchedChunk {
 }
 
 /**
- * Why a group hands out nothing of a partition. `"starting"`: where to begin is being looked up and committed.
- * `"revoked"`: it goes to another member. `"lost"`: another member has it. `"disconnected"`: another member may have it.
+ * Why a group hands out nothing of a partition. `"starting"`: where to begin is being looked up and
+ * committed. `"revoked"`: it goes to another member. `"lost"`: another member has it.
+ * `"disconnected"`: another member may have it.
  */
 export type HoldReason = "starting" | "revoked" | "lost" | "disconnected";
 
@@ -57,7 +58,10 @@ export class PartitionState {
   fetchOffset: Offset = -1;
   /** The leader epochs fetched since the last seek. */
   readonly epochs = new ReadEpochs();
-  /** The leader's log is another one from here on: it lost records that were fetched. undefined: it did not. */
+  /**
+   * The leader's log is another one from here on: it lost records that were fetched. undefined: it
+   * did not.
+   */
   truncatedTo: Offset | undefined;
   readonly chunks: FetchedChunk[] = [];
   bufferedBytes = 0;

@@ -1,5 +1,6 @@
-// Under which leader epochs the records of one partition were written, as far as this consumer has fetched them. A log that
-// lost some of them goes on under a later epoch, and that is how the consumer notices (KIP-320). Pure.
+// Under which leader epochs the records of one partition were written, as far as this consumer has
+// fetched them. A log that lost some of them goes on under a later epoch, and that is how the
+// consumer notices (KIP-320). Pure.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 
@@ -28,7 +29,10 @@ export class ReadEpochs {
     }
   }
 
-  /** Up to where both logs are one, if the leader's has `epoch` up to `endOffset` and nothing more of what was fetched. */
+  /**
+   * Up to where both logs are one, if the leader's has `epoch` up to `endOffset` and nothing more
+   * of what was fetched.
+   */
   commonEnd(epoch: LeaderEpoch, endOffset: Offset): Offset {
     const next = this.#starts.find((start) => start.epoch > epoch);
     return Math.min(endOffset, next?.startOffset ?? endOffset);

@@ -1,4 +1,5 @@
-// Where reading begins in a partition: what to ask its leader, and what follows from the answers. Pure.
+// Where reading begins in a partition: what to ask its leader, and what follows from the answers.
+// Pure.
 
 import {
   EARLIEST_TIMESTAMP,
@@ -20,8 +21,8 @@ export type StartPosition =
   | "earliest"
   | "latest"
   /**
-   * `topicId`: of the topic the offset was kept for, as `positions()` says. It tells a topic that was created again.
-   * `leaderEpoch`: of the record before. It tells a log that lost that record.
+   * `topicId`: of the topic the offset was kept for, as `positions()` says. It tells a topic that
+   * was created again. `leaderEpoch`: of the record before. It tells a log that lost that record.
    */
   | {
       readonly offset: Offset;
@@ -46,8 +47,8 @@ export function isLost(start: LookupStart): start is LostStart {
 }
 
 /**
- * One or two questions for `listOffsets`, one after the other. The end comes first, so that what arrives between them is
- * read.
+ * One or two questions for `listOffsets`, one after the other. The end comes first, so that what
+ * arrives between them is read.
  */
 export class StartLookup {
   readonly start: LookupStart;

@@ -1,6 +1,7 @@
-// Which partitions the consumer reads, who leads them, and where they begin. Follows the topics' metadata: new
-// partitions are taken in, new leaders noted, a topic that is gone ends the consumer. `assign` says which partitions these
-// are, and where each begins: the user's options for now, a group later.
+// Which partitions the consumer reads, who leads them, and where they begin. Follows the topics'
+// metadata: new partitions are taken in, new leaders noted, a topic that is gone ends the consumer.
+// `assign` says which partitions these are, and where each begins: the user's options for now, a
+// group later.
 
 import type { Backoff, TopicMetadata } from "@millrace/client-core";
 import {
@@ -78,7 +79,9 @@ export class Subscription {
     return this.#states.get(stateName(topic, partition));
   }
 
-  /** @throws MillraceError `INVALID_ARGUMENT` when the partition is not (yet) read by this consumer. */
+  /**
+   * @throws MillraceError `INVALID_ARGUMENT` when the partition is not (yet) read by this consumer.
+   */
   state(topic: string, partition: number): PartitionState {
     const state = this.find(topic, partition);
     if (state === undefined) {
@@ -274,7 +277,10 @@ export class Subscription {
 
 const isGone = ({ code }: MillraceError): boolean => code === "UNKNOWN_TOPIC_OR_PARTITION";
 
-/** A topic that only a pattern matches keeps no other from the consumer, though its user may not know of it any more. */
+/**
+ * A topic that only a pattern matches keeps no other from the consumer, though its user may not
+ * know of it any more.
+ */
 const isLeftOut = (error: MillraceError, isNamed: boolean): boolean =>
   isGone(error) || (!isNamed && error.code === "TOPIC_AUTHORIZATION_FAILED");
 

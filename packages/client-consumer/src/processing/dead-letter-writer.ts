@@ -65,8 +65,8 @@ export class DeadLetterWriter {
   }
 
   /**
-   * Sends the record to its dead-letter topic, however long that takes, and resolves with what `send` did. Undefined: the run or the
-   * partition went first.
+   * Sends the record to its dead-letter topic, however long that takes, and resolves with what
+   * `send` did. Undefined: the run or the partition went first.
    */
   async bury(
     topic: string,

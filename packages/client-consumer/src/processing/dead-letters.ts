@@ -1,5 +1,5 @@
-// Records that could not be processed go to a topic of their own, whole, with their story in headers. The names follow Kafka's
-// for share groups (KIP-1191).
+// Records that could not be processed go to a topic of their own, whole, with their story in
+// headers. The names follow Kafka's for share groups (KIP-1191).
 
 import { describeCauses, describeError } from "@millrace/client-core/internal";
 import { MillraceError, type RecordHeader } from "@millrace/protocol";
@@ -51,7 +51,10 @@ export const deadLetterHeaders = {
   message: "__dlq.errors.message",
   /** Milliseconds since 1970. */
   failedAt: "__dlq.errors.timestamp",
-  /** That of the record. A dead letter has a new one: its topic's retention begins when it is written. */
+  /**
+   * That of the record. A dead letter has a new one: its topic's retention begins when it is
+   * written.
+   */
   recordTimestamp: "__dlq.record.timestamp",
 } as const;
 
@@ -106,7 +109,10 @@ const callerFrame =
 /** Frames of Node's and Deno's own code. */
 const platformFrame = /\((node:internal|ext:\w+)\//;
 
-/** With the stack, where there is one, from the error to the handler: what called the handler helps no reader. */
+/**
+ * With the stack, where there is one, from the error to the handler: what called the handler helps
+ * no reader.
+ */
 export function stackOf(error: unknown): string {
   try {
     const lines = (error as Partial<Error> | undefined)?.stack?.split("\n");

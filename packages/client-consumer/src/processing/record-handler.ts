@@ -14,8 +14,9 @@ import type { RunTask } from "./run-task.js";
 /** The second argument of a handler. */
 export interface RecordContext {
   /**
-   * Aborts when the record's partition is taken away, because it goes to another member of the group: finish soon, or stop.
-   * If the handler then throws, the other member gets the record. Aborts, too, when `timeoutMs` of `run` or of `close()` is over.
+   * Aborts when the record's partition is taken away, because it goes to another member of the
+   * group: finish soon, or stop. If the handler then throws, the other member gets the record.
+   * Aborts, too, when `timeoutMs` of `run` or of `close()` is over.
    */
   readonly signal: PlatformAbortSignal;
   /** 1 when the record is tried for the first time. */
@@ -32,8 +33,10 @@ export type PlatformAbortSignal = typeof globalThis extends {
 /** The second argument of a handler in a transactional run. */
 export interface RecordTransaction extends RecordContext {
   /**
-   * Adds a record, which is committed together with the position of the handler's own. A handler that throws has sent nothing.
-   * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or the handler has returned; `BUFFER_FULL` beyond 16 MiB
+   * Adds a record, which is committed together with the position of the handler's own. A handler
+   * that throws has sent nothing.
+   * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or the handler has
+   *   returned; `BUFFER_FULL` beyond 16 MiB
    */
   readonly send: Send;
 }
@@ -45,7 +48,10 @@ export type TransactionHandler = (record: ConsumerRecord, tx: RecordTransaction)
 /** Called for each record; what it returns is awaited. */
 export type RecordHandler = (record: ConsumerRecord, context: RecordContext) => unknown;
 
-/** Called for each attempt to process a record. It does `work`, and returns or throws what that does: the place for tracing. */
+/**
+ * Called for each attempt to process a record. It does `work`, and returns or throws what that
+ * does: the place for tracing.
+ */
 export type AroundAttempt = (
   attempt: {
     readonly record: ConsumerRecord;
@@ -97,7 +103,10 @@ export class Attempt implements RecordTransaction {
     attempt.#own.abort(error);
   }
 
-  /** The handler has returned: what happens to the partition is no news for what listens to this record. */
+  /**
+   * The handler has returned: what happens to the partition is no news for what listens to this
+   * record.
+   */
   static end(attempt: Attempt): void {
     attempt.#unlink?.();
     attempt.#unlink = undefined;
@@ -123,7 +132,11 @@ export function callHandler(task: RunTask, attempt: Attempt, options: AttemptOpt
   return around === undefined ? work() : around({ record, attempt: attempt.attempt, group }, work);
 }
 
-/** `stackOf` knows the name. @throws MillraceError `REQUEST_TIMED_OUT` after `timeoutMs`, whether the handler heeds its signal or not */
+/**
+ * `stackOf` knows the name.
+ * @throws MillraceError `REQUEST_TIMED_OUT` after `timeoutMs`, whether the handler heeds its signal
+ *   or not
+ */
 async function callHandlerInTime(
   task: RunTask,
   attempt: Attempt,

@@ -1,5 +1,6 @@
-// How many records a run takes in before others are done. Records of slow lanes, one of which had to be tried again, have room of
-// their own, so that they keep no others out. A partition that fills its room waits. Pure.
+// How many records a run takes in before others are done. Records of slow lanes, one of which had
+// to be tried again, have room of their own, so that they keep no others out. A partition that
+// fills its room waits. Pure.
 
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { PartitionProgress, RunTask } from "./run-task.js";

@@ -20,9 +20,15 @@ import { signalOption } from "../reading/delivery.js";
 export interface RetryOptions {
   /** Total attempts for a record, across processes. At least 1. */
   readonly attempts: number;
-  /** Time before the second attempt, in milliseconds; it doubles with each further one. Default 1,000. */
+  /**
+   * Time before the second attempt, in milliseconds; it doubles with each further one. Default
+   * 1,000.
+   */
   readonly backoffMs?: number | undefined;
-  /** The longest time between two attempts, in milliseconds. Stay far below the topic's retention. Default 60,000. */
+  /**
+   * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
+   * Default 60,000.
+   */
   readonly backoffMaxMs?: number | undefined;
   /**
    * Decides whether an error is worth another attempt. Default: all errors, except for a record
@@ -36,8 +42,8 @@ export interface RunOptions {
   /** Handlers running at a time; 1 to 1,000. Default 1. */
   readonly concurrency?: number | undefined;
   /**
-   * `"partition"`: one handler at a time for each partition. `"key"`: one at a time for each key of a partition;
-   * records without a key run side by side. Default `"partition"`.
+   * `"partition"`: one handler at a time for each partition. `"key"`: one at a time for each key of
+   * a partition; records without a key run side by side. Default `"partition"`.
    */
   readonly orderBy?: "key" | "partition" | undefined;
   /**
@@ -47,8 +53,9 @@ export interface RunOptions {
    */
   readonly retry?: RetryOptions | undefined;
   /**
-   * The topic for records that failed for the last time. It is created if it does not exist. Default: none, and such a
-   * record ends the run. A pattern in `topics` does not hand the records of this topic to the run.
+   * The topic for records that failed for the last time. It is created if it does not exist.
+   * Default: none, and such a record ends the run. A pattern in `topics` does not hand the records
+   * of this topic to the run.
    */
   readonly deadLetter?: string | undefined;
   /**
@@ -61,7 +68,9 @@ export interface RunOptions {
    * record has its output exactly once. It needs a group. Default false.
    */
   readonly transactional?: boolean | undefined;
-  /** Ends the run: no handler starts any more, and `run` resolves when the running ones are done. */
+  /**
+   * Ends the run: no handler starts any more, and `run` resolves when the running ones are done.
+   */
   readonly signal?: AbortSignalLike | undefined;
 }
 

@@ -37,8 +37,8 @@ export class FoundProgress {
   /** The member before vanished while it was at work. */
   readonly wasRunning: boolean;
   /**
-   * The member before knew that its own predecessor had vanished, and had begun no record from this offset on. So one of the
-   * records below ends its process, it seems. 0: none is under suspicion.
+   * The member before knew that its own predecessor had vanished, and had begun no record from this
+   * offset on. So one of the records below ends its process, it seems. 0: none is under suspicion.
    */
   readonly suspectsTo: Offset;
 

@@ -39,7 +39,10 @@ export class RunResults {
     return (this.#journal?.heldBytes ?? 0) >= HELD_BYTES_MAX;
   }
 
-  /** Call it before the first record. @throws MillraceError `INVALID_CONFIG_VALUE` for a consumer whose runs cannot be transactional */
+  /**
+   * Call it before the first record.
+   * @throws MillraceError `INVALID_CONFIG_VALUE` for a consumer whose runs cannot be transactional
+   */
   async begin(): Promise<void> {
     const { group, isolation, outlet = noOutlet } = this.#config;
     const reader = { groupId: group?.id, autoCommit: group?.autoCommit, isolation };

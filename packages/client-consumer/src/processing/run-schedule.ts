@@ -29,7 +29,10 @@ export class RunSchedule {
   readonly #options: RunScheduleOptions;
   readonly #room: RunCapacity;
   readonly #progress = new Map<PartitionState, PartitionProgress>();
-  /** Those that are not empty; the first record of a lane that is neither ready nor resting is running. */
+  /**
+   * Those that are not empty; the first record of a lane that is neither ready nor resting is
+   * running.
+   */
   readonly #lanes = new Map<unknown, Lane>();
   readonly #readyLanes = new Set<Lane>();
   readonly #restingLanes = new Set<Lane>();
@@ -76,8 +79,8 @@ export class RunSchedule {
   }
 
   /**
-   * One of the partition's records below `offset` ends its process, it seems. While one of them runs, no other record of any
-   * partition does: so it is clear which one it is.
+   * One of the partition's records below `offset` ends its process, it seems. While one of them
+   * runs, no other record of any partition does: so it is clear which one it is.
    */
   beCareful(state: PartitionState, offset: Offset): void {
     this.#progressOf(state).carefulTo = offset;
@@ -197,7 +200,10 @@ export class RunSchedule {
     this.#slowDown(task.lane);
   }
 
-  /** Ends the rest of lanes whose time has come. Returns when the next one is due; undefined: none rests. */
+  /**
+   * Ends the rest of lanes whose time has come. Returns when the next one is due; undefined: none
+   * rests.
+   */
   wake(nowMs: number): number | undefined {
     let nextMs: number | undefined;
     for (const lane of this.#restingLanes) {
@@ -311,7 +317,9 @@ export class RunSchedule {
     }
   }
 
-  /** The lane's first task that still counts; those for a place the consumer has left are dropped. */
+  /**
+   * The lane's first task that still counts; those for a place the consumer has left are dropped.
+   */
   #head(lane: Lane): RunTask | undefined {
     for (;;) {
       const task = lane.tasks[0];
@@ -340,7 +348,9 @@ export class RunSchedule {
     }
   }
 
-  /** Nothing is done about it any more. Undefined when the consumer was sent elsewhere meanwhile. */
+  /**
+   * Nothing is done about it any more. Undefined when the consumer was sent elsewhere meanwhile.
+   */
   #stop(task: RunTask): PartitionProgress | undefined {
     if (task.state === "setAside") {
       this.#setAside--;

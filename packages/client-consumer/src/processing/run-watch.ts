@@ -1,5 +1,5 @@
-// How a run finds out which record ends its process: the group is told that a member is at work on a partition, and after a
-// member has vanished, how far its successor has begun.
+// How a run finds out which record ends its process: the group is told that a member is at work on
+// a partition, and after a member has vanished, how far its successor has begun.
 
 import type { Offset } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
@@ -8,11 +8,14 @@ import type { GroupJournal } from "./group-journal.js";
 import type { RunSchedule } from "./run-schedule.js";
 
 /**
- * After a member has vanished, this many records are begun between two commits that say how far it went. If it vanishes, too, these
- * and what was running are suspects, and run one at a time.
+ * After a member has vanished, this many records are begun between two commits that say how far it
+ * went. If it vanishes, too, these and what was running are suspects, and run one at a time.
  */
 const WATCHED_RECORDS = 10;
-/** And for this long. A record that ends its process later is near the committed offset the next time. */
+/**
+ * And for this long. A record that ends its process later is near the committed offset the next
+ * time.
+ */
 const WATCHED_MS = 10_000;
 
 /** A partition whose records were taken in. */
@@ -63,7 +66,10 @@ export class RunWatch {
     }
   }
 
-  /** Call it before a handler begins a record, which waits for the promise. Commits from time to time how far a watched partition is begun. */
+  /**
+   * Call it before a handler begins a record, which waits for the promise. Commits from time to
+   * time how far a watched partition is begun.
+   */
   next(state: PartitionState, offset: Offset): Promise<void> | undefined {
     const begun = this.#begun.get(state);
     if (begun === undefined || offset < begun.begunTo) {

@@ -1,5 +1,6 @@
-// The shell of `consumer.run`: reads records ahead for the schedule, starts handlers, tries again what failed, and ends when
-// told to, or with the first error that is final, but never before the last handler has returned.
+// The shell of `consumer.run`: reads records ahead for the schedule, starts handlers, tries again
+// what failed, and ends when told to, or with the first error that is final, but never before the
+// last handler has returned.
 
 import { AbortSource, Backoff, onAbort, refusal, rule } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
@@ -41,7 +42,9 @@ const handlerOption = rule<RecordHandler>(
   (value) => typeof value === "function",
 );
 
-/** Records taken in for each handler. With more than one, a slow key does not hold up the others. */
+/**
+ * Records taken in for each handler. With more than one, a slow key does not hold up the others.
+ */
 const READ_AHEAD_PER_HANDLER = 64;
 const PENDING_BYTES = 1024 * 1024;
 
@@ -146,7 +149,9 @@ export class Run implements LoopOwner {
     }
   }
 
-  /** Partitions were resumed, or the consumer was sent elsewhere: there may be something to start. */
+  /**
+   * Partitions were resumed, or the consumer was sent elsewhere: there may be something to start.
+   */
   wake(): void {
     this.#pump();
     this.#changed();
@@ -313,7 +318,10 @@ export class Run implements LoopOwner {
     }
   }
 
-  /** The record may have ended its process before. The attempt is committed first, so that this cannot go on for ever. */
+  /**
+   * The record may have ended its process before. The attempt is committed first, so that this
+   * cannot go on for ever.
+   */
   async #countBefore(task: RunTask): Promise<void> {
     if (task.attempts >= this.#config.retry.attempts) {
       throw new Error(`the process ended during each of ${task.attempts} attempts`);
@@ -331,7 +339,8 @@ export class Run implements LoopOwner {
       const { attempts, record } = task;
       const { offset, partition } = record;
       const failure = { topic: record.topic, partition, offset, attempts, isFinal };
-      // Retries are daily business: a warning for the first failure, and one when it was the last attempt.
+      // Retries are daily business: a warning for the first failure, and one when it was the last
+      // attempt.
       const level = attempts === 1 || isFinal ? "warn" : "debug";
       this.#context.runtime.logger[level]({ ...failure, error: stackOf(error) }, "a record failed");
       this.#context.onFailed({ ...failure, error });

@@ -1,5 +1,5 @@
-// From fetched bytes to the next batch worth handing out: checks the CRC, decompresses within bounds, leaves out
-// control batches and what lies below the position, and applies `onCorrupt`.
+// From fetched bytes to the next batch worth handing out: checks the CRC, decompresses within
+// bounds, leaves out control batches and what lies below the position, and applies `onCorrupt`.
 
 import {
   type BatchHeader,
@@ -30,7 +30,9 @@ export interface BatchReaderOptions {
   onGap(gap: Gap): void;
 }
 
-/** A batch that is being handed out. It comes again until the partition's position has passed it. */
+/**
+ * A batch that is being handed out. It comes again until the partition's position has passed it.
+ */
 export interface OpenBatch {
   readonly state: PartitionState;
   /**
@@ -50,8 +52,9 @@ export class BatchReader {
   }
 
   /**
-   * The batch at the position of the partition whose turn it is; undefined when nothing is buffered. A promise only for
-   * a compressed batch; it gives undefined when there is another one to look at.
+   * The batch at the position of the partition whose turn it is; undefined when nothing is
+   * buffered. A promise only for a compressed batch; it gives undefined when there is another one
+   * to look at.
    * @throws MillraceError `CORRUPT_RECORD`; the position stays, so that the next call fails again.
    */
   next(): OpenBatch | Promise<OpenBatch | undefined> | undefined {

@@ -1,6 +1,7 @@
-// Between the buffer and the loops: gives one loop at a time the next batch, waits when there is none, and ends the wait
-// when records come, the consumer closes, it fails, or the caller's signal aborts. A loop that never waits for anything
-// else gets a bounded number of bytes at a time, and timers and sockets have a turn in between.
+// Between the buffer and the loops: gives one loop at a time the next batch, waits when there is
+// none, and ends the wait when records come, the consumer closes, it fails, or the caller's signal
+// aborts. A loop that never waits for anything else gets a bounded number of bytes at a time, and
+// timers and sockets have a turn in between.
 
 import {
   abortSignal,
@@ -122,7 +123,10 @@ export class Delivery {
     return this.#owner?.holds(state) === true;
   }
 
-  /** Resolves when no record of these partitions is being worked on. They must be paused, so that none is begun. */
+  /**
+   * Resolves when no record of these partitions is being worked on. They must be paused, so that
+   * none is begun.
+   */
   whenLeft(states: readonly PartitionState[]): Promise<void> {
     return new Promise((resolve) => {
       const check = (): void => {
@@ -166,9 +170,11 @@ export class Delivery {
   }
 
   /**
-   * The next batch, as soon as there is one; undefined when there will be none: `signal` aborted, `owner` ended, or the
-   * consumer is closed. The same batch comes again until the partition's position has passed it.
-   * @throws MillraceError what ended the consumer, once nothing is left to hand out; `CORRUPT_RECORD`
+   * The next batch, as soon as there is one; undefined when there will be none: `signal` aborted,
+   * `owner` ended, or the consumer is closed. The same batch comes again until the partition's
+   * position has passed it.
+   * @throws MillraceError what ended the consumer, once nothing is left to hand out;
+   *   `CORRUPT_RECORD`
    */
   async next(
     owner: LoopOwner,

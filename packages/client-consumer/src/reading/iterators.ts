@@ -9,7 +9,9 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
 import type { Delivery, IterationOptions, LoopOwner } from "./delivery.js";
 
-/** Keeps calls of `next` that do not wait for each other in order, and the iteration's end final. */
+/**
+ * Keeps calls of `next` that do not wait for each other in order, and the iteration's end final.
+ */
 abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   readonly #delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
@@ -54,7 +56,9 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
 
   abstract holds(state: PartitionState): boolean;
   protected abstract open(batch: OpenBatch): void;
-  /** The value handed out last is processed: the next one is asked for, or the user has committed. */
+  /**
+   * The value handed out last is processed: the next one is asked for, or the user has committed.
+   */
   protected abstract processed(): void;
   /** The next value of the open batch; undefined when it is used up, or counts no more. */
   protected abstract take(): T | undefined;

@@ -1,4 +1,5 @@
-// A consumer of the scripted cluster in virtual time: what rests, polls or looks again does so at once for the test.
+// A consumer of the scripted cluster in virtual time: what rests, polls or looks again does so at
+// once for the test.
 
 import { type LogFields, type Logger, silentLogger } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";

@@ -1,5 +1,5 @@
-// Logging in with the token of an identity provider: SASL's OAUTHBEARER (RFC 7628). The token itself travels, so it is sent only where
-// others cannot read it.
+// Logging in with the token of an identity provider: SASL's OAUTHBEARER (RFC 7628). The token
+// itself travels, so it is sent only where others cannot read it.
 
 import { MillraceError } from "@millrace/protocol";
 import type { AuthenticationStep, UnknownPeer } from "../connection/connection-login.js";

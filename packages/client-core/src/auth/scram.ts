@@ -1,5 +1,6 @@
-// SCRAM-SHA-256 (RFC 5802, RFC 7677): how a client and a broker prove to each other that they know a password, or what was
-// made of it, without sending either. Here are the keys, the texts of the messages, and the client's side; the broker's is its own.
+// SCRAM-SHA-256 (RFC 5802, RFC 7677): how a client and a broker prove to each other that they know
+// a password, or what was made of it, without sending either. Here are the keys, the texts of the
+// messages, and the client's side; the broker's is its own.
 //
 //   client  -- n,,n=alice,r=NONCE ---------------------------->  broker
 //           <------------------ r=NONCE+ITS,s=SALT,i=ITERATIONS --
@@ -41,7 +42,8 @@ const decoder = createTextDecoder();
 export const textBytes = (text: string): Uint8Array => encoder.encode(text);
 
 /**
- * Why a password cannot be used; undefined when it can. Kafka's clients encode other characters in different ways.
+ * Why a password cannot be used; undefined when it can. Kafka's clients encode other characters in
+ * different ways.
  */
 export const passwordProblem = (password: string): string | undefined =>
   /^[\x20-\x7e]{1,1000}$/.test(password)
@@ -103,7 +105,8 @@ export class ScramLogin {
 
   /**
    * As `ConnectionSettings.authenticate`.
-   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, also when the other side does not know the password
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, also when the other side does not know the
+   *   password
    */
   async run(step: AuthenticationStep, { mechanisms }: UnknownPeer): Promise<undefined> {
     if (!mechanisms.includes(SCRAM_MECHANISM)) {

@@ -1,5 +1,6 @@
-// Logging in with a token: one that the cluster issued, or an identity provider's. All connections of a client share it, and ask for a new one together before it
-// ends, so that no connection is lost. To the broker a token of its own is a name and a password: the secret in it never travels.
+// Logging in with a token: one that the cluster issued, or an identity provider's. All connections
+// of a client share it, and ask for a new one together before it ends, so that no connection is
+// lost. To the broker a token of its own is a name and a password: the secret in it never travels.
 
 import { isMillraceError, MillraceError, parseToken } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
@@ -10,8 +11,8 @@ import { ScramLogin } from "./scram.js";
 
 export interface TokenAuth {
   /**
-   * The token, or a function that gets one, for example from your own server. It is called for the first login, and again
-   * when most of the token's time is over.
+   * The token, or a function that gets one, for example from your own server. It is called for the
+   * first login, and again when most of the token's time is over.
    */
   readonly token: string | (() => string | Promise<string>);
 }
@@ -47,7 +48,8 @@ export class TokenLogin {
 
   /**
    * As `ConnectionSettings.authenticate`.
-   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`; `CONNECTION_FAILED` when there is no new token now, or another may work
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`; `CONNECTION_FAILED` when there is no new
+   *   token now, or another may work
    */
   async run(step: AuthenticationStep, peer: UnknownPeer): Promise<number | undefined> {
     const { clock, random } = this.#runtime;

@@ -37,7 +37,10 @@ export interface ConnectionSettings extends LoginSettings {
   readonly connectionMaxIdleMs: number;
   /** All connections from their dial to their close. Closing the client waits for them. */
   readonly live: Set<BrokerConnection>;
-  /** This side is a node: `authenticate` finds out who answers, whatever certificate is shown, and large answers are taken. */
+  /**
+   * This side is a node: `authenticate` finds out who answers, whatever certificate is shown, and
+   * large answers are taken.
+   */
   readonly isNode?: boolean | undefined;
 }
 
@@ -106,7 +109,8 @@ export class BrokerConnection implements RequestHolder {
 
   /**
    * Dials, says hello, and resolves when requests may be sent.
-   * @throws MillraceError `CONNECTION_FAILED`, `SSL_AUTHENTICATION_FAILED`, or the error that `hello` was answered with.
+   * @throws MillraceError `CONNECTION_FAILED`, `SSL_AUTHENTICATION_FAILED`, or the error that
+   *   `hello` was answered with.
    */
   static async open(
     settings: ConnectionSettings,
@@ -184,7 +188,10 @@ export class BrokerConnection implements RequestHolder {
     return this.#versions.has(apis[request.api].key);
   }
 
-  /** Writes the request, in the highest version that both sides know. Only while `isOpen`, and what it `supports`. */
+  /**
+   * Writes the request, in the highest version that both sides know. Only while `isOpen`, and what
+   * it `supports`.
+   */
   send(request: PendingRequest): void {
     if (!this.#inFlight.add(request.correlationId, request)) {
       this.#violation(`no answer to request ${request.correlationId} in 2^31 others`);
@@ -199,7 +206,10 @@ export class BrokerConnection implements RequestHolder {
     this.#watchSilence();
   }
 
-  /** Rejects what is in flight with `error` and closes politely; cuts the connection if that takes long. */
+  /**
+   * Rejects what is in flight with `error` and closes politely; cuts the connection if that takes
+   * long.
+   */
   close(error: MillraceError, code = CLOSE_NORMAL): void {
     if (this.#isClosed || this.#closeError !== undefined) {
       return;
@@ -221,8 +231,8 @@ export class BrokerConnection implements RequestHolder {
   }
 
   /**
-   * The caller gave up a request that was written. Its answer may still come, so it stays in the table. But a
-   * peer that said nothing at all since it was asked is taken for dead.
+   * The caller gave up a request that was written. Its answer may still come, so it stays in the
+   * table. But a peer that said nothing at all since it was asked is taken for dead.
    */
   givenUp(request: PendingRequest, cause: "timeout" | "abort"): void {
     if (cause === "timeout" && this.#lastMessageAtMs <= request.sentAtMs) {
@@ -401,7 +411,10 @@ export class BrokerConnection implements RequestHolder {
     });
   }
 
-  /** Closes the connection before the broker would: a request must not cross with the broker's close. */
+  /**
+   * Closes the connection before the broker would: a request must not cross with the broker's
+   * close.
+   */
   #watchIdleness(brokerIdleTimeoutMs: number): void {
     const { connectionMaxIdleMs, runtime } = this.#settings;
     const brokerMs = brokerIdleTimeoutMs === 0 ? Number.POSITIVE_INFINITY : brokerIdleTimeoutMs;

@@ -1,5 +1,5 @@
-// Remembers which cluster a client talks to. The first node that answers decides; a node of another cluster
-// is refused from then on, because offsets and topic ids of one mean nothing in another.
+// Remembers which cluster a client talks to. The first node that answers decides; a node of another
+// cluster is refused from then on, because offsets and topic ids of one mean nothing in another.
 
 import { MillraceError } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";

@@ -1,5 +1,5 @@
-// Turns what went wrong below (a failed dial, a close frame, an error answer) into the error a caller sees.
-// Text from the peer is made printable on the way.
+// Turns what went wrong below (a failed dial, a close frame, an error answer) into the error a
+// caller sees. Text from the peer is made printable on the way.
 
 import {
   type CborItem,

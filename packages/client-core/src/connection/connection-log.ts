@@ -1,5 +1,6 @@
-// Log lines about connections, few enough to read: a broker that is down for an hour makes one line every ten
-// seconds, not one per attempt and client, and each says how many it stands for. Those who read of trouble also read of its end.
+// Log lines about connections, few enough to read: a broker that is down for an hour makes one line
+// every ten seconds, not one per attempt and client, and each says how many it stands for. Those
+// who read of trouble also read of its end.
 
 import type { MillraceError } from "@millrace/protocol";
 import type { Clock, LogFields, Logger } from "@millrace/runtime";
@@ -16,7 +17,10 @@ export class RateLimit {
     this.#intervalMs = intervalMs;
   }
 
-  /** How many were held back since the last that went through; `undefined` when this one is held back too. */
+  /**
+   * How many were held back since the last that went through; `undefined` when this one is held
+   * back too.
+   */
   pass(nowMs: number): number | undefined {
     if (nowMs < this.#nextAtMs) {
       this.#suppressedCount++;
@@ -41,7 +45,10 @@ class Told {
 const CLUSTERS_MAX = 100;
 const toldBy = new WeakMap<Logger, Map<string, Told>>();
 
-/** The same for all clients of a cluster that write to the same log: each thing is told once, however many clients there are. */
+/**
+ * The same for all clients of a cluster that write to the same log: each thing is told once,
+ * however many clients there are.
+ */
 function toldAbout(cluster: string, logger: Logger): Told {
   const clusters = toldBy.get(logger) ?? new Map<string, Told>();
   toldBy.set(logger, clusters);

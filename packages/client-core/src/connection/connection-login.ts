@@ -13,8 +13,8 @@ export interface LoginSettings {
   readonly runtime: ClientRuntime;
   readonly connectTimeoutMs: number;
   /**
-   * Runs after `hello`, before the first request; what it throws ends the connection. Resolves with the time in ms after
-   * which it is to run again on the same connection; undefined: never.
+   * Runs after `hello`, before the first request; what it throws ends the connection. Resolves with
+   * the time in ms after which it is to run again on the same connection; undefined: never.
    */
   readonly authenticate?:
     | ((step: AuthenticationStep, peer: UnknownPeer) => Promise<number | undefined>)
@@ -82,7 +82,10 @@ export class ConnectionLogin {
     }
   }
 
-  /** The broker ends the connection when a login ends. Until then there may be no new token for a while. */
+  /**
+   * The broker ends the connection when a login ends. Until then there may be no new token for a
+   * while.
+   */
   async #renew(): Promise<void> {
     const { connectTimeoutMs, runtime } = this.#settings;
     try {

@@ -1,5 +1,5 @@
-// Every connection of a client: one channel per node and channel name, made when first used. A request for
-// any node goes to one that is connected, else a search finds the first.
+// Every connection of a client: one channel per node and channel name, made when first used. A
+// request for any node goes to one that is connected, else a search finds the first.
 
 import type { MillraceError, NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";

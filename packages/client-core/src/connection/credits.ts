@@ -59,7 +59,10 @@ export class CreditQueue<Item extends Costed> {
     return this.#waiting.delete(item);
   }
 
-  /** Whether `item` may go at once: no other item waits, and the limits have room. It then counts as outstanding. */
+  /**
+   * Whether `item` may go at once: no other item waits, and the limits have room. It then counts as
+   * outstanding.
+   */
   passes(item: Item): boolean {
     const passes = this.#waiting.size === 0 && this.#fits(item.sizeBytes);
     if (passes) {
@@ -105,7 +108,9 @@ export class CreditQueue<Item extends Costed> {
     this.#outstandingBytes += item.sizeBytes;
   }
 
-  /** One request may always be outstanding, however large: else a low limit would block for ever. */
+  /**
+   * One request may always be outstanding, however large: else a low limit would block for ever.
+   */
   #fits(sizeBytes: number): boolean {
     if (this.#limits === undefined) {
       return false;

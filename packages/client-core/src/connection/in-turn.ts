@@ -1,5 +1,6 @@
-// One attempt after the other until one succeeds; the next also begins beside a silent one, as RFC 8305 has it for dialing. So a
-// dead address or a frozen node costs a moment and not its whole timeout.
+// One attempt after the other until one succeeds; the next also begins beside a silent one, as RFC
+// 8305 has it for dialing. So a dead address or a frozen node costs a moment and not its whole
+// timeout.
 
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { AbortSource, abortedError, linkSignals } from "../abort.js";

@@ -1,6 +1,7 @@
-// One channel to one node: the line of requests that wait to be written, and the connection they go out on.
-// It dials when there is something to send, one dial at a time, with a backoff after each break, for as long
-// as it is asked. Requests leave in the order of the calls, also those made while it was connecting.
+// One channel to one node: the line of requests that wait to be written, and the connection they go
+// out on. It dials when there is something to send, one dial at a time, with a backoff after each
+// break, for as long as it is asked. Requests leave in the order of the calls, also those made
+// while it was connecting.
 
 import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -14,7 +15,10 @@ import type { CorrelationIds } from "./correlation.js";
 import { CreditQueue } from "./credits.js";
 import type { PendingRequest, RequestHolder } from "./pending-request.js";
 
-/** Requests that may wait for one connection; more are refused, so that a stalled broker fills no memory. */
+/**
+ * Requests that may wait for one connection; more are refused, so that a stalled broker fills no
+ * memory.
+ */
 export const WAITING_REQUESTS_MAX = 10_000;
 
 export interface NodeChannelOptions {
@@ -29,7 +33,10 @@ export interface NodeChannelOptions {
   resolveUrl(nodeId: NodeId): Promise<string>;
   /** The node could not be reached, or another answered in its place. */
   onUnreachable(nodeId: NodeId, error: MillraceError): void;
-  /** A connection that broke is made again at once, though nothing waits for it. Default: when it is needed. */
+  /**
+   * A connection that broke is made again at once, though nothing waits for it. Default: when it is
+   * needed.
+   */
   readonly mendsItself?: boolean | undefined;
   /** Correlation ids for pings. With them a dead connection to a living node is replaced. */
   readonly pingIds?: CorrelationIds | undefined;

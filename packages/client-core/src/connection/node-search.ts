@@ -1,5 +1,6 @@
-// Finds a first node for one channel when none is connected: tries every known address in random order until
-// one answers, one search at a time, with a backoff after each that failed. Requests for "any" node wait here.
+// Finds a first node for one channel when none is connected: tries every known address in random
+// order until one answers, one search at a time, with a backoff after each that failed. Requests
+// for "any" node wait here.
 
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { type AbortSignalLike, DialError, type Random } from "@millrace/runtime";

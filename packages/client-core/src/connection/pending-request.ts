@@ -56,7 +56,10 @@ export class PendingRequest implements Costed {
   readonly #timer: Timer;
   readonly #stopListening: (() => void) | undefined;
   #sentAtMs = Number.NEGATIVE_INFINITY;
-  /** In the highest version, which nearly every node speaks; undefined once it was sent, or never will be. */
+  /**
+   * In the highest version, which nearly every node speaks; undefined once it was sent, or never
+   * will be.
+   */
   #chunks: readonly Uint8Array[] | undefined;
   #state: "waiting" | "sent" | "settled" = "waiting";
   #holder: RequestHolder | undefined;
@@ -117,7 +120,10 @@ export class PendingRequest implements Costed {
     return true;
   }
 
-  /** The message to write, in the receiver's version. From now on an error means that the outcome is unknown. */
+  /**
+   * The message to write, in the receiver's version. From now on an error means that the outcome is
+   * unknown.
+   */
   takeChunks(version: number): readonly Uint8Array[] {
     const isHighest = version === apis[this.api].maxVersion;
     const chunks = (isHighest ? this.#chunks : undefined) ?? this.#encode(version);

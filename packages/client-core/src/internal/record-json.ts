@@ -1,5 +1,6 @@
 // The record format: one JSON object per line. `consume --json` and the dashboard write it, and
-// `produce` reads it. Bytes that are UTF-8 appear as a string, and other bytes as `{"base64": ...}`.
+// `produce` reads it. Bytes that are UTF-8 appear as a string, and other bytes as
+// `{"base64": ...}`.
 
 import type { RecordHeader } from "@millrace/protocol";
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";

@@ -63,8 +63,8 @@ export class MetadataCache {
 
   /**
    * The topic, from the cache or in one request.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` (says how to create it), `INVALID_TOPIC_EXCEPTION`,
-   * `ABORTED`, and what a request throws.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` (says how to create it),
+   *   `INVALID_TOPIC_EXCEPTION`, `ABORTED`, and what a request throws.
    */
   async topic(name: string, options: WaitOptions = {}): Promise<TopicMetadata> {
     throwIfAborted(options.signal);
@@ -114,8 +114,8 @@ export class MetadataCache {
   }
 
   /**
-   * Asks for these topics (default: all in use) and for the brokers, fresh or not. A topic that is gone is
-   * forgotten without an error.
+   * Asks for these topics (default: all in use) and for the brokers, fresh or not. A topic that is
+   * gone is forgotten without an error.
    * @throws MillraceError `ABORTED`, and what a request throws.
    */
   async refresh(names?: readonly string[], options: WaitOptions = {}): Promise<void> {
@@ -148,7 +148,10 @@ export class MetadataCache {
     });
   }
 
-  /** The round that will know about `names`: the running one if it asked after the last doubt, else the next. */
+  /**
+   * The round that will know about `names`: the running one if it asked after the last doubt, else
+   * the next.
+   */
   #ask(names: readonly string[]): Promise<TopicErrors> {
     const running = this.#running;
     if (running === undefined) {

@@ -1,5 +1,5 @@
-// The metadata cache's memory: what is known of topics and brokers, how fresh it is, and which news to
-// believe. Pure: time comes in as an argument.
+// The metadata cache's memory: what is known of topics and brokers, how fresh it is, and which news
+// to believe. Pure: time comes in as an argument.
 
 import {
   errorCode,
@@ -86,7 +86,10 @@ export class TopicDirectory {
     return entry.topic;
   }
 
-  /** A node said who leads a partition. Believed if it is news: of a larger epoch than what is known. */
+  /**
+   * A node said who leads a partition. Believed if it is news: of a larger epoch than what is
+   * known.
+   */
   learnLeader(topicId: TopicId, partition: number, leader: CurrentLeader): void {
     const entry = this.#byName.get(this.#nameById.get(topicId) ?? "");
     const known = entry?.topic.partitions[partition];
@@ -193,7 +196,10 @@ export class TopicDirectory {
   }
 }
 
-/** A broker that lags behind may answer with an older leader: the larger epoch is believed (KIP-320). */
+/**
+ * A broker that lags behind may answer with an older leader: the larger epoch is believed
+ * (KIP-320).
+ */
 function newest(
   known: readonly PartitionMetadata[],
   news: readonly PartitionMetadata[],

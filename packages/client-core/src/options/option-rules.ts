@@ -5,9 +5,10 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { mismatch } from "./wording.js";
 
 /**
- * Returns an option's value, or throws an error that names the option, what it takes, and what came. `Missing` is what
- * holds when the option is not given; a plain rule insists on it. `T` is exact: in an `OptionTable`, a rule that takes
- * more or less than the interface says does not compile. `warn` receives warnings about unknown members.
+ * Returns an option's value, or throws an error that names the option, what it takes, and what
+ * came. `Missing` is what holds when the option is not given; a plain rule insists on it. `T` is
+ * exact: in an `OptionTable`, a rule that takes more or less than the interface says does not
+ * compile. `warn` receives warnings about unknown members.
  */
 export type Rule<in out T, out Missing = never> = (
   value: unknown,
@@ -93,7 +94,10 @@ export function objectWith<T extends object>(
   });
 }
 
-/** Also bytes of another realm, such as a frame or a test environment: `instanceof` does not know them. */
+/**
+ * Also bytes of another realm, such as a frame or a test environment: `instanceof` does not know
+ * them.
+ */
 export function isBytes(value: unknown): value is Uint8Array {
   return (
     value instanceof Uint8Array ||

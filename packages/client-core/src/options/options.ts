@@ -1,6 +1,6 @@
-// How every client checks the options that its users pass, in plain JavaScript too. One table for each set of options
-// says what each option takes and what holds without it. The table's type makes it name exactly the options that the
-// interface has, so that the two cannot drift apart.
+// How every client checks the options that its users pass, in plain JavaScript too. One table for
+// each set of options says what each option takes and what holds without it. The table's type makes
+// it name exactly the options that the interface has, so that the two cannot drift apart.
 
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { type Rule, refusal } from "./option-rules.js";

@@ -42,7 +42,9 @@ export interface KnownNames {
   readonly habits?: Readonly<Record<string, string>> | undefined;
   /** The object's place in the caller's argument, such as `topics[1].`. */
   readonly path?: string | undefined;
-  /** The object is an item of a list, often the result of another call: its extra fields are normal. */
+  /**
+   * The object is an item of a list, often the result of another call: its extra fields are normal.
+   */
   readonly isItem?: boolean | undefined;
 }
 

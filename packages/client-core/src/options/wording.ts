@@ -1,5 +1,5 @@
-// The words of errors about what a user passed: what came, and which name may have been meant. Must not throw,
-// whatever the value is.
+// The words of errors about what a user passed: what came, and which name may have been meant. Must
+// not throw, whatever the value is.
 
 import { printable } from "@millrace/runtime";
 

@@ -1,5 +1,5 @@
-// A simulated network with fake brokers and clients on it, for one test: virtual time, one seed, and every
-// client closed at the end. Only tests import it.
+// A simulated network with fake brokers and clients on it, for one test: virtual time, one seed,
+// and every client closed at the end. Only tests import it.
 
 import type { ClientRuntime, LogFields, Logger } from "@millrace/runtime";
 import { silentLogger } from "@millrace/runtime";

@@ -1,5 +1,5 @@
-// Blocks of producer ids: a broker draws one and hands its ids out by itself. A block is never given twice,
-// whatever becomes of its ids; 2^53 ids in blocks of 1,000 outlast any cluster.
+// Blocks of producer ids: a broker draws one and hands its ids out by itself. A block is never
+// given twice, whatever becomes of its ids; 2^53 ids in blocks of 1,000 outlast any cluster.
 
 import type { NodeId, ProducerId } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";

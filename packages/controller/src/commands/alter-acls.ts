@@ -1,4 +1,5 @@
-// Creating and deleting ACLs, and whether they count. A request takes effect completely or not at all.
+// Creating and deleting ACLs, and whether they count. A request takes effect completely or not at
+// all.
 
 import type { AclRule } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";

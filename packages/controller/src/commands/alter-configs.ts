@@ -1,6 +1,6 @@
-// Changing configurations, incrementally (KIP-339): each operation touches one key, the others stay. A
-// resource changes completely or not at all. Only topics can be changed while the cluster runs; a node's own
-// configuration comes from its file, environment and flags.
+// Changing configurations, incrementally (KIP-339): each operation touches one key, the others
+// stay. A resource changes completely or not at all. Only topics can be changed while the cluster
+// runs; a node's own configuration comes from its file, environment and flags.
 
 import { isTopicConfigKey, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
 import { canonicalTopicConfigValue, listItems } from "@millrace/storage/internal";
@@ -107,8 +107,8 @@ export function alterConfigs(
 }
 
 /**
- * With fewer that must be in sync the high watermark moves on, and those that are not fall behind it.
- * A partition without a leader gets one if unclean elections are allowed now.
+ * With fewer that must be in sync the high watermark moves on, and those that are not fall behind
+ * it. A partition without a leader gets one if unclean elections are allowed now.
  */
 function* eligibilityChanges(
   image: MetadataImage,

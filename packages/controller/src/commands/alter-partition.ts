@@ -34,8 +34,9 @@ export interface IsrProposal {
   /** The partition epoch that the leader's request is based on. */
   readonly partitionEpoch: number;
   /**
-   * Each with the incarnation that caught up: a newer one may have lost what the older had (KIP-903). Without the leader:
-   * its log is damaged, and another of these shall lead. None: an eligible one shall.
+   * Each with the incarnation that caught up: a newer one may have lost what the older had
+   * (KIP-903). Without the leader: its log is damaged, and another of these shall lead. None: an
+   * eligible one shall.
    */
   readonly isr: readonly BrokerIncarnation[];
   /**
@@ -131,7 +132,10 @@ export interface ConfirmLogsRequest extends BrokerIncarnation {
   readonly topics: readonly PartitionsOfTopic[];
 }
 
-/** The logs of these partitions exist on the broker's disk. If one is missing at a later start, it was lost. */
+/**
+ * The logs of these partitions exist on the broker's disk. If one is missing at a later start, it
+ * was lost.
+ */
 export function confirmLogs(
   image: MetadataImage,
   request: ConfirmLogsRequest,

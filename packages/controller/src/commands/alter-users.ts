@@ -52,7 +52,10 @@ export interface UserChange {
 
 export interface AlterUsersRequest {
   readonly users: readonly UserChange[];
-  /** They are the cluster's first: they may do everything, and from now on ACLs count. Default false. */
+  /**
+   * They are the cluster's first: they may do everything, and from now on ACLs count. Default
+   * false.
+   */
   readonly areFirst?: boolean;
 }
 

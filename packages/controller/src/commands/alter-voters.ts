@@ -12,7 +12,10 @@ import {
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 export interface AlterVotersRequest {
-  /** All of them. Whether the step from the former ones is safe is for the consensus to say, before this is submitted. */
+  /**
+   * All of them. Whether the step from the former ones is safe is for the consensus to say, before
+   * this is submitted.
+   */
   readonly voters: readonly Voter[];
 }
 

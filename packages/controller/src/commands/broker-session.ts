@@ -66,8 +66,8 @@ export function brokerHeartbeat(
 }
 
 /**
- * Written once for each change of the metadata, so that the next controller can tell a disk that was set back, too: also that of
- * the one before.
+ * Written once for each change of the metadata, so that the next controller can tell a disk that
+ * was set back, too: also that of the one before.
  */
 function isNews(
   { brokerEpoch, heardBrokerEpoch, heardMetadataOffset }: BrokerImage,
@@ -133,8 +133,8 @@ export interface ReportDiskRequest extends BrokerIncarnation {
 }
 
 /**
- * While a broker's disk is full, others lead what they can, and no leader waits for it where enough other replicas are in
- * sync. With room again it catches up, and may lead as before.
+ * While a broker's disk is full, others lead what they can, and no leader waits for it where enough
+ * other replicas are in sync. With room again it catches up, and may lead as before.
  */
 export function reportDisk(image: MetadataImage, request: ReportDiskRequest): CommandOutcome<null> {
   const broker = incarnationOf(image, request);

@@ -20,11 +20,20 @@ export interface TopicPolicy {
   readonly maxPartitionsPerTopic: number;
   /** Bound of partitions in all. */
   readonly maxPartitions: number;
-  /** Configuration of a topic where it sets nothing itself: the node's own defaults, by Kafka's topic keys. */
+  /**
+   * Configuration of a topic where it sets nothing itself: the node's own defaults, by Kafka's
+   * topic keys.
+   */
   readonly topicDefaults: Readonly<Record<string, string>>;
-  /** A broker that is silent for this long is fenced. `broker.session.timeout.ms`; default 2 seconds. */
+  /**
+   * A broker that is silent for this long is fenced. `broker.session.timeout.ms`; default 2
+   * seconds.
+   */
   readonly brokerSessionTimeoutMs?: number | undefined;
-  /** Leaders move back to their preferred replicas by themselves. `auto.leader.rebalance.enable`; default true. */
+  /**
+   * Leaders move back to their preferred replicas by themselves. `auto.leader.rebalance.enable`;
+   * default true.
+   */
   readonly isLeaderRebalanceEnabled?: boolean | undefined;
 }
 
@@ -56,7 +65,10 @@ export type CommandOutcome<Response> =
       readonly ok: true;
       readonly records: readonly MetadataRecord[];
       readonly response: Response;
-      /** The records need not take effect together, and may be more than one batch can hold. Default false. */
+      /**
+       * The records need not take effect together, and may be more than one batch can hold. Default
+       * false.
+       */
       readonly isDivisible?: boolean;
       readonly timers?: readonly TimerChange<MetadataCommand>[];
     }

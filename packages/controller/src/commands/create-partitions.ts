@@ -23,7 +23,9 @@ export interface CreatePartitionsRequest {
     readonly name: string;
     /** How many there shall be in all. */
     readonly totalCount: number;
-    /** The brokers of each new partition, preferred leader first; undefined: the controller chooses. */
+    /**
+     * The brokers of each new partition, preferred leader first; undefined: the controller chooses.
+     */
     readonly replicas?: ChosenReplicas | undefined;
   }[];
   readonly validateOnly: boolean;

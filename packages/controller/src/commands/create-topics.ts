@@ -1,5 +1,6 @@
-// Creating topics: names, numbers, configuration and placement are checked here and nowhere else; the
-// topics file and the API come through the same door. Each topic of a request stands for itself.
+// Creating topics: names, numbers, configuration and placement are checked here and nowhere else;
+// the topics file and the API come through the same door. Each topic of a request stands for
+// itself.
 
 import {
   AUDIT_TOPIC,
@@ -34,7 +35,10 @@ export interface NewTopic {
   readonly partitions: number;
   /** -1: the node's default. */
   readonly replicationFactor: number;
-  /** The brokers of each partition, preferred leader first; undefined: the controller chooses. Goes before the two numbers. */
+  /**
+   * The brokers of each partition, preferred leader first; undefined: the controller chooses. Goes
+   * before the two numbers.
+   */
   readonly replicas?: ChosenReplicas | undefined;
   /** By Kafka's topic keys. */
   readonly config: Readonly<Record<string, string>>;
@@ -108,7 +112,10 @@ function duplicateNames(topics: readonly NewTopic[]): Set<string> {
   return duplicates;
 }
 
-/** The numbers with defaults filled in and, where the policy allows it, the replication factor lowered. */
+/**
+ * The numbers with defaults filled in and, where the policy allows it, the replication factor
+ * lowered.
+ */
 function topicShape(
   image: MetadataImage,
   topic: NewTopic,
@@ -302,8 +309,8 @@ export interface NewPartitions {
 }
 
 /**
- * The records of placed partitions. All replicas whose brokers are there are in sync, because all are empty, and the first
- * leads.
+ * The records of placed partitions. All replicas whose brokers are there are in sync, because all
+ * are empty, and the first leads.
  */
 export function partitionRecords(
   image: MetadataImage,

@@ -1,5 +1,6 @@
-// Elections that someone asks for: of preferred leaders, by an operator or by the timer that balances them, and of
-// replicas that may lack records, by an operator. `unclean.leader.election.enable` is part of the rules.
+// Elections that someone asks for: of preferred leaders, by an operator or by the timer that
+// balances them, and of replicas that may lack records, by an operator.
+// `unclean.leader.election.enable` is part of the rules.
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";
@@ -20,13 +21,15 @@ import {
   success,
 } from "./command.js";
 
-/** A broker that restarts catches up with many partitions one after the other: they move together. */
+/**
+ * A broker that restarts catches up with many partitions one after the other: they move together.
+ */
 const BALANCE_INTERVAL_MS = 5000;
 
 export interface ElectLeadersRequest {
   /**
-   * `preferred`: the first replica of each partition leads, if it is in sync. `unclean`: partitions without a leader get any
-   * live replica; records that it lacks are lost.
+   * `preferred`: the first replica of each partition leads, if it is in sync. `unclean`: partitions
+   * without a leader get any live replica; records that it lacks are lost.
    */
   readonly electionType: "preferred" | "unclean";
   /** null: all partitions that need it. */
@@ -107,7 +110,9 @@ function electionResult(
     : success;
 }
 
-/** The timer's command: every partition whose preferred replica is in sync again gets it as leader. */
+/**
+ * The timer's command: every partition whose preferred replica is in sync again gets it as leader.
+ */
 export function balanceLeaders(image: MetadataImage): CommandOutcome<null> {
   const rules = replicationRules(image);
   const records = changePartitions(image, rules, (partition) => ({

@@ -1,5 +1,6 @@
-// The commands that change the metadata, as a coordinator's state machine. Its state is the active controller's working
-// copy of the image: it runs ahead of what is committed, so no broker reads it.
+// The commands that change the metadata, as a coordinator's state machine. Its state is the active
+// controller's working copy of the image: it runs ahead of what is committed, so no broker reads
+// it.
 
 import type { StateMachine, Store, TimerChange } from "@millrace/coordinator";
 import type { NodeId, Offset } from "@millrace/protocol";

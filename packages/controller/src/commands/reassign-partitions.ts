@@ -1,5 +1,5 @@
-// Moving replicas: to brokers that an operator names, to as many as he asks for, or away from one that is to go. The new
-// ones are added first; the old ones go when all new ones are in sync.
+// Moving replicas: to brokers that an operator names, to as many as he asks for, or away from one
+// that is to go. The new ones are added first; the old ones go when all new ones are in sync.
 
 import type { NodeId } from "@millrace/protocol";
 import type { MetadataImage, PartitionImage, TopicImage } from "../image/metadata-image.js";
@@ -31,7 +31,10 @@ export interface AlterPartitionReassignmentsRequest {
 
 export interface ReassignedTopic {
   readonly name: string;
-  /** All partitions get this many replicas, where the controller finds best. -1: what `partitions` says. */
+  /**
+   * All partitions get this many replicas, where the controller finds best. -1: what `partitions`
+   * says.
+   */
   readonly replicationFactor: number;
   readonly partitions: readonly {
     readonly partition: number;

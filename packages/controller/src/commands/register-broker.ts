@@ -38,7 +38,9 @@ import { missingVersionRecords } from "./required-version.js";
 const GROWTH_DELAY_MS = 1000;
 
 export interface RegisterBrokerRequest {
-  /** -1: a node that joins asks for an id. It gets back its former one if its `nodeUrl` is known. */
+  /**
+   * -1: a node that joins asks for an id. It gets back its former one if its `nodeUrl` is known.
+   */
   readonly nodeId: NodeId;
   /** Drawn at the broker's start. */
   readonly incarnationId: string;
@@ -52,14 +54,20 @@ export interface RegisterBrokerRequest {
   readonly takesPlain?: boolean;
   /** Its further ports. Default none. */
   readonly listeners?: BrokerImage["listeners"];
-  /** The newest `metadata.version` that the node understands. Default: that of the last release that did not say. */
+  /**
+   * The newest `metadata.version` that the node understands. Default: that of the last release that
+   * did not say.
+   */
   readonly maxMetadataVersion?: number;
   /**
-   * The epoch that the node had when it last ran, as its own disk knows it. If the controller heard of a newer incarnation,
-   * the disk was set back. Default: it was not.
+   * The epoch that the node had when it last ran, as its own disk knows it. If the controller heard
+   * of a newer incarnation, the disk was set back. Default: it was not.
    */
   readonly previousBrokerEpoch?: number;
-  /** How far its disk had the metadata log when it started: less than the controller last heard says the same. */
+  /**
+   * How far its disk had the metadata log when it started: less than the controller last heard says
+   * the same.
+   */
   readonly metadataOffset?: number;
   /** The node stopped without a word. Its unflushed records may be lost. Default false. */
   readonly isAfterUncleanStop?: boolean;
@@ -128,7 +136,8 @@ export function registerBroker(
       ...returnRecords(image, broker, lossOf(image, request, { nodeId, context })),
     ],
     response: { nodeId, brokerEpoch },
-    // A million partitions are more than one batch can hold. Those that a failure leaves out are elected at the next try.
+    // A million partitions are more than one batch can hold. Those that a failure leaves out are
+    // elected at the next try.
     isDivisible: true,
     timers: broker.isFenced
       ? []
@@ -192,8 +201,9 @@ function registrationProblem(
 }
 
 /**
- * Several nodes need records that a node alone does not write. A cluster that has several already goes on to the next version
- * when its operator says so: until then the release before can come back.
+ * Several nodes need records that a node alone does not write. A cluster that has several already
+ * goes on to the next version when its operator says so: until then the release before can come
+ * back.
  */
 function joinedVersion(
   image: MetadataImage,
@@ -232,7 +242,10 @@ function returnRecords(
   });
 }
 
-/** Whether the node may lack records that it was counted for. A node that is alone goes on with what it has. */
+/**
+ * Whether the node may lack records that it was counted for. A node that is alone goes on with what
+ * it has.
+ */
 function lossOf(
   image: MetadataImage,
   request: RegisterBrokerRequest,

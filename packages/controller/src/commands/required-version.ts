@@ -1,6 +1,6 @@
 // Some data would be misread by an older release: it would ignore ACLs, or show records of aborted
-// transactions. The first such record raises `metadata.version`, so that this release refuses the data
-// directory instead.
+// transactions. The first such record raises `metadata.version`, so that this release refuses the
+// data directory instead.
 
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";

@@ -21,16 +21,17 @@ export type NewConfigs = Set<ReadonlyMap<string, string>>;
 export interface ApplyOptions {
   readonly onUndo?: OnUndo;
   /**
-   * A configuration is copied when it changes, since others hold the one before. Records that take effect together share one copy: the
-   * caller gives them the same set, and empties it before the next ones. Default: each record copies.
+   * A configuration is copied when it changes, since others hold the one before. Records that take
+   * effect together share one copy: the caller gives them the same set, and empties it before the
+   * next ones. Default: each record copies.
    */
   readonly newConfigs?: NewConfigs;
 }
 
 /**
  * Changes the image.
- * @throws ProtocolError `CORRUPT_MESSAGE` when the record contradicts it, `UNSUPPORTED_VERSION` when it says that the
- *   records behind it are of a version that this release does not know
+ * @throws ProtocolError `CORRUPT_MESSAGE` when the record contradicts it, `UNSUPPORTED_VERSION`
+ *   when it says that the records behind it are of a version that this release does not know
  */
 export function applyRecord(
   image: MutableMetadataImage,

@@ -1,5 +1,5 @@
-// The image as records: what a snapshot of the metadata log holds. Replaying them into an empty image gives the same
-// image. Pure.
+// The image as records: what a snapshot of the metadata log holds. Replaying them into an empty
+// image gives the same image. Pure.
 
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from "./metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "./metadata-record.js";
@@ -40,7 +40,9 @@ export function freezeImage(image: MetadataImage): FrozenImage {
   };
 }
 
-/** @param removed topics whose removal must be known after a restart: their logs may still be there */
+/**
+ * @param removed topics whose removal must be known after a restart: their logs may still be there
+ */
 export function* imageRecords(
   image: FrozenImage,
   removed: Iterable<TopicName> = [],

@@ -1,7 +1,8 @@
-// The cluster's metadata after a record of its log: brokers, topics by id and by name, partitions, configurations.
-// Only apply.ts changes an image; all others hold the read-only interface. The image that the broker reads changes
-// between events, never during one, so readers must not keep its maps across an `await` and expect them unchanged.
-// Entries are replaced, never changed, and may be kept; only a topic's list of partitions grows in place.
+// The cluster's metadata after a record of its log: brokers, topics by id and by name, partitions,
+// configurations. Only apply.ts changes an image; all others hold the read-only interface. The
+// image that the broker reads changes between events, never during one, so readers must not keep
+// its maps across an `await` and expect them unchanged. Entries are replaced, never changed, and
+// may be kept; only a topic's list of partitions grows in place.
 
 import type { LeaderEpoch, NodeId, ProducerId, TopicId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
@@ -11,7 +12,10 @@ export interface BrokerImage {
   readonly nodeId: NodeId;
   readonly incarnationId: string;
   readonly directoryId: string;
-  /** Offset of its registration in the metadata log: newer incarnations have higher ones, also after a removal. */
+  /**
+   * Offset of its registration in the metadata log: newer incarnations have higher ones, also after
+   * a removal.
+   */
   readonly brokerEpoch: number;
   /** Where clients reach it; null: at the address they already use. */
   readonly url: string | null;
@@ -25,7 +29,10 @@ export interface BrokerImage {
   readonly listeners?: readonly { readonly name: string; readonly url: string }[];
   /** The newest `metadata.version` that the node understands. */
   readonly maxMetadataVersion: number;
-  /** It was not heard of for `broker.session.timeout.ms`, or its connection broke: it leads nothing and is in sync nowhere. */
+  /**
+   * It was not heard of for `broker.session.timeout.ms`, or its connection broke: it leads nothing
+   * and is in sync nowhere.
+   */
   readonly isFenced: boolean;
   /** It is about to stop, and gets nothing more to lead. */
   readonly isShuttingDown: boolean;
@@ -34,11 +41,14 @@ export interface BrokerImage {
   /** It takes no records for want of space: it leads nothing that others can lead. */
   readonly isDiskFull: boolean;
   /**
-   * Epoch of the newest incarnation that was heard of after its registration; -1: none. A disk that knows only older ones
-   * was set back.
+   * Epoch of the newest incarnation that was heard of after its registration; -1: none. A disk that
+   * knows only older ones was set back.
    */
   readonly heardBrokerEpoch: number;
-  /** How far its own disk had the metadata log when it was last heard of after a change. A disk that has less was set back. */
+  /**
+   * How far its own disk had the metadata log when it was last heard of after a change. A disk that
+   * has less was set back.
+   */
   readonly heardMetadataOffset: number;
 }
 
@@ -89,7 +99,10 @@ export interface MetadataImage {
   /** The first producer id that no block holds. */
   readonly nextProducerId: ProducerId;
   readonly partitionCount: number;
-  /** The nodes that vote on the metadata log. Empty before `metadata.version` 3: the only one is the first broker. */
+  /**
+   * The nodes that vote on the metadata log. Empty before `metadata.version` 3: the only one is the
+   * first broker.
+   */
   readonly voters: readonly Voter[];
 }
 
@@ -165,8 +178,9 @@ export function configResourceKey(type: ConfigResourceType, name: string): strin
 
 /**
  * How many replicas must be in sync for `acks=all` and for the high watermark to move: the topic's
- * `min.insync.replicas`, at most the replicas that it has. New ones of a reassignment do not count, so that a topic can be
- * written to while it grows. Leaders and the controller must agree on this number: who may lead next depends on it.
+ * `min.insync.replicas`, at most the replicas that it has. New ones of a reassignment do not count,
+ * so that a topic can be written to while it grows. Leaders and the controller must agree on this
+ * number: who may lead next depends on it.
  */
 export function minInsyncReplicas(
   image: MetadataImage,

@@ -45,7 +45,10 @@ const brokerState = {
   isDraining: sparse(boolean, false),
   /** It takes no records for want of space: others lead, and no leader waits for it. */
   isDiskFull: sparse(boolean, false),
-  /** Epoch of the newest incarnation that was heard of after its registration, and so is known to the broker's own disk. */
+  /**
+   * Epoch of the newest incarnation that was heard of after its registration, and so is known to
+   * the broker's own disk.
+   */
   heardBrokerEpoch: sparse(integer(), -1),
   /** How far its own disk had the metadata log then. */
   heardMetadataOffset: sparse(integer(), -1),
@@ -53,7 +56,10 @@ const brokerState = {
 
 /** A partition's replica fields besides leader and ISR; each holds the whole new value. */
 const replicaState = {
-  /** KIP-966: out of sync, yet with everything that was committed, because the ISR is below `min.insync.replicas`. */
+  /**
+   * KIP-966: out of sync, yet with everything that was committed, because the ISR is below
+   * `min.insync.replicas`.
+   */
   eligibleLeaderReplicas: sparse(replicas, []),
   /** The replicas that a reassignment is adding. */
   addingReplicas: sparse(replicas, []),
@@ -61,11 +67,16 @@ const replicaState = {
   removingReplicas: sparse(replicas, []),
 } as const;
 
-/** A node, and the data directory that it had when it became a voter: with another one it has forgotten its votes. */
+/**
+ * A node, and the data directory that it had when it became a voter: with another one it has
+ * forgotten its votes.
+ */
 const voter = map({ nodeId: int32, directoryId: uuid });
 const VOTERS_MAX = 100;
 
-/** Every kind of metadata record. A new optional field needs no new version; a changed meaning does. */
+/**
+ * Every kind of metadata record. A new optional field needs no new version; a changed meaning does.
+ */
 export const recordKinds = {
   /** A broker started: a new incarnation of its node id. */
   registerBroker: kind(
@@ -156,9 +167,15 @@ export const recordKinds = {
       firstProducerId: optional(nullable(integer(0)), null),
     }),
   ),
-  /** From `metadata.version` 3 on. Millrace's own, as all from 1000 on: the nodes that vote on the metadata log, all of them. */
+  /**
+   * From `metadata.version` 3 on. Millrace's own, as all from 1000 on: the nodes that vote on the
+   * metadata log, all of them.
+   */
   voters: kind(1000, map({ voters: array(voter, VOTERS_MAX) })),
-  /** From `metadata.version` 3 on. The first record of each term: what came before it is committed with it. */
+  /**
+   * From `metadata.version` 3 on. The first record of each term: what came before it is committed
+   * with it.
+   */
   newLeader: kind(1001, map({ nodeId: int32 })),
 } as const;
 
@@ -167,7 +184,9 @@ export type MetadataRecordBody<K extends MetadataRecordKind> = WithOptional<
   Infer<(typeof recordKinds)[K]["body"]>,
   "listeners"
 >;
-/** A field that came after a release stays optional, so that code which builds the record compiles. */
+/**
+ * A field that came after a release stays optional, so that code which builds the record compiles.
+ */
 type WithOptional<Body, Name extends string> = Name extends keyof Body
   ? Omit<Body, Name> & Partial<Pick<Body, Name>>
   : Body;
@@ -184,8 +203,9 @@ export function encodeMetadataRecord(record: MetadataRecord): Uint8Array {
 }
 
 /**
- * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no metadata record, `UNSUPPORTED_VERSION` when a
- * newer version of Millrace wrote it: skipping a record would be guessing.
+ * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no metadata record,
+ *   `UNSUPPORTED_VERSION` when a newer version of Millrace wrote it: skipping a record would be
+ *   guessing.
  */
 export function decodeMetadataRecord(bytes: Uint8Array): MetadataRecord {
   const { type, version, body } = openRecordValue(bytes);

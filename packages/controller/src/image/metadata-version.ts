@@ -1,6 +1,7 @@
-// The version of the metadata: which kinds of records its log may hold, and what they mean. It is part of the metadata, so
-// that all nodes agree on it. A release writes what the cluster's version allows, and knows the version after it: nodes
-// can be upgraded one after the other, and back, until the cluster is told to go on to the next version.
+// The version of the metadata: which kinds of records its log may hold, and what they mean. It is
+// part of the metadata, so that all nodes agree on it. A release writes what the cluster's version
+// allows, and knows the version after it: nodes can be upgraded one after the other, and back,
+// until the cluster is told to go on to the next version.
 
 import { ProtocolError } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
@@ -13,8 +14,8 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
 /**
  * New optional fields need no new version: releases that do not know them skip them.
  *
- * 1: one node. 2: several brokers, which may be fenced, drained and removed. 3: several nodes vote on the metadata log, and
- * any of them may decide. 4: topics may have every setting of Kafka 4.
+ * 1: one node. 2: several brokers, which may be fenced, drained and removed. 3: several nodes vote
+ * on the metadata log, and any of them may decide. 4: topics may have every setting of Kafka 4.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
@@ -46,8 +47,8 @@ export const versionRecord = (level: number): MetadataRecord => ({
 });
 
 /**
- * The first release ignores the version, but refuses a record type that it lacks. This record has such
- * a type and changes nothing, so it stands beside every version above 1 that data raised.
+ * The first release ignores the version, but refuses a record type that it lacks. This record has
+ * such a type and changes nothing, so it stands beside every version above 1 that data raised.
  */
 export const firstReleaseBarrier: MetadataRecord = {
   kind: "unregisterBroker",

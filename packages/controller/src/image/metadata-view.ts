@@ -1,5 +1,5 @@
-// The committed metadata on this node: what the broker reads and follows. It changes only by what the metadata log has
-// committed, never by what a controller is about to decide.
+// The committed metadata on this node: what the broker reads and follows. It changes only by what
+// the metadata log has committed, never by what a controller is about to decide.
 
 import { type StoredRecord, storedRecords } from "@millrace/coordinator";
 import { batchHeaders, MillraceError, type Offset } from "@millrace/protocol";
@@ -9,7 +9,9 @@ import type { TopicName } from "./image-records.js";
 import { emptyImage, type MetadataImage, type MutableMetadataImage } from "./metadata-image.js";
 import { decodeMetadataRecord, type MetadataRecord } from "./metadata-record.js";
 
-/** Called after records committed and took effect in the image, before their commands are answered. */
+/**
+ * Called after records committed and took effect in the image, before their commands are answered.
+ */
 export type MetadataListener = (records: readonly MetadataRecord[]) => void;
 
 /** Removed topics that are remembered: what is left of their logs may go. */
@@ -68,7 +70,10 @@ export class MetadataView {
     return () => this.#listeners.delete(listener);
   }
 
-  /** A record that was there when the log was opened. @throws ProtocolError `CORRUPT_MESSAGE`, `UNSUPPORTED_VERSION` */
+  /**
+   * A record that was there when the log was opened.
+   * @throws ProtocolError `CORRUPT_MESSAGE`, `UNSUPPORTED_VERSION`
+   */
   replay({ value }: StoredRecord): void {
     this.#apply(decodeMetadataRecord(value ?? new Uint8Array(0)));
   }

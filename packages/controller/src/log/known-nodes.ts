@@ -41,7 +41,10 @@ export class KnownNodes {
     return this.#registrations;
   }
 
-  /** Other brokers of the cluster: not those that were removed, or that an operator gave up by `cluster recover`. */
+  /**
+   * Other brokers of the cluster: not those that were removed, or that an operator gave up by
+   * `cluster recover`.
+   */
   get others(): ReadonlySet<NodeId> {
     return this.#others;
   }

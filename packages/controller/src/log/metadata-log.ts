@@ -1,4 +1,5 @@
-// The metadata log as this node's storage has it: the controller appends to it, all other nodes follow.
+// The metadata log as this node's storage has it: the controller appends to it, all other nodes
+// follow.
 
 import { type Log, type LogManager, parseLogConfig } from "@millrace/storage";
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from "../image/metadata-topic.js";
@@ -21,7 +22,9 @@ export async function openMetadataLog(logs: LogManager): Promise<Log> {
   return log;
 }
 
-/** The metadata log is never shortened by age or size: what a snapshot does not hold is here alone. */
+/**
+ * The metadata log is never shortened by age or size: what a snapshot does not hold is here alone.
+ */
 function metadataLogConfig(): ReturnType<typeof parseLogConfig> {
   const config = parseLogConfig({
     "retention.ms": "-1",

@@ -1,5 +1,6 @@
-// Snapshots of the metadata: when one is due, writing it beside the commands that go on, and letting go of the log before
-// it. The newest two are kept, and the log from the older one on, so that the newest may be lost without loss.
+// Snapshots of the metadata: when one is due, writing it beside the commands that go on, and
+// letting go of the log before it. The newest two are kept, and the log from the older one on, so
+// that the newest may be lost without loss.
 
 import { type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
@@ -38,7 +39,10 @@ export class MetadataSnapshots {
   readonly #options: MetadataSnapshotsOptions;
   readonly #logger: Logger;
   readonly #snapshots: StateSnapshots;
-  /** Oldest first. Their logs are being removed: after a stop the next start must know that they may go. */
+  /**
+   * Oldest first. Their logs are being removed: after a stop the next start must know that they may
+   * go.
+   */
   readonly #removedTopics: TopicName[] = [];
   /** The epoch of the last record of each snapshot, by its end offset. */
   readonly #epochs = new Map<Offset, LeaderEpoch>();
@@ -52,7 +56,10 @@ export class MetadataSnapshots {
     this.#snapshots = new StateSnapshots({ runtime, directory: log.directory });
   }
 
-  /** Hands the batches of the newest undamaged snapshot to `replay`, and returns where it ends; 0: there is none. */
+  /**
+   * Hands the batches of the newest undamaged snapshot to `replay`, and returns where it ends; 0:
+   * there is none.
+   */
   async load(replay: (batches: AsyncIterable<Uint8Array>) => Promise<void>): Promise<Offset> {
     await this.#snapshots.removeUnfinished();
     for (const { endOffset, epoch } of await this.#snapshots.list()) {
@@ -69,7 +76,10 @@ export class MetadataSnapshots {
     return snapshot?.id.endOffset ?? 0;
   }
 
-  /** @throws MillraceError `CORRUPT_MESSAGE` when the log does not go on where the newest snapshot ends */
+  /**
+   * @throws MillraceError `CORRUPT_MESSAGE` when the log does not go on where the newest snapshot
+   *   ends
+   */
   assertReaches(endOffset: Offset): void {
     const { logStartOffset, flushedOffset } = this.#options.log;
     if (endOffset < logStartOffset || endOffset > flushedOffset) {
@@ -138,7 +148,10 @@ export class MetadataSnapshots {
     this.#removedTopics.splice(0, this.#removedTopics.length - REMOVED_TOPICS_MAX);
   }
 
-  /** Begins a snapshot when one is due. `moment` is taken now; what is written of it afterwards does not change. */
+  /**
+   * Begins a snapshot when one is due. `moment` is taken now; what is written of it afterwards does
+   * not change.
+   */
   takeIfDue(moment: SnapshotMoment): void {
     const isDue = this.#bytesSinceSnapshot >= this.#options.maxRecordBytesBetweenSnapshots;
     if (!isDue || this.#running !== undefined) {

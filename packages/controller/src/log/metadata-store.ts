@@ -41,8 +41,9 @@ export interface MetadataStoreOptions {
   /** This node is the only voter as long as no record names any. */
   readonly isFounder: boolean;
   /**
-   * The log is damaged, or cut. Resolves when it may be forgotten, because others have it all; rejects with the reason why not.
-   * Default: nothing is forgotten, and a log that is cut is taken as it is.
+   * The log is damaged, or cut. Resolves when it may be forgotten, because others have it all;
+   * rejects with the reason why not. Default: nothing is forgotten, and a log that is cut is taken
+   * as it is.
    */
   readonly mayForget?: (store: MetadataStore, damage: MillraceError) => Promise<void>;
 }
@@ -66,7 +67,10 @@ export class MetadataStore {
   readonly nodes: KnownNodes;
   /** After the view moved on. */
   onApplied: () => void = () => undefined;
-  /** Records cannot be applied: this node's metadata are not the cluster's, and stay as they are from now on. */
+  /**
+   * Records cannot be applied: this node's metadata are not the cluster's, and stay as they are
+   * from now on.
+   */
   onFailed: (error: unknown) => void = () => undefined;
   readonly #runtime: StoreRuntime;
   /** Oldest first. */
@@ -94,7 +98,8 @@ export class MetadataStore {
 
   /**
    * Loads what this node has, creating the log at the first start.
-   * @throws MillraceError `CORRUPT_MESSAGE` (the log is damaged), `UNSUPPORTED_VERSION` (a newer version wrote it)
+   * @throws MillraceError `CORRUPT_MESSAGE` (the log is damaged), `UNSUPPORTED_VERSION` (a newer
+   *   version wrote it)
    */
   static async open(options: MetadataStoreOptions): Promise<MetadataStore> {
     const { logs, isFounder, mayForget, runtime } = options;
@@ -103,8 +108,8 @@ export class MetadataStore {
     const store = new MetadataStore(options, { log, votes });
     try {
       await store.#load();
-      // All that is left could be read. But a damaged log takes no records any more, and the founder of a cluster whose log names no
-      // voters would take itself for the only one.
+      // All that is left could be read. But a damaged log takes no records any more, and the
+      // founder of a cluster whose log names no voters would take itself for the only one.
       const isCut = isFounder && mayForget !== undefined && store.#lacksVoters;
       const damage = log.damage ?? (isCut ? `${log.directory} has lost its end` : undefined);
       if (damage !== undefined) {
@@ -118,7 +123,8 @@ export class MetadataStore {
         throw error;
       }
       await mayForget(store, error);
-      // First of all the disk knows that this node may have confirmed what it will not have any more.
+      // First of all the disk knows that this node may have confirmed what it will not have any
+      // more.
       const term = Math.max(votes.state?.term ?? 0, log.latestEpoch) + 1;
       await votes.store({ term, votedFor: null, hasLostLog: true });
       await store.snapshots.removeAll();
@@ -128,8 +134,8 @@ export class MetadataStore {
   }
 
   /**
-   * No other node ever had a say, and the log is as the release before this one writes it: in one epoch, without voters.
-   * Votes are not stored then.
+   * No other node ever had a say, and the log is as the release before this one writes it: in one
+   * epoch, without voters. Votes are not stored then.
    */
   get isAlone(): boolean {
     return this.votes.state === undefined && this.nodes.isVoter && !hasVoters(this.view.image);
@@ -179,7 +185,10 @@ export class MetadataStore {
     return outcome;
   }
 
-  /** Batches of the node that decides, which follow on this log's end. @throws MillraceError when the log does not take them */
+  /**
+   * Batches of the node that decides, which follow on this log's end.
+   * @throws MillraceError when the log does not take them
+   */
   appendFetched(bytes: Uint8Array): void {
     let leaderEpoch = 0;
     for (const { header } of batchHeaders(bytes)) {
@@ -230,13 +239,18 @@ export class MetadataStore {
     this.#forgetFrom(this.log.logEndOffset);
   }
 
-  /** Everything before `offset` is committed. It takes effect at once, or in slices when it is much. */
+  /**
+   * Everything before `offset` is committed. It takes effect at once, or in slices when it is much.
+   */
   commitTo(offset: Offset): void {
     this.#committedOffset = Math.max(this.#committedOffset, offset);
     this.#apply();
   }
 
-  /** Puts the snapshot that was received last in place of the log, which begins at its end from now on. */
+  /**
+   * Puts the snapshot that was received last in place of the log, which begins at its end from now
+   * on.
+   */
   async install({ endOffset }: SnapshotEnd): Promise<void> {
     this.#isApplying = true;
     const loaded = new MetadataView();

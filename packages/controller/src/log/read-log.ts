@@ -5,7 +5,10 @@ import type { Log } from "@millrace/storage";
 
 const READ_BYTES = 1024 * 1024;
 
-/** Whole batches, back to back, from `fromOffset` to where the log ends now. @throws MillraceError `CORRUPT_MESSAGE` */
+/**
+ * Whole batches, back to back, from `fromOffset` to where the log ends now.
+ * @throws MillraceError `CORRUPT_MESSAGE`
+ */
 export async function* readAll(
   log: Log,
   fromOffset: Offset,

@@ -38,7 +38,10 @@ export class VoteFile {
     this.#newest = newest;
   }
 
-  /** @throws MillraceError `KAFKA_STORAGE_ERROR` when neither slot can be read: the node may have voted, and does not know it */
+  /**
+   * @throws MillraceError `KAFKA_STORAGE_ERROR` when neither slot can be read: the node may have
+   *   voted, and does not know it
+   */
   static async open(fileSystem: FileSystem, directory: string): Promise<VoteFile> {
     const path = `${directory}/${VOTE_FILE}`;
     const bytes = await fileSystem.readFile(path).catch((error: unknown) => {
@@ -69,7 +72,10 @@ export class VoteFile {
     return this.#newest?.state;
   }
 
-  /** Durable when it resolves. In the order of the calls. @throws FileError; it may be tried again */
+  /**
+   * Durable when it resolves. In the order of the calls.
+   * @throws FileError; it may be tried again
+   */
   store(state: TermAndVote): Promise<void> {
     const write = this.#lastWrite.then(() => this.#write(state));
     this.#lastWrite = write.catch(() => undefined);

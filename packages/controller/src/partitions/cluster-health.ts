@@ -11,8 +11,8 @@ import { goalOf, takesRecords } from "./partition-state.js";
 
 export interface ClusterProblem {
   /**
-   * `error`: clients cannot do something. `warning`: one more failure may be too many. `notice`: nothing to do, or not at
-   * once.
+   * `error`: clients cannot do something. `warning`: one more failure may be too many. `notice`:
+   * nothing to do, or not at once.
    */
   readonly severity: "error" | "warning" | "notice";
   /** The problem and its remedy. */

@@ -1,5 +1,6 @@
-// The rules of replication that the controller keeps: who may lead, who is in sync, and who else has everything that was
-// committed (KIP-966). Every change of a partition's record goes through here. Pure.
+// The rules of replication that the controller keeps: who may lead, who is in sync, and who else
+// has everything that was committed (KIP-966). Every change of a partition's record goes through
+// here. Pure.
 
 import type { NodeId } from "@millrace/protocol";
 import {
@@ -101,7 +102,10 @@ export const without = (nodes: readonly NodeId[], gone: readonly NodeId[]): read
 export const goalOf = ({ replicas, removingReplicas }: PartitionImage): readonly NodeId[] =>
   without(replicas, removingReplicas);
 
-/** A partition that is being changed: one copy, because a start elects the leaders of all partitions. */
+/**
+ * A partition that is being changed: one copy, because a start elects the leaders of all
+ * partitions.
+ */
 type Draft = { -readonly [Key in keyof PartitionImage]: PartitionImage[Key] };
 
 const none: readonly NodeId[] = [];
@@ -163,7 +167,10 @@ export function partitionChanges(
   ];
 }
 
-/** The records that change every partition of the cluster as `wishOf` says; undefined leaves it as it is. */
+/**
+ * The records that change every partition of the cluster as `wishOf` says; undefined leaves it as
+ * it is.
+ */
 export function* changePartitions(
   image: MetadataImage,
   rules: ReplicationRules,
@@ -179,7 +186,10 @@ export function* changePartitions(
   }
 }
 
-/** Old replicas go when all new ones are in sync, and enough of those that stay. Returns whether they went. */
+/**
+ * Old replicas go when all new ones are in sync, and enough of those that stay. Returns whether
+ * they went.
+ */
 function finishReassignment(rules: ReplicationRules, next: Draft): boolean {
   const { replicas, addingReplicas, removingReplicas, isr, replicasWithLog } = next;
   if (addingReplicas.length === 0 && removingReplicas.length === 0) {
@@ -218,7 +228,9 @@ function eligibleReplicas(
     : replicas.filter((node) => members.includes(node) && !isr.includes(node));
 }
 
-/** The leader stays while it is in sync; else one that is in sync leads, else one that is eligible. */
+/**
+ * The leader stays while it is in sync; else one that is in sync leads, else one that is eligible.
+ */
 function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void {
   const { hasRoom, mayLead } = rules;
   const { leader, replicas, isr, eligibleLeaderReplicas: eligible } = next;

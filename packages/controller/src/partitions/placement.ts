@@ -1,5 +1,6 @@
-// Which brokers hold the replicas of a partition: spread over racks first, then even over the topic, then over the cluster.
-// Leaders are even, too, and so are those that take over when a broker dies. Pure.
+// Which brokers hold the replicas of a partition: spread over racks first, then even over the
+// topic, then over the cluster. Leaders are even, too, and so are those that take over when a
+// broker dies. Pure.
 
 import type { NodeId } from "@millrace/protocol";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
@@ -124,7 +125,10 @@ export class Placement {
     return place.nodeId;
   }
 
-  /** The same replicas, in another order: the one that is to lead fewest of the topic's partitions comes first. */
+  /**
+   * The same replicas, in another order: the one that is to lead fewest of the topic's partitions
+   * comes first.
+   */
   withLeader(replicas: readonly NodeId[]): readonly NodeId[] {
     const places = replicas.flatMap((nodeId) => this.#byId.get(nodeId) ?? []);
     const [before] = places;
@@ -207,7 +211,9 @@ function countPair(one: Place, other: Place): void {
   other.together.set(one, (other.together.get(one) ?? 0) + 1);
 }
 
-/** The first place with the least first figure; among equals, with the least second one, and so on. */
+/**
+ * The first place with the least first figure; among equals, with the least second one, and so on.
+ */
 function least(places: readonly Place[], figures: readonly Figure[]): Place {
   let best = places;
   for (const figure of figures) {

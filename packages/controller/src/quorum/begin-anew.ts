@@ -1,5 +1,5 @@
-// A node whose metadata log is damaged may fetch it again, but only from others that decide without it: else what is left here
-// may be the best copy that there is.
+// A node whose metadata log is damaged may fetch it again, but only from others that decide without
+// it: else what is left here may be the best copy that there is.
 
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";

@@ -14,7 +14,8 @@ export function quorumStatus(
   return {
     controllerId,
     term,
-    // New voters count when the change is committed: until then the former ones may still be needed.
+    // New voters count when the change is committed: until then the former ones may still be
+    // needed.
     voters: image.voters.length === 0 ? nodes.voters : image.voters,
     metadataVersion: metadataVersion(image),
     endOffset: isLeading ? end.endOffset : -1,

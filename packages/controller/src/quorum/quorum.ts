@@ -1,5 +1,6 @@
-// This node's part in the agreement on the metadata log. The consensus core (`@millrace/raft`) decides; here are its log, its
-// votes, its messages and its clock. One step at a time: what a step does to the log is done before the next one.
+// This node's part in the agreement on the metadata log. The consensus core (`@millrace/raft`)
+// decides; here are its log, its votes, its messages and its clock. One step at a time: what a step
+// does to the log is done before the next one.
 
 import { batchHeaders, type LeaderEpoch, type NodeId, reasonOf } from "@millrace/protocol";
 import {
@@ -31,7 +32,10 @@ const RETRY_MS = 200;
 const APPENDING = { operation: "replicating the metadata log" };
 const STORING_VOTE = { operation: "storing the quorum vote" };
 const FETCHING_SNAPSHOT = { operation: "fetching a metadata snapshot" };
-/** A cluster at rest should cost next to nothing, and a leader's silence is noticed after a second at the earliest. */
+/**
+ * A cluster at rest should cost next to nothing, and a leader's silence is noticed after a second
+ * at the earliest.
+ */
 const HEARTBEAT_MS = 200;
 /** The maximum bytes of one message, which a receiver applies in one turn. */
 const APPEND_BYTES_MAX = 256 * 1024;
@@ -126,7 +130,10 @@ export class Quorum {
     return this.#raft.followers;
   }
 
-  /** Resolves when this node takes part, with whether its disk is known to be an old copy. @throws the signal's reason */
+  /**
+   * Resolves when this node takes part, with whether its disk is known to be an old copy.
+   * @throws the signal's reason
+   */
   async start(signal: AbortSignalLike): Promise<boolean> {
     const isOld = await this.exclusively(() => learnFromSuccessors(this.#options, signal));
     this.#take({ time: true });
@@ -153,7 +160,10 @@ export class Quorum {
     this.#run();
   }
 
-  /** Runs work that changes the log by itself, between two steps. @throws the signal's reason when that came first */
+  /**
+   * Runs work that changes the log by itself, between two steps.
+   * @throws the signal's reason when that came first
+   */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     const { signal } = this.#options;
     return new Promise((resolve, refuse) => {
@@ -310,7 +320,10 @@ export class Quorum {
     }
   }
 
-  /** Tried again until it succeeds, for the core goes on only then, or until there is a newer one: that must stay the last. */
+  /**
+   * Tried again until it succeeds, for the core goes on only then, or until there is a newer one:
+   * that must stay the last.
+   */
   async #store(state: TermAndVote): Promise<void> {
     const { runtime, signal, store } = this.#options;
     this.#newestVote = state;

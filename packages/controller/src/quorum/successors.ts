@@ -1,5 +1,6 @@
-// A disk that was set back may come from the time when its node decided alone. If it decided anything again, the cluster would have
-// two histories. So it asks first whether another node knows more by now, and waits for a response if there are others.
+// A disk that was set back may come from the time when its node decided alone. If it decided
+// anything again, the cluster would have two histories. So it asks first whether another node knows
+// more by now, and waits for a response if there are others.
 
 import { reasonOf } from "@millrace/protocol";
 import { isUpToDate } from "@millrace/raft";
@@ -20,8 +21,8 @@ export interface SuccessorsOptions {
 }
 
 /**
- * Resolves when no node that answers knows more than this log, which it changes. A node that never had company takes silence for an
- * answer, too.
+ * Resolves when no node that answers knows more than this log, which it changes. A node that never
+ * had company takes silence for an answer, too.
  * @returns whether the disk was an old copy
  * @throws the signal's reason
  */

@@ -44,7 +44,10 @@ export class VoterKeeper {
     }
   }
 
-  /** Takes the next step, if there is one. To be called after each change of the image while this node decides. */
+  /**
+   * Takes the next step, if there is one. To be called after each change of the image while this
+   * node decides.
+   */
   tend(): void {
     const { nodeId, quorum, runtime, store } = this.#options;
     const voters = this.#isChanging ? undefined : nextVoters(store.view.image, nodeId, this.#heard);

@@ -1,5 +1,5 @@
-// Which nodes shall vote on the metadata log: three, as soon as three brokers are there, and five if an operator asked for
-// them. Two would be worse than one, since both would be needed. Pure.
+// Which nodes shall vote on the metadata log: three, as soon as three brokers are there, and five
+// if an operator asked for them. Two would be worse than one, since both would be needed. Pure.
 
 import type { NodeId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
@@ -44,7 +44,10 @@ export function nextVoters(
     : [...voters, candidate];
 }
 
-/** The voters after the next step from these to those; undefined: they are the same. `controllerId` leaves last. */
+/**
+ * The voters after the next step from these to those; undefined: they are the same. `controllerId`
+ * leaves last.
+ */
 export function stepTowards(
   current: readonly Voter[],
   target: readonly Voter[],
@@ -69,7 +72,9 @@ function isGone({ brokers }: MetadataImage, { nodeId, directoryId }: Voter): boo
   return broker === undefined || broker.directoryId !== directoryId || broker.isDraining;
 }
 
-/** Brokers that work and do not vote: those of another rack than the voters first, then by number. */
+/**
+ * Brokers that work and do not vote: those of another rack than the voters first, then by number.
+ */
 function candidatesFor(
   image: MetadataImage,
   controllerId: NodeId,

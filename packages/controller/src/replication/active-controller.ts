@@ -1,5 +1,6 @@
-// The state machine that decides the commands, on the node that leads the metadata log, for as long as it leads. It begins
-// with the committed image, once that holds everything that earlier leaders left.
+// The state machine that decides the commands, on the node that leads the metadata log, for as long
+// as it leads. It begins with the committed image, once that holds everything that earlier leaders
+// left.
 
 import { type Coordinator, Shard, type ShardRuntime } from "@millrace/coordinator";
 import type { Voter } from "@millrace/raft";

@@ -1,5 +1,6 @@
-// How a node gets the metadata that no leader sends to it: brokers beyond the voters, and voters that were forgotten or are new.
-// It fetches committed records from a node that has them, and keeps them in its own log: a restart fetches only what is new.
+// How a node gets the metadata that no leader sends to it: brokers beyond the voters, and voters
+// that were forgotten or are new. It fetches committed records from a node that has them, and keeps
+// them in its own log: a restart fetches only what is new.
 
 import { type NodeId, reasonOf } from "@millrace/protocol";
 import {

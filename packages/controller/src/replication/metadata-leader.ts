@@ -1,5 +1,6 @@
-// This node as the leader of the metadata log, from its election to the next: a first record of its own, then everything that
-// earlier leaders left is committed, and then the state machine begins that decides the commands.
+// This node as the leader of the metadata log, from its election to the next: a first record of its
+// own, then everything that earlier leaders left is committed, and then the state machine begins
+// that decides the commands.
 
 import {
   type LeaderEpoch,

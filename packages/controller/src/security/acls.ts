@@ -1,6 +1,6 @@
-// The cluster's ACLs. Like users they are entries of the cluster's own configuration, which no request shows. Each
-// principal has a resource of its own, so that a change touches only its rules, and readers see by the map's identity that
-// there was one.
+// The cluster's ACLs. Like users they are entries of the cluster's own configuration, which no
+// request shows. Each principal has a resource of its own, so that a change touches only its rules,
+// and readers see by the map's identity that there was one.
 
 import { type AclOperation, type AclResourceType, type AclRule, tuple } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";

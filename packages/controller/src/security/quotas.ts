@@ -1,5 +1,6 @@
-// The cluster's quotas: how much each user or client may ask of each broker. Like ACLs they are entries of the cluster's own
-// configuration, so every release reads them, and readers see by the map's identity that there was a change.
+// The cluster's quotas: how much each user or client may ask of each broker. Like ACLs they are
+// entries of the cluster's own configuration, so every release reads them, and readers see by the
+// map's identity that there was a change.
 
 import { integer, map, nullable, type QuotaKey, type Schema } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";

@@ -1,5 +1,5 @@
-// Tokens that act for a user until they end: what is kept of them. Each is an entry of its own in the cluster's configuration, so that
-// many may come and go. No request shows that configuration.
+// Tokens that act for a user until they end: what is kept of them. Each is an entry of its own in
+// the cluster's configuration, so that many may come and go. No request shows that configuration.
 
 import {
   array,

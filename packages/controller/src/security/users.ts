@@ -1,5 +1,6 @@
-// The cluster's users: what is kept of their passwords. They are entries of the cluster's own configuration, so records,
-// snapshots and followers need to know nothing of them. No request shows that configuration.
+// The cluster's users: what is kept of their passwords. They are entries of the cluster's own
+// configuration, so records, snapshots and followers need to know nothing of them. No request shows
+// that configuration.
 
 import { integer, map, type Schema, sparse } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
@@ -58,7 +59,10 @@ export const storedVerifier = (image: MetadataImage, name: string): string | und
 export const parseVerifier = (text: string): PasswordVerifier =>
   parseEntry(verifierSchema, text, "a user's password verifier");
 
-/** Known to the nodes alone: what is made up of users that do not exist depends on it. Undefined before the first user. */
+/**
+ * Known to the nodes alone: what is made up of users that do not exist depends on it. Undefined
+ * before the first user.
+ */
 export const securitySecret = (image: MetadataImage): string | undefined =>
   entriesOf(image)?.get(SECRET_KEY);
 

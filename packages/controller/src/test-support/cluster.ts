@@ -1,4 +1,5 @@
-// A cluster's metadata without a log: commands are decided and take effect at once, and time moves on request. For tests.
+// A cluster's metadata without a log: commands are decided and take effect at once, and time moves
+// on request. For tests.
 
 import type { CommandHandler, MetadataCommand, TopicPolicy } from "../commands/command.js";
 import {
@@ -119,7 +120,10 @@ export class TestCluster {
     }
   }
 
-  /** Time passes; the timers that are due fire one after the other. `lateMs`: the process stood still until then. */
+  /**
+   * Time passes; the timers that are due fire one after the other. `lateMs`: the process stood
+   * still until then.
+   */
   advance(ms: number, { isStalled = false } = {}): void {
     const endMs = this.nowMs + ms;
     for (;;) {

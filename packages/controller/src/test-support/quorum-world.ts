@@ -1,5 +1,5 @@
-// Nodes with nothing but their metadata, on simulated machines. They reach each other over a model of a network that can be
-// cut, and that knows when a process ends. For tests.
+// Nodes with nothing but their metadata, on simulated machines. They reach each other over a model
+// of a network that can be cut, and that knows when a process ends. For tests.
 
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";

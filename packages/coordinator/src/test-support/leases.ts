@@ -1,4 +1,5 @@
-// A small state machine that uses everything a shard offers: named leases, held for as long as their holder renews them.
+// A small state machine that uses everything a shard offers: named leases, held for as long as
+// their holder renews them.
 
 import { decodeCbor, encodeCbor, type Offset } from "@millrace/protocol";
 import type { Decision, StateMachine, Store, StoreMap, TimerChange } from "../index.js";

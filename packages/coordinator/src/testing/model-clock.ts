@@ -1,4 +1,5 @@
-// Time for tests of state machines: it moves when the test says so, and everything happens inside `turn` and `advance`.
+// Time for tests of state machines: it moves when the test says so, and everything happens inside
+// `turn` and `advance`.
 
 import type { Clock, Timer } from "@millrace/runtime";
 
@@ -41,8 +42,8 @@ export class ModelClock implements Clock {
   }
 
   /**
-   * One turn of the event loop in Node's order: timers that are due, `input`, then what was deferred. What that defers
-   * again waits for the next turn.
+   * One turn of the event loop in Node's order: timers that are due, `input`, then what was
+   * deferred. What that defers again waits for the next turn.
    */
   turn(input?: () => void): void {
     for (let alarm = this.#next(); alarm !== undefined; alarm = this.#next()) {

@@ -1,4 +1,5 @@
-// A log in memory that does on request what real ones do in trouble: refuse, take back, commit late, change its leader.
+// A log in memory that does on request what real ones do in trouble: refuse, take back, commit
+// late, change its leader.
 
 import {
   type LeaderEpoch,
@@ -79,8 +80,8 @@ export class ModelLog implements ReplicatedLog {
   }
 
   /**
-   * Takes the newest batches back; the oldest `kept` of those that are not committed stay (default 0), and so does what
-   * an earlier leader wrote.
+   * Takes the newest batches back; the oldest `kept` of those that are not committed stay (default
+   * 0), and so does what an earlier leader wrote.
    */
   takeBack(kept = 0, reason: MillraceError = new MillraceError("STORAGE_FULL")): void {
     const firstOffset = Math.max(this.#committedOffset, this.#inheritedOffset);
@@ -93,8 +94,9 @@ export class ModelLog implements ReplicatedLog {
   }
 
   /**
-   * Another node leads from now on, under the next epoch. It has all that was committed and `kept` of the batches that
-   * were not. The shard of the former leader hears that it lost the log; load a new one.
+   * Another node leads from now on, under the next epoch. It has all that was committed and `kept`
+   * of the batches that were not. The shard of the former leader hears that it lost the log; load a
+   * new one.
    */
   changeLeader(kept = 0): void {
     const open = this.#batches.filter(({ baseOffset }) => baseOffset >= this.#committedOffset);

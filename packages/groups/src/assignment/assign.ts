@@ -1,5 +1,5 @@
-// Assigning partitions, seen from the state: which group is next, and what its members shall have. The assignor itself runs
-// outside (assignment-runner.ts), because it may take long.
+// Assigning partitions, seen from the state: which group is next, and what its members shall have.
+// The assignor itself runs outside (assignment-runner.ts), because it may take long.
 
 import type { Moment } from "@millrace/coordinator";
 import type { CommandOf, GroupDecision } from "../command.js";

@@ -56,7 +56,10 @@ export class AssignmentRunner {
     this.#isStopped = true;
   }
 
-  /** Many groups may be due at once, after a failover for example: their records share batches and syncs. */
+  /**
+   * Many groups may be due at once, after a failover for example: their records share batches and
+   * syncs.
+   */
   async #assignAll(due: readonly Due[]): Promise<void> {
     const { clock, groups } = this.#options;
     this.#sliceStartMs = clock.monotonicMs();

@@ -6,7 +6,9 @@ import type { TopicPartitions } from "../partitions.js";
 
 export interface AssignorMember {
   readonly id: string;
-  /** Puts the members in order. The instance id where there is one: a restart then changes nothing. */
+  /**
+   * Puts the members in order. The instance id where there is one: a restart then changes nothing.
+   */
   readonly name: string;
   readonly topicIds: ReadonlySet<TopicId>;
   /** The member's current partitions. No partition is in the lists of two members. */
@@ -22,8 +24,8 @@ export interface AssignorInput {
   readonly members: readonly AssignorMember[];
   readonly topics: readonly AssignorTopic[];
   /**
-   * Topics whose partitions of equal number go to one member, such as those that are joined by key. Only members with
-   * all topics of a bundle get any of it. Each topic is in one bundle at most.
+   * Topics whose partitions of equal number go to one member, such as those that are joined by key.
+   * Only members with all topics of a bundle get any of it. Each topic is in one bundle at most.
    */
   readonly bundles?: readonly (readonly TopicId[])[];
 }

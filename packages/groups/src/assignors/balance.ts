@@ -1,6 +1,7 @@
-// How many partitions of which kind each member gets, so that loads are even and few partitions move. The network of a
-// minimum-cost flow: kinds give to members, members have loads. An assignment is the best one exactly when no cycle of
-// exchanges makes it cheaper (Klein's cycle canceling; the load's cost is convex).
+// How many partitions of which kind each member gets, so that loads are even and few partitions
+// move. The network of a minimum-cost flow: kinds give to members, members have loads. An
+// assignment is the best one exactly when no cycle of exchanges makes it cheaper (Klein's cycle
+// canceling; the load's cost is convex).
 
 import { Exchanges, type Kind, type Shares } from "./exchanges.js";
 
@@ -29,7 +30,10 @@ export function* balance(
   return shares;
 }
 
-/** Shares out one kind as evenly as the loads of the other kinds allow: like water in a vessel with an uneven floor. */
+/**
+ * Shares out one kind as evenly as the loads of the other kinds allow: like water in a vessel with
+ * an uneven floor.
+ */
 function spread({ count, members, had }: Kind, shares: number[], loads: number[]): void {
   const floors = members.map((member, at) => (loads[member] as number) - (shares[at] as number));
   const level = waterLevel(floors, count);

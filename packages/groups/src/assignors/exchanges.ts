@@ -1,4 +1,5 @@
-// Finds cycles of exchanges that make an assignment better: Bellman and Ford's algorithm over members, kinds and loads.
+// Finds cycles of exchanges that make an assignment better: Bellman and Ford's algorithm over
+// members, kinds and loads.
 
 /** Partitions that the same members may get. */
 export interface Kind {
@@ -12,8 +13,8 @@ export interface Kind {
 export type Shares = readonly (readonly number[])[];
 
 /**
- * Shares looked at in all: some tenths of a second. Only hundreds of members that all want different topics need more.
- * Their assignment is then nearly the best one.
+ * Shares looked at in all: some tenths of a second. Only hundreds of members that all want
+ * different topics need more. Their assignment is then nearly the best one.
  */
 const SHARES_MAX = 5_000_000;
 
@@ -24,7 +25,10 @@ interface Share {
   gets: number;
 }
 
-/** How a node was reached: from which one, and by giving (1) or taking (-1) one partition of a share, or of a load. */
+/**
+ * How a node was reached: from which one, and by giving (1) or taking (-1) one partition of a
+ * share, or of a load.
+ */
 interface Step {
   readonly from: number;
   readonly share: Share | undefined;
@@ -120,7 +124,10 @@ export class Exchanges {
   }
 }
 
-/** Steps that lead back to where they began. They only do when their costs add up to less than nothing. */
+/**
+ * Steps that lead back to where they began. They only do when their costs add up to less than
+ * nothing.
+ */
 function cycleIn(steps: readonly (Step | undefined)[]): Cycle | undefined {
   const seenFrom = new Array<number>(steps.length).fill(-1);
   for (let start = 0; start < steps.length; start++) {

@@ -1,5 +1,5 @@
-// Kafka's "range": each member gets a stretch of neighbouring partitions of every topic. Topics with equally many
-// partitions and the same members match number by number.
+// Kafka's "range": each member gets a stretch of neighbouring partitions of every topic. Topics
+// with equally many partitions and the same members match number by number.
 
 import type { Assignor } from "./assignor.js";
 import { assignmentOf, bundlesOf } from "./bundles.js";

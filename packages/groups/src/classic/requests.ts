@@ -44,7 +44,10 @@ export function heartbeatClassic(
     : { answer: undefined };
 }
 
-/** Why the member may not commit, if it may not. While the members meet, they still commit what they did before. */
+/**
+ * Why the member may not commit, if it may not. While the members meet, they still commit what they
+ * did before.
+ */
 export function classicCommitProblem(
   state: GroupState,
   name: ClassicMemberName,
@@ -101,7 +104,8 @@ export function classicSessionOver(
   }
   const { group, groupId, member, memberId, round } = membership;
   const isSyncing = member.sync > member.join;
-  // Those that waited for their partitions heard of the next round when it began, and could say nothing before.
+  // Those that waited for their partitions heard of the next round when it began, and could say
+  // nothing before.
   const isTold = isSyncing && at.monotonicMs < round.startedAtMs + member.sessionTimeoutMs;
   const isWaiting =
     round.phase === "preparing"

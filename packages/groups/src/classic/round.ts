@@ -1,5 +1,5 @@
-// The members of a classic group meet: each joins, or is missed and removed. Then one of them leads, and the others wait for what it
-// assigns to them. Until that is done nothing is written.
+// The members of a classic group meet: each joins, or is missed and removed. Then one of them
+// leads, and the others wait for what it assigns to them. Until that is done nothing is written.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision } from "../command.js";
@@ -38,7 +38,10 @@ export function beginRound(
   return { round, volatile: [{ kind: "classicRound", groupId, epoch, round }] };
 }
 
-/** When to look whether all members are there. The first ones wait a moment for others: a fleet starts at once. */
+/**
+ * When to look whether all members are there. The first ones wait a moment for others: a fleet
+ * starts at once.
+ */
 export function joinPhaseTimer(
   { config }: GroupState,
   { groupId, round }: { readonly groupId: string; readonly round: ClassicRound },

@@ -1,5 +1,5 @@
-// A connection closed. Its members keep their partitions for a short while: most come back on another one. Those of Kafka's
-// clients keep them as long as their sessions.
+// A connection closed. Its members keep their partitions for a short while: most come back on
+// another one. Those of Kafka's clients keep them as long as their sessions.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision } from "../command.js";

@@ -1,5 +1,5 @@
-// A member's heartbeat: it joins with the first, and hears from each what to work on. The response waits until there is news
-// for this member.
+// A member's heartbeat: it joins with the first, and hears from each what to work on. The response
+// waits until there is news for this member.
 
 import type { Effects, Moment, TimerChange } from "@millrace/coordinator";
 import { type CommandOf, type GroupCommand, type GroupDecision, refused } from "../command.js";
@@ -42,7 +42,8 @@ export function heartbeat(
     return problem;
   }
   const { group, holding, member } = membership;
-  // A heartbeat may be decided several times. It takes effect once, and not at all when a later one has.
+  // A heartbeat may be decided several times. It takes effect once, and not at all when a later one
+  // has.
   const effects = holding.heartbeat < at.commandId ? effectsOf(membership, request, at) : {};
   // Most of the session remains for the next heartbeat.
   const holdMs = Math.min(request.maxWaitMs, sessionTimeoutMs(member, state.config) / 3);
@@ -112,7 +113,10 @@ function release(
 
 const ascending = (a: number, b: number): number => a - b;
 
-/** The member took too long: what it still gives up is taken away. Its commits for that are refused from now on. */
+/**
+ * The member took too long: what it still gives up is taken away. Its commits for that are refused
+ * from now on.
+ */
 export function rebalanceOver(
   state: GroupState,
   command: CommandOf<"rebalanceOver">,

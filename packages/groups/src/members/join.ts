@@ -1,5 +1,5 @@
-// A new member. One with an instance id takes the place of the member that had it before, and with it the partitions:
-// a restart moves nothing.
+// A new member. One with an instance id takes the place of the member that had it before, and with
+// it the partitions: a restart moves nothing.
 
 import type { Moment } from "@millrace/coordinator";
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
@@ -64,7 +64,10 @@ export function join(
   };
 }
 
-/** Empty, or what the former member had. The epoch is new, so that commits of the former member are refused. */
+/**
+ * Empty, or what the former member had. The epoch is new, so that commits of the former member are
+ * refused.
+ */
 function firstHolding(
   group: Group | undefined,
   former: string | undefined,

@@ -50,7 +50,10 @@ export function rebalanceTimeoutMs({ settings }: Member, config: GroupsConfig): 
   );
 }
 
-/** How long a member keeps its partitions, without a connection and without a word. One with an instance id is expected back. */
+/**
+ * How long a member keeps its partitions, without a connection and without a word. One with an
+ * instance id is expected back.
+ */
 export function patienceWith(
   member: Member,
   config: GroupsConfig,

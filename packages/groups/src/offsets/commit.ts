@@ -1,4 +1,5 @@
-// Commits of offsets. A member commits for partitions that are its own; while the group has no members, every client may commit for all.
+// Commits of offsets. A member commits for partitions that are its own; while the group has no
+// members, every client may commit for all.
 
 import { errorCode, errorName } from "@millrace/protocol";
 import { classicCommitProblem } from "../classic/requests.js";
@@ -46,7 +47,10 @@ export function decideCommit(
     isInTransaction = false,
   }: {
     readonly client?: ClientInfo;
-    /** Older clients of Kafka do not say which member they are: their transactional id keeps others out. */
+    /**
+     * Older clients of Kafka do not say which member they are: their transactional id keeps others
+     * out.
+     */
     readonly isInTransaction?: boolean;
   } = {},
 ): Outcome | Refusal {
@@ -101,7 +105,8 @@ function ownerProblem({
   }
   return ({ topicId, partition, epoch: claimed }) => {
     const owned = since.get(topicId, partition);
-    // Members of other protocols name their own epoch, which may be later than that of the partition.
+    // Members of other protocols name their own epoch, which may be later than that of the
+    // partition.
     return owned !== undefined && owned <= claimed && claimed <= epoch
       ? undefined
       : refused(

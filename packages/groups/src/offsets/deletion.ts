@@ -1,5 +1,5 @@
-// Deleting offsets: with their group, or because their topic is gone. Large groups take several steps, since the records of
-// each have to fit into one batch.
+// Deleting offsets: with their group, or because their topic is gone. Large groups take several
+// steps, since the records of each have to fit into one batch.
 
 import type { TopicId } from "@millrace/protocol";
 import { type CommandOf, type GroupDecision, refused } from "../command.js";

@@ -1,5 +1,5 @@
-// Offsets of groups that are no longer in use go after `offsets.retention.minutes`. Only while the wall clock is to be
-// trusted: it may jump, and be years off after a boot.
+// Offsets of groups that are no longer in use go after `offsets.retention.minutes`. Only while the
+// wall clock is to be trusted: it may jump, and be years off after a boot.
 
 import type { Moment } from "@millrace/coordinator";
 import type { GroupDecision } from "../command.js";

@@ -74,7 +74,9 @@ const placeOf = ({
   readonly topicId: string;
 }) => `${topicId}/${partition}`;
 
-/** Says of a partition of the group whether a transaction is about to commit another offset for it. */
+/**
+ * Says of a partition of the group whether a transaction is about to commit another offset for it.
+ */
 export function pendingIn(
   { pendingOffsets }: GroupState,
   groupId: string,

@@ -27,7 +27,10 @@ export interface Holding {
   readonly heartbeat: number;
 }
 
-/** A name and opaque bytes: what a member of a classic group can do, and what it says to the leader about it. */
+/**
+ * A name and opaque bytes: what a member of a classic group can do, and what it says to the leader
+ * about it.
+ */
 export interface ClassicProtocol {
   readonly name: string;
   readonly metadata: Uint8Array;
@@ -49,8 +52,8 @@ export interface ClassicMember {
 }
 
 /**
- * Where a classic group is. `"preparing"`: its members join. `"completing"`: they wait for the partitions that their leader assigns.
- * `"stable"`: they have them. `"empty"`: there are none.
+ * Where a classic group is. `"preparing"`: its members join. `"completing"`: they wait for the
+ * partitions that their leader assigns. `"stable"`: they have them. `"empty"`: there are none.
  */
 export interface ClassicRound {
   readonly phase: "empty" | "preparing" | "completing" | "stable";
@@ -126,11 +129,14 @@ export interface GroupState {
    */
   readonly endedEpochs: StoreMap<ProducerId, ProducerEpoch>;
   /**
-   * Volatile: groups whose members, or what they want, changed since their partitions were last assigned, each with the
-   * number of that change. `NEWS` has the number of the last one.
+   * Volatile: groups whose members, or what they want, changed since their partitions were last
+   * assigned, each with the number of that change. `NEWS` has the number of the last one.
    */
   readonly unassigned: StoreMap<string, number>;
-  /** Volatile: the command id of the newest JoinGroup that was seen; one entry. An older one is decided again. */
+  /**
+   * Volatile: the command id of the newest JoinGroup that was seen; one entry. An older one is
+   * decided again.
+   */
   readonly joins: StoreMap<"newest", number>;
   /** The estimated bytes that clients have filled, as a single entry. */
   readonly usage: StoreMap<"bytes", number>;

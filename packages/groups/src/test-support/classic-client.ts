@@ -1,5 +1,5 @@
-// A member that speaks Kafka's classic protocol, driven by hand: as the clients do, it joins, asks for its partitions, and joins again when
-// it is told that the members meet.
+// A member that speaks Kafka's classic protocol, driven by hand: as the clients do, it joins, asks
+// for its partitions, and joins again when it is told that the members meet.
 
 import { errorName, type RequestOf } from "@millrace/protocol";
 import type { ClassicJoin, ClassicJoined, ClassicSynced } from "../classic-requests.js";

@@ -1,4 +1,5 @@
-// The groups of one shard over a model log, for tests: time moves on request, and what was asked is collected.
+// The groups of one shard over a model log, for tests: time moves on request, and what was asked is
+// collected.
 
 import { Shard } from "@millrace/coordinator";
 import { createModelRuntime, ModelLog, type ModelRuntime } from "@millrace/coordinator/testing";

@@ -1,4 +1,5 @@
-// A coordinator on a model log, ready to serve; its markers are kept, and arrive when the test says so.
+// A coordinator on a model log, ready to serve; its markers are kept, and arrive when the test says
+// so.
 
 import { Shard } from "@millrace/coordinator";
 import { createModelRuntime, ModelLog, type ModelRuntime } from "@millrace/coordinator/testing";

@@ -1,5 +1,6 @@
 /**
- * Transactions in trouble, from one seed, and mistakes that have to show there. For tests and simulations.
+ * Transactions in trouble, from one seed, and mistakes that have to show there. For tests and
+ * simulations.
  * @packageDocumentation
  */
 

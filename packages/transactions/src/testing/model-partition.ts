@@ -1,4 +1,5 @@
-// A partition as the protocol asks for it, in memory: what a leader does with the records and markers of transactions.
+// A partition as the protocol asks for it, in memory: what a leader does with the records and
+// markers of transactions.
 
 import { MillraceError, type ProducerEpoch, type ProducerId } from "@millrace/protocol";
 import type { Marker, TransactionName } from "../index.js";
