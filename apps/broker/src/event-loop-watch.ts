@@ -28,7 +28,7 @@ export class EventLoopWatch {
         this.stalls += 1;
         this.#logger.warn(
           { lateMs },
-          "the event loop was held up: nothing was answered meanwhile (a busy or stopped machine, or too large a piece of work)",
+          "the event loop was blocked and served no requests (a busy or paused machine, or too long a task)",
         );
       }
       this.start();

@@ -120,7 +120,7 @@ export class IdentityProvider implements TokenChecker {
     }
     if (typeof name !== "string" || !isPrincipalName(name.replace(BASE64_PADDING, ""))) {
       throw refused(
-        `its claim "${claim}" is no user name: 1 to 249 printable ASCII characters without space, "*" and ",", and "=" only at the end`,
+        `its claim "${claim}" is not a valid user name: 1 to 249 printable ASCII characters without space, "*" and ",", and "=" only at the end`,
       );
     }
     const endsAtMs = ((payload.exp ?? 0) + SKEW_S) * 1_000;

@@ -279,7 +279,7 @@ describe("the first of two brokers", () => {
       const a = world.start("a", two);
       await world.sleep(20_000);
       expect(world.lines.join("\n")).toMatch(
-        /a: .* it waits until one of them answers.*ws:\/\/b:9092/,
+        /a: .* it waits until one of them responds.*ws:\/\/b:9092/,
       );
       await world.start("b", two);
       expect((await a).nodeId).toBe(0);

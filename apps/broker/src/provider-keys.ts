@@ -96,7 +96,7 @@ export class ProviderKeys {
     try {
       return createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
     } catch {
-      throw new Error(`${source} is no JSON Web Key Set ({"keys": [...]})`);
+      throw new Error(`${source} is not a JSON Web Key Set ({"keys": [...]})`);
     }
   }
 }
@@ -110,7 +110,7 @@ async function get(url: string): Promise<string> {
   if (!response.ok) {
     const needsLogin = response.status === 401 || response.status === 403;
     const remedy = needsLogin ? "; save its keys in a file, and name that with --oidc-keys" : "";
-    throw new Error(`${url} answers with status ${response.status}${remedy}`);
+    throw new Error(`${url} responded with status ${response.status}${remedy}`);
   }
   return text;
 }
@@ -131,7 +131,7 @@ async function discoverKeysUrl(issuer: string): Promise<string> {
   }
   if (keysUrlProblem(document.jwks_uri) !== undefined) {
     const named = JSON.stringify(document.jwks_uri);
-    throw new Error(`${url} has the jwks_uri ${named}, which is no https:// address`);
+    throw new Error(`${url} has the jwks_uri ${named}, which is not an https:// address`);
   }
   return String(document.jwks_uri);
 }

@@ -168,7 +168,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--advertise <url>",
     environment: "MILLRACE_ADVERTISE",
     description:
-      "ws://HOST:PORT that clients are told, with a path if a proxy needs one; without it the address they used",
+      "the advertised address, ws://HOST:PORT, with a path if a proxy needs one; by default the address that the client used",
     problem: urlProblem,
   },
   {
@@ -177,7 +177,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--listener <name:port=url...>",
     environment: "MILLRACE_LISTENERS",
     description:
-      "a further port whose clients are told another address, as outside:19092=ws://localhost:29092; all brokers use the same name",
+      "an additional port with its own advertised address, as outside:19092=ws://localhost:29092; all brokers use the same name",
     problem: listenersProblem,
   },
   {
@@ -289,7 +289,7 @@ export const serverOptions: readonly ServerOption[] = [
     kind: "text",
     flag: "--oidc-audience <name>",
     environment: "MILLRACE_OIDC_AUDIENCE",
-    description: "what those tokens must have in `aud`",
+    description: "the audience (`aud`) that those tokens must have",
   },
   {
     name: "oidcAudienceClaim",
@@ -328,8 +328,7 @@ export const serverOptions: readonly ServerOption[] = [
     kind: "boolean",
     flag: "--allow-insecure-listen",
     environment: "MILLRACE_ALLOW_INSECURE_LISTEN",
-    description:
-      "listen beyond loopback, although clients need not log in, or passwords and records can be read on the way",
+    description: "listen beyond loopback without required logins or without TLS",
   },
   {
     name: "allowedOrigins",

@@ -293,7 +293,7 @@ function exposureProblem(options: ServerOptions): string | undefined {
   }
   const isOpen = options.tlsCert === undefined || options.allowPlain === true;
   return isOpen
-    ? "passwords and records could be read on the way: add --secure, without --allow-plain"
+    ? "passwords and records would travel unencrypted: add --secure, without --allow-plain"
     : undefined;
 }
 

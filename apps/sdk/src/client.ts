@@ -148,7 +148,7 @@ export abstract class Client implements AsyncDisposable {
     if (runtime !== undefined && tls !== undefined) {
       throw new MillraceError(
         "INVALID_CONFIG_VALUE",
-        "tls: the runtime that you gave connects by itself: give it to createNodeRuntime({ tls })",
+        "tls: a custom runtime opens its own connections: pass the option to createNodeRuntime({ tls })",
       );
     }
     if ((tls?.cert === undefined) !== (tls?.key === undefined)) {

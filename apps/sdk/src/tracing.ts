@@ -59,7 +59,7 @@ export interface Tracing {
 }
 
 export const tracingRule = objectWith<Tracing>(
-  "what openTelemetry() of millrace/opentelemetry makes",
+  "the result of openTelemetry() from millrace/opentelemetry",
   "traceSend",
   "traceAttempt",
 );

@@ -83,7 +83,7 @@ export const brokerConfigKeys = {
   ),
   "broker.session.timeout.ms": number(
     { default: 2000, min: 100, unit: "ms", example: 5000 },
-    "A broker that the controller has not heard of for this long loses its leaderships to others. One whose process ended is noticed at once.",
+    "A broker without a heartbeat for this long loses its leaderships. The controller notices an ended process immediately.",
   ),
   "auto.leader.rebalance.enable": yesOrNo(
     "When a broker is back in sync, it gets back the partitions that it leads by preference.",
@@ -110,11 +110,11 @@ export const brokerConfigKeys = {
   ),
   "queued.max.response.bytes": number(
     { default: 256 * MIB, min: MIB, unit: "bytes", example: 512 * MIB },
-    "The most bytes of answers that clients have not taken yet, over all connections. At this bound each fetch brings one batch, and other answers over 1 MiB are refused.",
+    "The maximum bytes of unread responses, over all connections. At this limit each fetch returns one batch, and other responses over 1 MiB are refused.",
   ),
   "connections.max": number(
     { default: 10_000, min: 1, max: 1_000_000, example: 500 },
-    "The most open connections of clients. Further ones are answered with HTTP 503. Nodes of the cluster have seats of their own.",
+    "The maximum number of client connections. Further ones get HTTP 503. Connections between brokers do not count.",
   ),
   "connections.max.idle.ms": number(
     { default: 600_000, min: 1000, unit: "ms", example: 3_600_000 },
@@ -134,11 +134,11 @@ export const brokerConfigKeys = {
   ),
   "connection.max.output.bytes": number(
     { default: 4 * MIB, min: 64 * KIB, unit: "bytes", example: 8 * MIB },
-    "Bytes of answers that one client has not taken yet, from which its next requests wait.",
+    "The bytes of unread responses at which one client's next requests wait.",
   ),
   "connection.output.timeout.ms": number(
     { default: 30_000, min: 100, unit: "ms", example: 60_000 },
-    "The broker cuts off a client that takes no byte of its waiting answers for this long.",
+    "The broker disconnects a client that reads none of its pending responses for this long.",
   ),
   "connection.partial.message.timeout.ms": number(
     { default: 10_000, min: 100, unit: "ms", example: 30_000 },
@@ -146,15 +146,15 @@ export const brokerConfigKeys = {
   ),
   "fetch.max.bytes": number(
     { default: 55 * MIB, min: KIB, unit: "bytes", example: 16 * MIB },
-    "The most bytes that one fetch answers, whatever the client asks for. At least one batch always comes.",
+    "The maximum bytes of one fetch response, whatever the client requests. The first batch is always returned.",
   ),
   "fetch.max.wait.ms": number(
     { default: 1000, min: 0, unit: "ms", example: 5000 },
-    "The longest that a fetch of a client that speaks Kafka's protocol waits for records, whatever it asks for. Such a client must take that answer before it can stop.",
+    "The maximum wait of a Kafka client's fetch, whatever the client requests. Such a client must read that response before it can stop.",
   ),
   "max.incremental.fetch.session.cache.slots": number(
     { default: 1000, min: 0, max: 1_000_000, example: 10_000 },
-    "How many incremental fetch sessions the broker keeps. Without a free slot it answers a fetch in full.",
+    "How many incremental fetch sessions the broker keeps. Without a free slot a fetch gets a full response.",
   ),
   "min.incremental.fetch.session.eviction.ms": number(
     { default: 120_000, min: 0, unit: "ms", example: 60_000 },
@@ -162,7 +162,7 @@ export const brokerConfigKeys = {
   ),
   "log.retention.check.interval.ms": number(
     { default: 300_000, min: 1, unit: "ms", example: 60_000 },
-    "How often the broker looks for segments that retention lets go.",
+    "How often the broker checks for segments that are past retention.",
   ),
   "log.reserve.bytes": number(
     { default: 4 * MIB, min: 0, unit: "bytes", example: 64 * MIB },
@@ -214,7 +214,7 @@ export const brokerConfigKeys = {
   ),
   "group.consumer.heartbeat.interval.ms": number(
     { default: 5000, min: 100, unit: "ms", example: 1000 },
-    "How often members that speak Kafka's newer group protocol report. Millrace's own hear of changes at once.",
+    "The heartbeat interval for members of Kafka's consumer protocol (KIP-848). The SDK's members are notified of changes immediately.",
   ),
   "group.initial.rebalance.delay.ms": number(
     { default: groupsConfigDefaults.initialRebalanceDelayMs, min: 0, unit: "ms", example: 500 },

@@ -204,7 +204,7 @@ export class Broker {
     }
     const waitFor: WaitFor = (work, problem) =>
       within(runtime.clock, timeoutMs, work).catch(() => this.#logger.warn({}, problem));
-    await waitFor(this.#connections.whenIdle(), "requests in flight were not answered in time");
+    await waitFor(this.#connections.whenIdle(), "timed out waiting for the requests in flight");
     await listener.close(hasFailed ? 0 : CLOSE_GRACE_MS);
     for (const feature of this.#features) {
       await feature.close?.(waitFor);

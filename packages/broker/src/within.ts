@@ -14,7 +14,7 @@ export function within<T>(clock: Clock, timeoutMs: number, work: Promise<T>): Pr
       reject(
         new MillraceError(
           "REQUEST_TIMED_OUT",
-          `not done within ${timeoutMs} ms; it goes on and may still take effect`,
+          `not done within ${timeoutMs} ms; the operation continues and may still take effect`,
         ),
       );
     });

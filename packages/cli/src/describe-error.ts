@@ -38,7 +38,7 @@ const hints: Partial<Record<ErrorName, string>> = {
   MESSAGE_TOO_LARGE: "Send smaller records, or raise the topic's max.message.bytes.",
   RECORD_TOO_LARGE: "Send smaller records, or raise the topic's max.message.bytes.",
   INVALID_CONFIG: "`millrace config describe WORD` finds a key, and says what it means.",
-  STORAGE_FULL: "Free space on the broker's disk; it recovers by itself.",
+  STORAGE_FULL: "Free space on the broker's disk; it recovers automatically.",
   PARTITION_QUARANTINED:
     "Run `millrace log verify DATA_DIRECTORY` on the broker's machine, then `millrace log repair`.",
   UNSUPPORTED_VERSION: "The broker and this command are of different versions; update the older.",

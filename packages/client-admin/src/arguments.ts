@@ -54,7 +54,7 @@ export const tokenRight = {
   operation: oneOf(...aclOperations, "writeKeys"),
   keyPrefix: optional(
     rule<string | null>(
-      "what keys begin with",
+      "the key prefix",
       (value) => value === null || (typeof value === "string" && value !== ""),
     ),
   ),

@@ -71,7 +71,7 @@ test("a silent node is waited for once, and counts again when it answers", async
       }
       timeouts.push(timeoutMs);
       if (timeouts.length === 1) {
-        throw new Error("no answer in time");
+        throw new Error("no response in time");
       }
       return await frozen;
     },
@@ -91,7 +91,7 @@ test("a cluster whose nodes are all slow gets more time", async () => {
     describeCluster: async () => ({ brokers: [{ nodeId: 0 }, { nodeId: 1 }] }) as never,
     describeStats: async ({ nodeId, timeoutMs = 0 } = {}) => {
       if (timeoutMs < 2_000) {
-        throw new Error("no answer in time");
+        throw new Error("no response in time");
       }
       return { nodeId, series: {}, topics: [], groups: [], nowMs: 0 } as never;
     },

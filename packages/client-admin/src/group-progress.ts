@@ -46,7 +46,7 @@ export interface GroupMove {
   /** null: the group never read it. */
   readonly oldOffset: Offset | null;
   readonly newOffset: Offset;
-  /** The log does not have what was asked for: the group goes to its start or end. */
+  /** The log does not have what was asked for: becomes the log's start or end. */
   readonly isCut: boolean;
 }
 

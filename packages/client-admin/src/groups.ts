@@ -217,7 +217,7 @@ function atCoordinator<T>(
 function first<Item extends WireError>(items: readonly Item[]): Item {
   const [item] = items;
   if (item === undefined) {
-    throw errorFromItem({ errorCode: -1, errorMessage: "the broker's answer is empty" });
+    throw errorFromItem({ errorCode: -1, errorMessage: "the broker's response is empty" });
   }
   throwError(item);
   return item;

@@ -145,14 +145,14 @@ export function outcomeOf<Value>(
 export function unanswered(what: string): Outcome<never> {
   return {
     ok: false,
-    error: new MillraceError("PROTOCOL_VIOLATION", `the broker's answer leaves out ${what}`),
+    error: new MillraceError("PROTOCOL_VIOLATION", `the broker's response leaves out ${what}`),
   };
 }
 
 /** The value, or the error thrown. */
 export function requireValue<Value>(outcome: Outcome<Value> | undefined): Value {
   if (outcome === undefined) {
-    throw new MillraceError("PROTOCOL_VIOLATION", "the broker's answer is empty");
+    throw new MillraceError("PROTOCOL_VIOLATION", "the broker's response is empty");
   }
   if (!outcome.ok) {
     throw outcome.error;

@@ -215,7 +215,7 @@ function admittingDoubt(outcome: Outcome<CreatedTopic>): Outcome<CreatedTopic> {
     return outcome;
   }
   const message =
-    "it exists already; this call was repeated after its answer got lost, and may have created it itself";
+    "it exists already; this call was repeated after its response was lost, and may have created it";
   return {
     ok: false,
     error: new MillraceError("TOPIC_ALREADY_EXISTS", message, {

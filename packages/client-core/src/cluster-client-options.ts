@@ -139,7 +139,7 @@ export const clusterClientHabits: Habits = {
   sasl: "write auth: { username, password } or auth: { token }",
   connectionTimeout: "write connectTimeoutMs",
   retry: "write retryBackoffMs and retryBackoffMaxMs; reconnecting never ends",
-  logLevel: "write logger, which decides by itself what it keeps",
+  logLevel: "write logger, which applies its own level",
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` naming the option. */

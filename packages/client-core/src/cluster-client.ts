@@ -309,7 +309,7 @@ export class ClusterClient {
     }
     const { brokers } = this.metadata;
     if (brokers.length > 0 && this.#urlOf(nodeId) === undefined) {
-      const message = `node ${nodeId} is silent, and the cluster goes on without it`;
+      const message = `node ${nodeId} does not respond, and the cluster continues without it`;
       this.#pool.giveUp(nodeId, new MillraceError("NETWORK_EXCEPTION", message));
     }
   }

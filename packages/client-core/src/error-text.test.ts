@@ -15,7 +15,7 @@ it.each([
   [circle, "Error: again"],
   [{ status: 503 }, '{"status":503}'],
   [undefined, "undefined"],
-  [Object.create(null), "something that is no text"],
+  [Object.create(null), "a value that is not text"],
 ])("describes thrown value %#", (error, text) => {
   expect(describeError(error)).toBe(text);
 });

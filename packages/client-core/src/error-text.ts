@@ -60,7 +60,7 @@ function valueText(value: unknown): string {
     const text = String(value);
     return text === "[object Object]" ? JSON.stringify(value) : text;
   } catch {
-    return "something that is no text";
+    return "a value that is not text";
   }
 }
 

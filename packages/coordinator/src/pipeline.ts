@@ -164,10 +164,7 @@ export class Pipeline {
       throw task.host.notLeader();
     }
     if (task.isTimeUp && decision.untilMs <= monotonicMs) {
-      throw new MillraceError(
-        "REQUEST_TIMED_OUT",
-        "what the command waits for did not happen in time",
-      );
+      throw new MillraceError("REQUEST_TIMED_OUT", "the command's condition was not met in time");
     }
   }
 

@@ -66,7 +66,7 @@ export interface GroupCoordinatorOptions {
 
 /** The maximum length of the client id in a member id. */
 const PREFIX_MAX = 200;
-const MISSING = "there is no such topic, or not this partition of it";
+const MISSING = "the topic or the partition does not exist";
 
 interface Result {
   readonly errorCode: number;

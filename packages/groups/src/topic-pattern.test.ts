@@ -36,6 +36,6 @@ describe("topic patterns", () => {
   it("say what is wrong with them", () => {
     expect(topicPatternProblem("orders-*")).toBeUndefined();
     expect(topicPatternProblem("")).toMatch(/at least one/);
-    expect(topicPatternProblem("(a|b)")).toMatch(/no "\(": it is no regular expression/);
+    expect(topicPatternProblem("(a|b)")).toMatch(/no "\(": it is not a regular expression/);
   });
 });

@@ -5,7 +5,7 @@
 export function topicPatternProblem(pattern: string): string | undefined {
   const wrong = /[^a-zA-Z0-9._\-*?]/.exec(pattern)?.[0];
   if (wrong !== undefined) {
-    return `a topic pattern has no ${JSON.stringify(wrong)}: it is no regular expression, * stands for any characters and ? for one`;
+    return `a topic pattern has no ${JSON.stringify(wrong)}: it is not a regular expression, * stands for any characters and ? for one`;
   }
   return pattern === "" ? "a topic pattern has at least one character" : undefined;
 }

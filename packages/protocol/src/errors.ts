@@ -133,7 +133,11 @@ export const wireErrors = {
   ),
   NON_EMPTY_GROUP: row(68, "The group has members; stop them first."),
   GROUP_ID_NOT_FOUND: row(69, "No such group."),
-  FETCH_SESSION_ID_NOT_FOUND: row(70, "The fetch session is gone; start a new one.", retriable),
+  FETCH_SESSION_ID_NOT_FOUND: row(
+    70,
+    "The fetch session does not exist; start a new one.",
+    retriable,
+  ),
   INVALID_FETCH_SESSION_EPOCH: row(
     71,
     "The fetch session is at another epoch; start a new one.",
@@ -157,7 +161,7 @@ export const wireErrors = {
   GROUP_MAX_SIZE_REACHED: row(81, "The group has as many members as the broker allows."),
   FENCED_INSTANCE_ID: row(82, "Another process has this member's instance id now."),
   ELIGIBLE_LEADERS_NOT_AVAILABLE: row(83, "No live replica may lead without losing records."),
-  ELECTION_NOT_NEEDED: row(84, "The leader is the right one already."),
+  ELECTION_NOT_NEEDED: row(84, "The preferred replica is already the leader."),
   NO_REASSIGNMENT_IN_PROGRESS: row(85, "No replicas of the partition are moving."),
   INVALID_RECORD: row(87, "A record was refused; see the message."),
   UNSTABLE_OFFSET_COMMIT: row(

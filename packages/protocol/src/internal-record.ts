@@ -92,7 +92,7 @@ export function decodeInternalRecord(
 ): unknown {
   const items = key === null ? undefined : decodeCbor(key);
   if (key === null || !Array.isArray(items)) {
-    throw new ProtocolError("CORRUPT_MESSAGE", "the key of an internal record is no list");
+    throw new ProtocolError("CORRUPT_MESSAGE", "the key of an internal record is not a list");
   }
   const found = Object.entries(kinds).find(([, { type }]) => type === items[0]);
   if (found === undefined) {

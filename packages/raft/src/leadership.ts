@@ -62,7 +62,7 @@ export class Leadership {
       votersOf(log).map((voter) => this.#find(voter)?.lastHeardMs ?? nowMs),
     );
     const silenceMs = Math.round(nowMs - heardMs);
-    return silenceMs < patienceMs ? undefined : `no majority has answered for ${silenceMs} ms`;
+    return silenceMs < patienceMs ? undefined : `no majority has responded for ${silenceMs} ms`;
   }
 
   messages(moment: Moment): Outgoing[] {

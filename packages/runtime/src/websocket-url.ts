@@ -15,7 +15,7 @@ export function webSocketUrlProblem(url: string): string | undefined {
     parsed = new PlatformUrl(url);
   } catch {
     // The constructor's only way to say that this is no URL; which part is wrong it does not tell.
-    return `"${url}" is no URL; expected something like ws://127.0.0.1:9092`;
+    return `"${url}" is not a URL; expected something like ws://127.0.0.1:9092`;
   }
   if (parsed.protocol !== "ws:" && parsed.protocol !== "wss:") {
     return `"${url}" has the scheme ${parsed.protocol} instead of ws: or wss:`;

@@ -212,7 +212,7 @@ export const topicConfigKeys = {
   ),
   "min.insync.replicas": integer(
     { default: 1, min: 1, max: INT32_MAX, example: 2 },
-    "How many replicas must have a batch before acks=all is answered.",
+    "How many replicas must have a batch before acks=all is acknowledged.",
   ),
   preallocate: withoutEffect(flag("segment files grow as they are written.")),
   "remote.copy.lag.bytes": withoutEffect(

@@ -78,7 +78,7 @@ describe("a client that asks for much and reads nothing", () => {
         client.write(requests);
       }
       await eventually(
-        () => broker.log.split("the client does not read its answers").length > clients.length,
+        () => broker.log.split("the client does not read its responses").length > clients.length,
         "the broker to cut all of them",
       );
       for (const client of clients) {

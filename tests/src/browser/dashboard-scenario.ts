@@ -251,9 +251,9 @@ async function letSomebodyRead(
   await look();
   await dialog.getByRole("button", { name: "Create", exact: true }).click();
   await page.getByLabel("Called").fill("orders");
-  await page.getByText("no rule allows it").waitFor();
-  await page.getByRole("button", { name: "Add this rule" }).click();
-  await page.getByText("a rule allows it: billing read topic:orders").waitFor();
+  await page.getByText("no ACL allows it").waitFor();
+  await page.getByRole("button", { name: "Add this ACL" }).click();
+  await page.getByText("an ACL allows it: billing read topic:orders").waitFor();
   await look();
   const asked = { operation: "read", resourceType: "topic", name: "orders" } as const;
   const { isAllowed } = await acls.check({ principal: "billing", ...asked });
@@ -266,7 +266,7 @@ async function letSomebodyRead(
     await boss.admin().acls.remove([open]);
     await page.getByRole("link", { name: "Access" }).first().click();
     await page.getByText("You may not see users").waitFor();
-    const refusal = await page.getByText("lacks the right").innerText();
+    const refusal = await page.getByText("lacks the permission").innerText();
     await page.getByRole("link", { name: "Audit" }).click();
     await page.getByText("You may not see the audit").waitFor();
     return { isAllowed, refusal };

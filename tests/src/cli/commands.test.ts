@@ -246,7 +246,7 @@ describe("millrace doctor", () => {
       const { port } = JSON.parse(lost.stdout()) as { port: number };
       const { failed, ok } = await doctor("-b", `ws://127.0.0.1:${port}`);
       expect({ ok, step: failed?.step }).toEqual({ ok: false, step: "advertised" });
-      expect(failed?.message).toMatch(/node 0 of cluster \S+ answers there/);
+      expect(failed?.message).toMatch(/node 0 of cluster \S+ responds there/);
       expect(failed?.next).toContain("--advertise");
     } finally {
       await lost.stop();
@@ -285,7 +285,7 @@ describe("millrace doctor", () => {
       });
       expect((await doctor("-b", webUrl)).failed).toMatchObject({
         step: "http",
-        message: expect.stringContaining("no Millrace broker"),
+        message: expect.stringContaining("not a Millrace broker"),
       });
     } finally {
       kafka.close();

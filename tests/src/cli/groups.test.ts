@@ -108,7 +108,7 @@ describe("millrace groups reset-offsets", () => {
     await member.close();
     const beyond = await run(...reset, "offset:100000", "--yes");
     expect(beyond.stdout).toMatch(/orders +0 +3 +3/);
-    expect(beyond.stderr).toContain("the group goes to its start or end");
+    expect(beyond.stderr).toContain("becomes the log's start or end");
     expect((await run(...reset, "earliest", "--yes")).code).toBe(0);
     const [offset] = await client.admin().listGroupOffsets("billing");
     expect(offset?.offset).toBe(0);
@@ -165,7 +165,10 @@ describe("millrace dead", () => {
   it("refuses a topic whose records tell no story", async () => {
     await send("plain", "a");
     const { code, stderr } = await run("dead", "replay", "plain", "--to", "orders", "--yes");
-    expect([code, stderr]).toEqual([1, expect.stringContaining("plain is no dead-letter topic")]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringContaining("plain is not a dead-letter topic"),
+    ]);
   });
 });
 

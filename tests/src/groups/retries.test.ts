@@ -167,7 +167,7 @@ describe("run with retries", () => {
     expect(dead.map((record) => record.text())).toEqual(["poison"]);
   });
 
-  it("sets aside what fails with something that is no text, and the largest record that its topic takes", async () => {
+  it("sets aside what fails with a value that is not text, and the largest record that its topic takes", async () => {
     const largest = "x".repeat(1_048_588 - 100);
     await send(["a", "bare"], ["a", largest]);
     const consumer = join();

@@ -149,7 +149,7 @@ describe("a secure server", () => {
     await running;
     const offsets = billing.consumer({ topics: "__consumer_offsets", from: "earliest" });
     const first = offsets[Symbol.asyncIterator]().next();
-    expect(await failure(first)).toContain('lacks the right "describe" on the cluster');
+    expect(await failure(first)).toContain('lacks the permission "describe" on the cluster');
   });
 
   it("ends a consumer whose right goes while it reads", async () => {
@@ -163,7 +163,9 @@ describe("a secure server", () => {
         await admin.acls.add([rule({ effect: "deny" })]);
       }
     })();
-    expect(await failure(reading)).toContain('billing lacks the right "read" on the topic orders');
+    expect(await failure(reading)).toContain(
+      'billing lacks the permission "read" on the topic orders',
+    );
     expect(seen).toEqual(["paid"]);
   });
 
@@ -197,7 +199,7 @@ describe("a secure server", () => {
       await expect.poll(() => seen, { timeout: 20_000 }).toEqual(["paid", "paid"]);
       await take();
       for (const end of ends) {
-        expect(await end, way).toMatch(/billing lacks the right "\w+" on the topic orders/);
+        expect(await end, way).toMatch(/billing lacks the permission "\w+" on the topic orders/);
       }
     }
   });
@@ -208,7 +210,7 @@ describe("a secure server", () => {
     expect(await admin.acls.check({ ...question, name: "orders" })).toEqual({
       principal: "billing",
       isAllowed: true,
-      reason: "a rule allows it: billing read topic:ord*",
+      reason: "an ACL allows it: billing read topic:ord*",
     });
     const own = clientOf("billing").admin().acls;
     expect(await own.check({ ...question, principal: null, name: "secrets" })).toMatchObject({

@@ -90,7 +90,7 @@ describe("a token", () => {
         },
       });
     const { stderr, stdout } = await create();
-    expect(stderr).toContain('Warning: shop lacks the right "read topic:orders"');
+    expect(stderr).toContain('Warning: shop lacks the permission "read topic:orders"');
     const page = clientOf(server, { auth: { token: stdout.trim() } });
     const refusal = (topic: string) =>
       page
@@ -101,9 +101,9 @@ describe("a token", () => {
           (error: Error) => error.message,
         );
     const ofOwner = await refusal("orders");
-    expect(ofOwner).toContain("shop, who owns this token, lacks the right");
+    expect(ofOwner).toContain("shop, who owns this token, lacks the permission");
     expect(ofOwner).toContain("millrace acls add shop read topic:orders");
-    expect(await refusal("secrets")).toContain("this token of shop lacks the right");
+    expect(await refusal("secrets")).toContain("this token of shop lacks the permission");
     const right = { resourceType: "topic", patternType: "literal", name: "orders" } as const;
     await admin.acls.add([{ ...right, principal: "shop", effect: "allow", operation: "read" }]);
     expect(await refusal("orders")).toBe("served");

@@ -41,7 +41,7 @@ export function parseJsonText(given: string): unknown {
         }
         if (name === "__proto__") {
           // The parser would take it for the object's prototype.
-          throw new TextError(`line ${line + 1}: "__proto__" is no valid name`);
+          throw new TextError(`line ${line + 1}: "__proto__" is not a valid name`);
         }
         names?.add(name);
       },

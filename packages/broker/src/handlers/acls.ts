@@ -43,7 +43,7 @@ export const checkAccess: NativeOperation<"checkAccess"> = {
     const { name, operation, resourceType } = request;
     const principal = request.principal ?? access.principal;
     if (!areAclsEnforced(broker.controller.image)) {
-      const reason = "access rules are not enforced: every client may do everything";
+      const reason = "ACLs are not enforced: every client has all permissions";
       return { body: { principal, isAllowed: true, reason } };
     }
     const permissions = broker.callers.permissionsOf(principal);
@@ -51,8 +51,8 @@ export const checkAccess: NativeOperation<"checkAccess"> = {
     const [decisive] = permissions.reasons(operation, resourceType, name);
     const reason =
       decisive === undefined
-        ? "no rule allows it"
-        : `a rule ${decisive.effect === "allow" ? "allows" : "denies"} it: ${sentenceOf(decisive)}`;
+        ? "no ACL allows it"
+        : `an ACL ${decisive.effect === "allow" ? "allows" : "denies"} it: ${sentenceOf(decisive)}`;
     return { body: { principal, isAllowed, reason } };
   },
 };

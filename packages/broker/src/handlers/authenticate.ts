@@ -49,7 +49,10 @@ function proveNode(
   }
   const { credentials, remoteAddress } = caller;
   if (credentials.origin !== undefined) {
-    throw new MillraceError("SASL_AUTHENTICATION_FAILED", "a web page is no node");
+    throw new MillraceError(
+      "SASL_AUTHENTICATION_FAILED",
+      "a web page cannot authenticate as a node",
+    );
   }
   const { proof } = credentials;
   if (proof === undefined) {
@@ -76,7 +79,7 @@ export function assertNoToken({ credentials: { user } }: Caller): void {
   if (user !== undefined && user.loginName !== user.name) {
     throw new MillraceError(
       "CLUSTER_AUTHORIZATION_FAILED",
-      "who has logged in with a token cannot change users, tokens or access rules: log in with the password",
+      "a token login cannot change users, tokens or ACLs: log in with the password",
     );
   }
 }

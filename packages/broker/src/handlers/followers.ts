@@ -50,7 +50,10 @@ export async function fetchAsReplica(
 ): Promise<Answer<"fetch">> {
   const session = broker.replicaSessions.get(call.caller);
   if (session?.nodeId !== request.replicaId) {
-    throw new MillraceError("FETCH_SESSION_ID_NOT_FOUND", "replicaProgress comes first");
+    throw new MillraceError(
+      "FETCH_SESSION_ID_NOT_FOUND",
+      "a follower must send replicaProgress before it fetches",
+    );
   }
   session.update(request);
   const news = session.wait();

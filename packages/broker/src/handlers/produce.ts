@@ -168,7 +168,7 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
   if (total !== records.length) {
     throw new MillraceError(
       "INVALID_REQUEST",
-      `the partitions claim ${total} bytes of records, ${records.length} came`,
+      `the partitions claim ${total} bytes of records, but the request has ${records.length}`,
     );
   }
 }
@@ -316,7 +316,7 @@ function timedOut({ target }: Pending, timeoutMs: number): Produced {
   return refuse(
     target,
     "REQUEST_TIMED_OUT",
-    `not done within ${timeoutMs} ms; it goes on and may still take effect`,
+    `not done within ${timeoutMs} ms; the operation continues and may still take effect`,
   );
 }
 

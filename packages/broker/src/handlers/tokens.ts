@@ -24,7 +24,7 @@ export const createToken: NativeOperation<"createToken"> = {
     if (user?.stored === "") {
       throw new MillraceError(
         "CLUSTER_AUTHORIZATION_FAILED",
-        "who has logged in by an identity provider or a certificate cannot create tokens, which would outlast that login: log in as a user with a password",
+        "a login by an identity provider or a certificate cannot create tokens, which would outlast it: log in as a user with a password",
       );
     }
     // Its connection is closed within seconds. A token would outlast that.

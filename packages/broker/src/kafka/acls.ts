@@ -64,10 +64,16 @@ export function ruleOf({ principal, resourceName, ...creation }: Creation): AclR
     throw new MillraceError("INVALID_REQUEST", 'rules are for all hosts: the host is "*"');
   }
   if (!principal.startsWith(USER)) {
-    throw new MillraceError("INVALID_REQUEST", "rules are for users: the principal is User:NAME");
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      "the principal of an ACL must have the form User:NAME",
+    );
   }
   if (!resourceType || !patternType || !operation || !effect) {
-    throw new MillraceError("INVALID_REQUEST", "the rule's type, pattern or operation is unknown");
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      "the ACL's resource type, pattern type or operation is unknown",
+    );
   }
   if (
     resourceName.length > NAME_LENGTH_MAX ||
@@ -75,7 +81,7 @@ export function ruleOf({ principal, resourceName, ...creation }: Creation): AclR
   ) {
     throw new MillraceError(
       "INVALID_REQUEST",
-      `a rule names a resource of at most ${NAME_LENGTH_MAX} characters, and a user of at most ${PRINCIPAL_LENGTH_MAX}`,
+      `an ACL names a resource of at most ${NAME_LENGTH_MAX} characters, and a user of at most ${PRINCIPAL_LENGTH_MAX}`,
     );
   }
   const name = resourceType === "cluster" ? "" : resourceName;
@@ -164,7 +170,7 @@ function creationText(creation: RequestOf<"createAcls">["creations"][number]): s
   try {
     return ruleText("add", ruleOf(creation));
   } catch {
-    return "a rule that does not exist here";
+    return "an ACL that Millrace does not support";
   }
 }
 

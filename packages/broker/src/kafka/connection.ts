@@ -188,7 +188,7 @@ export class KafkaConnection extends BaseConnection {
           : serve(this.options.broker, { name, header, message, createCall });
       if (answer instanceof Promise) {
         answer.then(finish).catch((error: unknown) => {
-          this.#logger.error({ error }, "an answer could not be sent");
+          this.#logger.error({ error }, "a response could not be sent");
           this.socket.terminate();
         });
       } else {

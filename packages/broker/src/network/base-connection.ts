@@ -79,7 +79,7 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
       timeoutMs: broker.config["connection.output.timeout.ms"],
       onSent: (bytes) => this.facts.sent(bytes),
       onRoom: () => this.awaitTurn(),
-      onStalled: () => this.cut("the client does not read its answers"),
+      onStalled: () => this.cut("the client does not read its responses"),
     });
   }
 

@@ -14,7 +14,7 @@ const SMALL_ANSWER_BYTES = 1024 * 1024;
 export const noRoom = (): MillraceError =>
   new MillraceError(
     "THROTTLING_QUOTA_EXCEEDED",
-    "clients have left too many answers untaken for one of this size (queued.max.response.bytes); ask again later, or for less",
+    "unread responses leave no room for one of this size (queued.max.response.bytes); retry later, or request less",
   );
 
 export class ByteBudget {

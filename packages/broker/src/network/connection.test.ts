@@ -249,7 +249,7 @@ describe("a connection", () => {
           );
         }
         await deaf.closed;
-        expect(world.logLines.some((line) => line.includes("does not read its answers"))).toBe(
+        expect(world.logLines.some((line) => line.includes("does not read its responses"))).toBe(
           true,
         );
         expect((await client.request("describeCluster", {})).error).toBe("NONE");

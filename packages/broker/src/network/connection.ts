@@ -232,7 +232,7 @@ export class ClientConnection extends BaseConnection {
       const answer = dispatch(this.options.broker, { api, correlationId, body, call });
       if (answer instanceof Promise) {
         answer.then(finish, refuse).catch((error: unknown) => {
-          this.#logger.error({ api, error }, "an answer could not be sent");
+          this.#logger.error({ api, error }, "a response could not be sent");
           this.cut("internal error");
         });
       } else {

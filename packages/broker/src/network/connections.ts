@@ -177,7 +177,7 @@ export class Connections {
     for (const connection of this.#connections) {
       const { user } = connection.credentials;
       if (user !== undefined && !logins.isCurrent(user)) {
-        connection.cut("the user or token is gone, or has another password");
+        connection.cut("the user or token was deleted, or its password changed");
       }
     }
   }

@@ -129,7 +129,10 @@ class RemoteNode implements Omit<ControllerLink, "controllerId" | "receive"> {
     });
     const [answer] = body.partitions;
     if (answer === undefined) {
-      throw new MillraceError("PROTOCOL_VIOLATION", "the other node answered without the metadata");
+      throw new MillraceError(
+        "PROTOCOL_VIOLATION",
+        "the other node responded without the metadata",
+      );
     }
     const committedOffset = answer.highWatermark;
     if (answer.divergingEndOffset >= 0) {

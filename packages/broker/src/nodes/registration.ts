@@ -199,7 +199,7 @@ export class Registration {
         .then(() => {
           this.#answeredMs = clock.monotonicMs();
         })
-        .catch((error: unknown) => this.#tell(error, "the controller does not hear this broker"))
+        .catch((error: unknown) => this.#tell(error, "heartbeats do not reach the controller"))
         .finally(() => unanswered.delete(heartbeat));
     }
   }

@@ -94,7 +94,7 @@ export class CompressedContents {
   async #look(look: Look): Promise<TimestampMs> {
     const { batch, header, limits, maxBytes = DECOMPRESSED_BYTES_MAX } = look;
     if (look.isUnwanted()) {
-      throw new ProtocolError("NETWORK_EXCEPTION", "the client is gone");
+      throw new ProtocolError("NETWORK_EXCEPTION", "the client has disconnected");
     }
     const payload = await this.#decompress(batch, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
     const records = new RecordCheck(header, payload, limits);

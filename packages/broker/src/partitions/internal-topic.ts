@@ -39,7 +39,10 @@ export async function createInternalTopic(
   }
   const image = controller.image.topicsByName.get(topic.name);
   if (image === undefined) {
-    throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", `${topic.name} is gone again`);
+    throw new MillraceError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `${topic.name} was deleted right after its creation`,
+    );
   }
   const problem = await partitions.whenReady(image.topicId);
   if (problem !== undefined) {

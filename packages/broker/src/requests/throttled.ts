@@ -87,6 +87,6 @@ export async function throttled<Reply>(
 /** Nothing is read or written for a client that has disconnected. */
 function assertOpen(caller: Caller): void {
   if (!caller.isOpen) {
-    throw new MillraceError("NETWORK_EXCEPTION", "the client is gone");
+    throw new MillraceError("NETWORK_EXCEPTION", "the client has disconnected");
   }
 }

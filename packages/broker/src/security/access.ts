@@ -188,7 +188,7 @@ function lackOf({ lacking, name, operation, principal, type }: Wish): string {
   if (lacking === "token") {
     const [right, where] =
       operation === "idempotentWrite" ? ["write", "any topic"] : [operation, what];
-    return `this token of ${who} lacks the right "${right}" on ${where}; rights of tokens do not change: create another one`;
+    return `this token of ${who} lacks the permission "${right}" on ${where}; a token's permissions are fixed: create another token`;
   }
   if (operation === "idempotentWrite") {
     // Only producers need this permission, and write access to any topic implies it. Our producers
@@ -204,7 +204,7 @@ function lackOf({ lacking, name, operation, principal, type }: Wish): string {
     type === "topic" && operation === "describe"
       ? `to produce, ${give("write")}; to consume, ${give("read")}`
       : give(operation);
-  return `${who} lacks the right "${operation}" on ${what}. An administrator can give it: ${command}`;
+  return `${who} lacks the permission "${operation}" on ${what}. An administrator can grant it: ${command}`;
 }
 
 /** For a shell. */

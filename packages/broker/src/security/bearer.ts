@@ -41,7 +41,7 @@ export function readBearerMessage(message: Uint8Array): BearerMessage {
   if (!/^n,(a=[^,]+)?,$/.test(header) || !isWhole || !isFine || tokens.length !== 1 || !token) {
     throw new MillraceError(
       "SASL_AUTHENTICATION_FAILED",
-      "this is no message of OAUTHBEARER with a token",
+      "malformed OAUTHBEARER message, or one without a token",
     );
   }
   return { token, authorizationId };

@@ -41,7 +41,7 @@ export function certificateUser({ names }: ClientCertificate, template: string):
   });
   if (!isPrincipalName(user)) {
     throw refused(
-      `"${printable(user)}" in the certificate is no name for a user: it may have no spaces, commas, = and *`,
+      `"${printable(user)}" in the certificate is not a valid user name: it must not contain spaces, commas, = or *`,
     );
   }
   return user;

@@ -159,7 +159,7 @@ export class DialingProof {
     }
     const mac = await send(this.#macOf("dialing", this.nonce, accepting));
     if (!isSame(mac, this.#macOf("accepting", this.nonce, accepting))) {
-      throw failed("the node that answered does not have the cluster's secret");
+      throw failed("the responding node does not have the cluster's secret");
     }
   }
 

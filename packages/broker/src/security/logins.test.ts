@@ -105,7 +105,7 @@ describe("a password that changes during a login", () => {
 
 const expectTenTries = (outcomes: readonly string[]): void => {
   expect(outcomes.filter((outcome) => outcome.includes("wrong user name"))).toHaveLength(10);
-  expect(outcomes.filter((outcome) => outcome.includes("too many wrong"))).toHaveLength(40);
+  expect(outcomes.filter((outcome) => outcome.includes("too many failed"))).toHaveLength(40);
 };
 
 describe("guessing", () => {

@@ -122,7 +122,7 @@ export class Logins {
     if (userNames(controller.image).length === 0 && !hasOtherLogins) {
       runtime.logger.warn(
         {},
-        "nobody can log in: there are no users. Start without --require-login, and let `millrace users create NAME` make one",
+        "logins are required, but no user exists. Start without --require-login, and run `millrace users create NAME`",
       );
     } else if (!areAclsEnforced(controller.image)) {
       runtime.logger.warn(
@@ -215,7 +215,7 @@ export class Logins {
   async byPassword(message: Uint8Array, visitor: Visitor): Promise<User> {
     const [other, name, password, ...rest] = decoder.decode(message).split("\0");
     if (name === undefined || password === undefined || rest.length > 0) {
-      throw failed("this is no message of PLAIN");
+      throw failed("malformed PLAIN message");
     }
     if (other !== "" && other !== name) {
       throw failed("a user cannot log in for another");
@@ -296,7 +296,7 @@ export class Logins {
       // Clients try again after this error: the password may be right.
       throw new MillraceError(
         "THROTTLING_QUOTA_EXCEEDED",
-        "too many wrong passwords came from this address: try again in a minute",
+        "too many failed logins from this address: try again in a minute",
       );
     }
   }

@@ -99,9 +99,9 @@ export class WorkWatch {
       if (isAllowed) {
         return [];
       }
-      message += ` To cover all, give ${principal} the right "describe" on ${type}:*.`;
+      message += ` To cover all, grant ${principal} the permission "describe" on ${type}:*.`;
     } catch (error) {
-      message += ` The user's rights could not be checked: ${reasonOf(error)}`;
+      message += ` The user's permissions could not be checked: ${reasonOf(error)}`;
     }
     return [{ kind: "unchecked", name: null, message }];
   }
@@ -206,7 +206,7 @@ function problemsOf(
     .filter(({ stall }) => stall !== null)
     .map((group) => ({ kind: "stalled-group", name: group.groupId, message: stallMessage(group) }));
   for (const { groupId, lag } of groups.filter(({ isUncertain }) => isUncertain)) {
-    const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; reading it takes the right "read" on their topic.`;
+    const message = `Group ${groupId} may have stalled: it is ${counted(lag ?? 0, "record")} behind without a recent commit. The age of these records is unknown; reading it requires the permission "read" on their topic.`;
     problems.push({ kind: "unchecked", name: groupId, message });
   }
   for (const { failure, isUpperBound, open, topic } of deadLetters) {

@@ -59,7 +59,7 @@ export class CoordinatorLink {
    */
   async describe(): Promise<ResponseOf<"consumerGroupDescribe">["groups"][number] | undefined> {
     const { groups } = await this.request("consumerGroupDescribe", { groupIds: [this.#groupId] });
-    const [group = { errorCode: -1, errorMessage: "no answer for the group" }] = groups;
+    const [group = { errorCode: -1, errorMessage: "no response for the group" }] = groups;
     if (group.errorCode === 0) {
       return groups[0];
     }
@@ -85,7 +85,7 @@ export class CoordinatorLink {
     const { body } = await this.#client.request("any", "findCoordinator", { groupIds });
     const [found] = body.coordinators;
     if (found === undefined || found.errorCode !== 0) {
-      throw errorFromItem(found ?? { errorCode: -1, errorMessage: "no answer for the group" });
+      throw errorFromItem(found ?? { errorCode: -1, errorMessage: "no response for the group" });
     }
     this.#nodeId = found.nodeId;
     return found.nodeId;

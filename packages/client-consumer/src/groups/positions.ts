@@ -193,7 +193,10 @@ export class Positions implements GroupJournal {
   async end(states: readonly PartitionState[], withinMs = COMMIT_MS): Promise<void> {
     if (this.#options.config.autoCommit) {
       await this.#persist(() => this.#news(states), withinMs).catch((error: unknown) =>
-        this.#warn(error, "the last positions could not be committed: some records come again"),
+        this.#warn(
+          error,
+          "the last positions could not be committed: some records will be redelivered",
+        ),
       );
     }
   }

@@ -79,7 +79,7 @@ export class Contact {
       return undefined;
     }
     const seconds = Math.floor(lateMs / 1000);
-    const error = new MillraceError("REQUEST_TIMED_OUT", `no answer yet, ${seconds} s late`);
+    const error = new MillraceError("REQUEST_TIMED_OUT", `no response yet, ${seconds} s late`);
     return { error, forMs: lateMs };
   }
 }

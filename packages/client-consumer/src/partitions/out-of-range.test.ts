@@ -37,7 +37,7 @@ describe("a position that retention has passed", () => {
             toOffset: 2,
             lostRecords: 1,
             message:
-              "t-0: 1 record was deleted before being read, from offset 1 on; reading goes on at offset 2",
+              "t-0: 1 record was deleted before being read, from offset 1 on; reading continues at offset 2",
           },
         ]);
       }),
@@ -113,7 +113,7 @@ describe("a log that lost records which were read", () => {
           toOffset: 2,
           lostRecords: 0,
           message:
-            "t-0: the log lost records that were read, from offset 2 to 3, and may have others there now; reading goes on at offset 2",
+            "t-0: the log lost records that were read, from offset 2 to 3, and may have others there now; reading continues at offset 2",
         },
       ]);
     }));

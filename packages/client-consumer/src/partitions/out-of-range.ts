@@ -41,14 +41,14 @@ export function resume(
   if (policy === "fail" || (policy === undefined && reason === "beyond-end")) {
     throw new MillraceError(
       "OFFSET_OUT_OF_RANGE",
-      `${problem}; seek() to where reading shall go on, or choose another onOutOfRange`,
+      `${problem}; seek() to the offset at which to continue, or choose another onOutOfRange`,
       { details: { topic, partition, offset: fromOffset, ...log } },
     );
   }
   const firstUnread = Math.max(log.startOffset, position.truncatedTo ?? 0);
   const toOffset = policy === "latest" ? log.endOffset : firstUnread;
   const lostRecords = reason === "recreated" ? null : Math.max(0, toOffset - fromOffset);
-  const message = `${problem}; reading goes on at offset ${toOffset}`;
+  const message = `${problem}; reading continues at offset ${toOffset}`;
   return {
     offset: toOffset,
     gap: { topic, partition, reason, fromOffset, toOffset, lostRecords, message },

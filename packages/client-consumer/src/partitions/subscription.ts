@@ -210,7 +210,7 @@ export class Subscription {
         if (!this.#goneTopics.has(name)) {
           this.#goneTopics.add(name);
           const message = isGone(error)
-            ? "a topic was deleted while it was read; reading goes on when it exists again"
+            ? "a topic was deleted while it was read; reading continues when it exists again"
             : `a topic that the pattern matches is read no more: ${error.reason}`;
           client.runtime.logger.warn({ topic: name }, message);
         }

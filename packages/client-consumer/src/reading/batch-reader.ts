@@ -96,7 +96,7 @@ export class BatchReader {
       const { topic, partition, position: offset } = state;
       throw new MillraceError(
         "CORRUPT_RECORD",
-        `${topic}-${partition}@${offset} cannot be read: ${asMillraceError(error).reason}; seek() to a later offset to go on`,
+        `${topic}-${partition}@${offset} cannot be read: ${asMillraceError(error).reason}; seek() to a later offset to continue`,
         { cause: error, details: { topic, partition, offset } },
       );
     }
@@ -170,7 +170,7 @@ export class BatchReader {
     const toOffset = lastOffset + 1;
     const problem = `${topic}-${partition}@${fromOffset} cannot be read: ${asMillraceError(cause).reason}`;
     if (this.#options.onCorrupt === "fail") {
-      const way = `seek("${topic}", ${partition}, ${toOffset}) to go on behind it, or read with onCorrupt: "skip"`;
+      const way = `seek("${topic}", ${partition}, ${toOffset}) to continue past it, or read with onCorrupt: "skip"`;
       throw new MillraceError("CORRUPT_RECORD", `${problem}; ${way}`, {
         cause,
         details: { ...range },
@@ -183,7 +183,7 @@ export class BatchReader {
       fromOffset,
       toOffset,
       lostRecords: toOffset - fromOffset,
-      message: `${problem}; reading goes on at offset ${toOffset}`,
+      message: `${problem}; reading continues at offset ${toOffset}`,
     });
   }
 }

@@ -85,7 +85,9 @@ describe("a compressed batch that cannot be read", () => {
       const values = await how(consumer, "d");
       expect([values[0], values.at(-1)]).toEqual(["a", "d"]);
       expect(gaps).toMatchObject([{ reason: "corrupt", toOffset: 3 }]);
-      expect(gaps[0]?.message).toMatch(/^t-0@\d cannot be read: .+; reading goes on at offset 3$/);
+      expect(gaps[0]?.message).toMatch(
+        /^t-0@\d cannot be read: .+; reading continues at offset 3$/,
+      );
     }),
   );
 
@@ -97,7 +99,7 @@ describe("a compressed batch that cannot be read", () => {
       await expect(read(consumer, 2)).rejects.toMatchObject({
         code: "CORRUPT_RECORD",
         message: expect.stringMatching(
-          /^CORRUPT_RECORD: t-0@1 cannot be read: .+; seek\("t", 0, 3\) to go on behind it, or read with onCorrupt: "skip"$/,
+          /^CORRUPT_RECORD: t-0@1 cannot be read: .+; seek\("t", 0, 3\) to continue past it, or read with onCorrupt: "skip"$/,
         ),
         details: { topic: "t", partition: 0, offset: 1, lastOffset: 2 },
       });
@@ -126,7 +128,7 @@ describe("records that the broker's disk lost", () => {
       await expect(read(consumer, 1)).rejects.toMatchObject({
         code: "PARTITION_QUARANTINED",
         message: expect.stringMatching(
-          /^PARTITION_QUARANTINED: t-0@0: .+; seek\(\) behind the damage/,
+          /^PARTITION_QUARANTINED: t-0@0: .+; seek\(\) past the corruption/,
         ),
         details: { topic: "t", partition: 0, offset: 0 },
       });

@@ -25,7 +25,7 @@ export class BearerLogin {
     if (!isPrivate) {
       throw new MillraceError(
         "UNSUPPORTED_SASL_MECHANISM",
-        "others could read the token on the way: write wss:// instead of ws://",
+        "the token would travel unencrypted: write wss:// instead of ws://",
       );
     }
     if (!mechanisms.includes(BEARER_MECHANISM)) {

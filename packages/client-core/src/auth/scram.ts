@@ -158,7 +158,7 @@ function parseChallenge(text: string, nonce: string): Challenge {
   );
   const [, rest = "", salt = "", count = ""] = match ?? [];
   if (!rest.startsWith(nonce) || rest.length === nonce.length) {
-    throw failed("the broker did not answer to this login");
+    throw failed("the broker's response does not belong to this login");
   }
   const iterations = Number(count);
   if (iterations < SCRAM_ITERATIONS_MIN || iterations > SCRAM_ITERATIONS_MAX) {

@@ -37,13 +37,13 @@ describe("parseBootstrap", () => {
     ["localhost:0", "the port must be"],
     ["localhost:65536", "the port must be"],
     ["localhost:", "the port must be"],
-    ["localhost:kafka", "it is no host:port"],
-    ["::1:9092", "it is no host:port"],
+    ["localhost:kafka", "it is not host:port"],
+    ["::1:9092", "it is not host:port"],
     ["::1", "takes brackets"],
     ["local host:9092", "write host:port"],
     ["localhost:9092/path", "write host:port"],
     ["ws://localhost:9092#top", "no #fragment"],
-    ["ws://local\u001bhost", "it is no host:port"],
+    ["ws://local\u001bhost", "it is not host:port"],
   ])("refuses %j and says why", (address, reason) => {
     expect(() => parseBootstrap(address)).toThrow(reason);
   });

@@ -97,7 +97,7 @@ function parseAuthority(
   }
   const match = hostShape.exec(authority);
   if (match === null) {
-    throw refuse(address, `it is no host:port (an IPv6 address takes brackets), ${example}`);
+    throw refuse(address, `it is not host:port (an IPv6 address takes brackets), ${example}`);
   }
   const [, host = "", portText] = match;
   const port = portText === undefined ? undefined : Number(portText);

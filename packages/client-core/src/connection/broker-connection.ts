@@ -194,7 +194,7 @@ export class BrokerConnection implements RequestHolder {
    */
   send(request: PendingRequest): void {
     if (!this.#inFlight.add(request.correlationId, request)) {
-      this.#violation(`no answer to request ${request.correlationId} in 2^31 others`);
+      this.#violation(`no response to request ${request.correlationId} in 2^31 others`);
       request.fail(brokenError(this.url, { code: 1006, reason: "" }));
       return;
     }
@@ -316,7 +316,7 @@ export class BrokerConnection implements RequestHolder {
     this.#lastMessageAtMs = this.#settings.runtime.clock.monotonicMs();
     this.#lastUseAtMs = this.#lastMessageAtMs;
     if (this.#hello === undefined && message.length > PRE_HELLO_FRAME_BYTES_MAX) {
-      this.#violation(`${message.length} bytes before hello was answered`);
+      this.#violation(`${message.length} bytes before the response to hello`);
       return;
     }
     try {
@@ -330,7 +330,7 @@ export class BrokerConnection implements RequestHolder {
     const frame = decodeResponseFrame(message);
     const request = this.#inFlight.take(frame.correlationId);
     if (request === undefined) {
-      this.#violation(`an answer to request ${frame.correlationId}, which is not in flight`);
+      this.#violation(`a response to request ${frame.correlationId}, which is not in flight`);
       return;
     }
     try {

@@ -5,7 +5,7 @@ import { connectError } from "./connection-errors.js";
 const refused = (status: number, reason: string): string =>
   connectError(
     "ws://b:1",
-    new DialError("REJECTED", `ws://b:1 answered ${status}: ${reason}`, { status }),
+    new DialError("REJECTED", `ws://b:1 responded with ${status}: ${reason}`, { status }),
   ).reason;
 
 describe("an upgrade that is refused", () => {

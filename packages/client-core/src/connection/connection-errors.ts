@@ -79,7 +79,7 @@ function dialProblem(error: unknown): string {
     case "REFUSED":
       return "nothing listens there; is the broker running (millrace start)?";
     case "TIMEOUT":
-      return "no answer in time; check the host, the port and firewalls";
+      return "no response in time; check the host, the port and firewalls";
     case "REJECTED":
       if (error.status === 426) {
         return "it wants TLS: write wss:// instead of ws://";
@@ -95,7 +95,7 @@ function dialProblem(error: unknown): string {
     case "UNKNOWN_HOST":
       return "no address is known for this host name";
     case "UNREACHABLE":
-      return `could not connect (${peerText(error.message)}); it may be starting or stopping, or be no Millrace broker`;
+      return `could not connect (${peerText(error.message)}); it may be starting or stopping, or may not be a Millrace broker`;
     case "ABORTED":
       return "dialing was given up";
   }
@@ -106,7 +106,7 @@ export function brokenError(url: string, reason: CloseReason): MillraceError {
   const text = reason.reason === "" ? "" : ` ${peerText(reason.reason)}`;
   return new MillraceError(
     "NETWORK_EXCEPTION",
-    `the connection to ${url} closed (${reason.code}${text}) before an answer came`,
+    `the connection to ${url} closed (${reason.code}${text}) before a response arrived`,
     reason.error === undefined ? { details: { url } } : { cause: reason.error, details: { url } },
   );
 }

@@ -269,7 +269,7 @@ describe("a hostile broker", () => {
       });
       const error = ask(world.client());
       await expect(error).rejects.toMatchObject({ code: "PROTOCOL_VIOLATION" });
-      await expect(error).rejects.toThrow("bytes before hello");
+      await expect(error).rejects.toThrow("bytes before the response to hello");
     }));
 
   it("that sends more than maxFrameBytes is cut off", () =>

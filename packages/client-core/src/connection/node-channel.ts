@@ -334,7 +334,7 @@ function refusalOf(
 function wrongNodeError(url: string, expected: NodeId, actual: NodeId): MillraceError {
   return new MillraceError(
     "BROKER_NOT_AVAILABLE",
-    `${url} should be node ${expected}, but node ${actual} answered`,
+    `${url} should be node ${expected}, but node ${actual} responded`,
     { details: { url, expected, actual } },
   );
 }

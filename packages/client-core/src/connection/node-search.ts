@@ -150,7 +150,7 @@ function noNodeError(failures: readonly MillraceError[], hasFoundOne: boolean): 
   const reasons = failures.map(reasonOf);
   return new MillraceError(
     "CONNECTION_FAILED",
-    `none of ${failures.length} addresses answered: ${reasons.slice(0, 5).join("; ")}`,
+    `none of ${failures.length} addresses responded: ${reasons.slice(0, 5).join("; ")}`,
     { cause: first },
   );
 }

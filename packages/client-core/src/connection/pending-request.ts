@@ -161,7 +161,7 @@ export class PendingRequest implements Costed {
       wasSent
         ? new MillraceError(
             "REQUEST_TIMED_OUT",
-            `no answer to ${this.api} within ${timeoutMs} ms`,
+            `no response to ${this.api} within ${timeoutMs} ms`,
             {
               details,
             },

@@ -51,7 +51,7 @@ export function formatMoment(atMs: number): string {
 function zoneOffsetMs(zone: string): number {
   const [, sign, hours = "0", minutes = "0"] = /([+-])(\d{1,2}?):?(\d{2})?$/.exec(zone) ?? [];
   if (Number(hours) > 23 || Number(minutes) > 59) {
-    throw new InputError("impossible", `${quoteInput(zone)} is no UTC offset. Expected +01:00.`);
+    throw new InputError("impossible", `${quoteInput(zone)} is not a UTC offset. Expected +01:00.`);
   }
   return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;
 }
@@ -118,7 +118,7 @@ function timeOfDayMs(clock: RegExpExecArray): number {
   if (minute > 59 || second > 59 || total > DAY_MS || (half !== undefined && hour > 12)) {
     throw new InputError(
       "impossible",
-      `${quoteInput(clock[0].replace(/^[t\s]/, ""))} is no time of day. Expected 00:00 to 23:59:59.`,
+      `${quoteInput(clock[0].replace(/^[t\s]/, ""))} is not a time of day. Expected 00:00 to 23:59:59.`,
     );
   }
   return total;

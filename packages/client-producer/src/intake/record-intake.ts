@@ -174,7 +174,7 @@ export class RecordIntake {
         }
       },
       error: () => {
-        const problem = `the topic's metadata did not come within ${this.#options.maxWaitMs} ms`;
+        const problem = `the topic's metadata did not arrive within ${this.#options.maxWaitMs} ms`;
         return tooLong(topic, "DELIVERY_TIMEOUT", problem, line.lastError);
       },
     });

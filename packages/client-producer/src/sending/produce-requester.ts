@@ -243,7 +243,7 @@ function readAnswer(
       entry?.topicId === wanted?.topicId && entry?.partition === wanted?.partition;
     const entry = matches(answered[index]) ? answered[index] : answered.find(matches);
     if (entry === undefined) {
-      const message = "the broker's answer does not mention the partition";
+      const message = "the broker's response does not mention the partition";
       return { batch, error: new MillraceError("PROTOCOL_VIOLATION", message) };
     }
     if (entry.errorCode !== 0) {

@@ -25,7 +25,7 @@ export class GroupResults {
       groupId === undefined
         ? 'results are committed with the position of a group; give the consumer group: "..."'
         : autoCommit === false
-          ? "the run commits by itself; leave out autoCommit: false"
+          ? "the run commits automatically; leave out autoCommit: false"
           : isolation === "uncommitted"
             ? 'what was read may be rolled back; leave out isolation: "uncommitted"'
             : undefined;

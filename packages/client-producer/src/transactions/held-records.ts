@@ -34,7 +34,7 @@ export class HeldRecords {
   readonly send = (input: ProducerRecord): void => {
     if (this.#isOver) {
       throw argumentError(
-        "what called send has returned, or thrown: await what it does before it returns",
+        "send was called after its callback had ended: await all work inside the callback",
       );
     }
     const taken = takeRecord(input, this.#clock.nowMs());

@@ -222,7 +222,7 @@ export class TransactionStore {
       metadata.learnLeader(topicId, partition, entry.currentLeader);
     }
     if (entry === undefined) {
-      const message = "the broker's answer does not mention the partition";
+      const message = "the broker's response does not mention the partition";
       throw new MillraceError("PROTOCOL_VIOLATION", message);
     }
     if (entry.errorCode !== 0) {

@@ -60,7 +60,7 @@ export function alterAcls(
   if (willCount && administrators(image, [...rules.values()]).size === 0) {
     return refusal(
       "POLICY_VIOLATION",
-      "no user could do everything then, and change the rules: first let one, by millrace acls add NAME everything",
+      "this change would leave no superuser; add one first: millrace acls add NAME everything",
     );
   }
   if (willCount !== areAclsEnforced(image)) {
@@ -85,22 +85,22 @@ function excessOf(rules: readonly AclRule[]): string | undefined {
   }
   const [most] = [...counts].find(([, count]) => count > PRINCIPAL_RULES_MAX) ?? [];
   if (most !== undefined) {
-    return `${most} would have more than ${PRINCIPAL_RULES_MAX} rules: let one rule be for all names with the same beginning`;
+    return `${most} would have more than ${PRINCIPAL_RULES_MAX} ACLs: use one ACL with a prefix for similar names`;
   }
-  return rules.length > RULES_MAX ? `a cluster has at most ${RULES_MAX} rules` : undefined;
+  return rules.length > RULES_MAX ? `a cluster has at most ${RULES_MAX} ACLs` : undefined;
 }
 
 function ruleProblem(rule: AclRule): string | undefined {
   const { effect, name, operation, patternType, principal, resourceType } = rule;
   if (!/^[^\p{C}]{1,200}$/u.test(principal)) {
-    return "a rule is for a user, * for all, or ANONYMOUS";
+    return "the principal of an ACL is a user, * for all, or ANONYMOUS";
   }
   const isNamed = resourceType !== "cluster" && resourceType !== "everything";
   if (isNamed !== name.length > 0 || (!isNamed && patternType !== "literal")) {
-    return isNamed ? `the rule names no ${resourceType}` : `${resourceType} has no name`;
+    return isNamed ? `the ACL names no ${resourceType}` : `${resourceType} has no name`;
   }
   if (patternType === "prefixed" && name === EVERYONE) {
-    return "* stands for all names by itself: the pattern is literal";
+    return "* already matches all names: the pattern must be literal";
   }
   if (resourceType === "topic" && patternType === "literal" && /.\*|\*./.test(name)) {
     return `no topic is called ${name}: for all whose name begins like this, make the pattern prefixed, without the *`;
@@ -108,7 +108,7 @@ function ruleProblem(rule: AclRule): string | undefined {
   if (resourceType === "everything") {
     return operation === "all" && effect === "allow"
       ? undefined
-      : "only all operations together can be allowed on everything; to deny them, delete the user's rules";
+      : "only all operations together can be allowed on everything; to deny them, delete the user's ACLs";
   }
   return operation === "all" || operationsOn[resourceType].includes(operation)
     ? undefined

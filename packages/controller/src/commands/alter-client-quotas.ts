@@ -85,7 +85,7 @@ function changeProblem({ changes, clientId, user }: QuotaChange): string | undef
     return `a quota is for a user, ${EACH} for each, or ${ANONYMOUS}`;
   }
   if (clientId === "") {
-    return `a client id is no empty text; ${EACH} stands for each`;
+    return `a client id cannot be empty; ${EACH} stands for each`;
   }
   const limitFor = (wanted: QuotaKey): number =>
     changes.find(({ key }) => key === wanted)?.value ?? 0;

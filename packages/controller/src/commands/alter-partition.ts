@@ -124,7 +124,7 @@ function proposalProblem(
     ? undefined
     : failure(
         "INELIGIBLE_REPLICA",
-        `broker ${stranger.nodeId} is no replica, or not there any more with epoch ${stranger.brokerEpoch}`,
+        `broker ${stranger.nodeId} is not a replica, or is no longer registered with epoch ${stranger.brokerEpoch}`,
       );
 }
 

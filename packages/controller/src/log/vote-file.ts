@@ -60,7 +60,7 @@ export class VoteFile {
     if (newest === undefined && wasWritten) {
       throw new MillraceError(
         "KAFKA_STORAGE_ERROR",
-        `${path} is damaged: this node does not know any more what it promised the other voters. Start it with an empty data directory: it comes back as a new voter, and the others give it everything that they have`,
+        `${path} is damaged: this node has lost its vote. Start it with an empty data directory: it rejoins as a new voter, and replicates everything from the others`,
         { retriable: false },
       );
     }

@@ -29,7 +29,7 @@ describe("what is wrong with a cluster", () => {
     cluster.heartbeat(1, 2);
     expect(problemsOf(cluster)).toEqual([
       "error: 4 partitions take no records with acks=all, and show only those that were confirmed before, because too few replicas are in sync (t-0, t-1, t-2, ...): brokers 1 and 2 must catch up first.",
-      "warning: Replicas of 4 partitions are catching up on brokers 1 and 2 (t-0, t-1, t-2, ...): wait; if it does not end, look at the disk and the log of the broker there, and whether the leader's copy is damaged (millrace topics describe t).",
+      "warning: Replicas of 4 partitions are catching up on brokers 1 and 2 (t-0, t-1, t-2, ...): wait; if it does not end, check that broker's disk and log, and whether the leader's copy is damaged (millrace topics describe t).",
     ]);
   });
 
@@ -40,7 +40,7 @@ describe("what is wrong with a cluster", () => {
       cluster.run("reportDisk", { ...cluster.incarnation(nodeId), isDiskFull: true });
       if (nodeId === 0) {
         expect(problemsOf(cluster)).toEqual([
-          "warning: The disk of broker 0 (ws://node-0:9092) is full, and others lead in its place: free space there, or give it a larger disk. It comes back by itself.",
+          "warning: The disk of broker 0 (ws://node-0:9092) is full, and others lead in its place: free space there, or give it a larger disk. It recovers automatically.",
         ]);
       }
     }

@@ -181,7 +181,7 @@ function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterabl
           ? "others lead in its place"
           : `no other broker can lead ${counted(led.length, "partition")} in its place, which ${led.length === 1 ? "takes" : "take"} no records (${examples(led)})`;
       const at = nodeUrl === null ? "" : ` (${nodeUrl})`;
-      const message = `The disk of broker ${nodeId}${at} is full, and ${effect}: free space there, or give it a larger disk. It comes back by itself.`;
+      const message = `The disk of broker ${nodeId}${at} is full, and ${effect}: free space there, or give it a larger disk. It recovers automatically.`;
       yield { severity: led.length === 0 ? "warning" : "error", message };
     }
   }
@@ -230,7 +230,7 @@ function* catchingUp(
   );
   if (found.length > 0) {
     const nodes = brokerNames(found.flatMap(lateOf), "and");
-    const message = `Replicas of ${counted(found.length, "partition")} are catching up on ${nodes} (${examples(found)}): wait; if it does not end, look at the disk and the log of the broker there, and whether the leader's copy is damaged (millrace topics describe ${found[0]?.topic}).`;
+    const message = `Replicas of ${counted(found.length, "partition")} are catching up on ${nodes} (${examples(found)}): wait; if it does not end, check that broker's disk and log, and whether the leader's copy is damaged (millrace topics describe ${found[0]?.topic}).`;
     yield { severity: "warning", message };
   }
 }

@@ -44,7 +44,7 @@ export async function learnFromSuccessors(
         isOld = true;
         logger.error(
           { ...newest, offset: store.log.logEndOffset },
-          "the disk of this node is an old copy, from when this node alone decided the metadata. It fetches what came since.",
+          "the disk of this node is an old copy, from when this node alone decided the metadata. It fetches the later changes.",
         );
       }
       await fetchFrom(nodes.at(newest.nodeId), store, signal);
@@ -53,7 +53,7 @@ export async function learnFromSuccessors(
         wasTold = true;
         logger.error(
           { reason: reasonOf(error) },
-          "by its own disk this node decides the metadata alone, and the other brokers may know better: it waits until one of them answers. If all of them are permanently lost, stop this node and run `millrace cluster recover` on its data directory",
+          "this node's disk names it the only voter, but the other brokers may have newer metadata: it waits until one of them responds. If all of them are permanently lost, stop this node and run `millrace cluster recover` on its data directory",
         );
       }
       await clock.sleep(RETRY_MS, signal);

@@ -219,7 +219,7 @@ export class CborChecker {
       this.#checkKey(start, this.position);
       if (keys === undefined) {
         if (this.#isAmong(placesAt, start)) {
-          throw this.refuse("a key comes twice", at);
+          throw this.refuse("a key occurs twice", at);
         }
         keyPlaces[this.#placesEnd++] = start;
         keyPlaces[this.#placesEnd++] = this.position;
@@ -287,7 +287,7 @@ export class CborChecker {
   #addKey(keys: Set<string>, start: number, end: number): void {
     const key = this.#asLatin1(start, end);
     if (keys.has(key)) {
-      throw this.refuse("a key comes twice", start);
+      throw this.refuse("a key occurs twice", start);
     }
     keys.add(key);
   }

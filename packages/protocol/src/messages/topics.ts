@@ -152,7 +152,7 @@ export const topicDescription = map({
 export const describeTopicsResponse = map({ topics: array(topicDescription) });
 
 export const createPartitionsRequest = map({
-  /** `totalCount`: how many there shall be in all. */
+  /** `totalCount`: the new total number of partitions. */
   topics: array(map({ name: topicName, totalCount: integer(1, 1_000_000) }), NAMES_MAX),
   validateOnly: optional(boolean, false),
   timeoutMs: milliseconds,

@@ -51,7 +51,7 @@ async function pipe(
 
 async function gunzip(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
   if (bytes.length === 0) {
-    throw malformed("an empty input is no gzip stream");
+    throw malformed("an empty input is not a gzip stream");
   }
   try {
     return await pipe(new DecompressionStream("gzip"), bytes, maxBytes);

@@ -59,7 +59,7 @@ export class BrowserConnection implements Connection {
     this.#events = events;
     this.#webSocket.onmessage = ({ data }) => this.#onMessage(data);
     this.#webSocket.onerror = () => {
-      this.#error ??= new Error("the WebSocket failed; browsers do not tell why");
+      this.#error ??= new Error("the WebSocket failed; browsers do not report the cause");
     };
     this.#webSocket.onclose = ({ code, reason }) => this.#onClose(code, reason);
   }

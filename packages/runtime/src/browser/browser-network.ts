@@ -81,11 +81,16 @@ export class BrowserNetwork implements Network {
         reject(error);
       };
       const unreachable = (): void =>
-        fail(new DialError("UNREACHABLE", `cannot connect to ${url}; browsers do not tell why`));
+        fail(
+          new DialError(
+            "UNREACHABLE",
+            `cannot connect to ${url}; browsers do not report the cause`,
+          ),
+        );
       const onAbort = (): void =>
         fail(new DialError("ABORTED", `dialing ${url} was aborted`, { cause: signal?.reason }));
       const timeout = this.#clock.setTimer(connectTimeoutMs, () => {
-        fail(new DialError("TIMEOUT", `${url} did not answer within ${connectTimeoutMs} ms`));
+        fail(new DialError("TIMEOUT", `${url} did not respond within ${connectTimeoutMs} ms`));
       });
       signal?.addEventListener("abort", onAbort, { once: true });
       webSocket.onerror = unreachable;

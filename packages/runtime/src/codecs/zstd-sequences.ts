@@ -144,7 +144,7 @@ function readTable(
       return readFseTable(bits, logMax);
     default:
       if (earlier === undefined) {
-        throw malformed("a zstd block repeats a table that there is not");
+        throw malformed("a zstd block repeats a table that does not exist");
       }
       return earlier;
   }

@@ -87,7 +87,7 @@ function bounded(
   return new Promise((resolve, reject) => {
     if (bytes.length === 0) {
       // zlib takes no input for no output; but a stream has a header.
-      reject(malformed("an empty input is no compressed stream"));
+      reject(malformed("an empty input is not a compressed stream"));
       return;
     }
     const chunkSize = chunkSizeFor(Math.min(maxBytes, bytes.length * EXPECTED_RATIO));

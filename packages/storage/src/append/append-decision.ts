@@ -123,7 +123,7 @@ function checkSequences(log: LogState, headers: readonly BatchHeader[]): AppendO
     if (outcome !== undefined) {
       // Which of them are known already, and which are not, could not be said in one response.
       outcome = outcome.ok
-        ? refused("INVALID_RECORD", "a retry must come by itself, one batch at a time")
+        ? refused("INVALID_RECORD", "a retry must be sent alone, one batch at a time")
         : outcome;
       break;
     }

@@ -79,7 +79,7 @@ export class CompactionPacer {
 
   #assertRunning(): void {
     if (this.#options.isStopped()) {
-      throw new CompactionStopped("the cleaning was told to stop");
+      throw new CompactionStopped("the cleaning was stopped");
     }
   }
 }

@@ -42,7 +42,7 @@ export class LogDamage {
       .catch((error: unknown) => {
         // Nothing is served unverified: who reads there meets the damage again, and it is looked for again.
         const { logger } = this.#log.runtime;
-        logger.error({ path: segment.path, error }, "what is undamaged could not be determined");
+        logger.error({ path: segment.path, error }, "the intact ranges could not be determined");
       })
       .finally(() => this.#mapping.delete(segment));
     this.#mapping.set(segment, mapping);

@@ -26,7 +26,7 @@ export class Hold {
   /** One more share. @throws Error when this one was given back: the bytes may be others by now. */
   another(): Hold {
     if (this.#isOver) {
-      throw new Error("bytes cannot be held that were let go of");
+      throw new Error("released bytes cannot be held");
     }
     return new Hold(this.#holders);
   }

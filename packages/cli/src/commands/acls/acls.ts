@@ -23,7 +23,7 @@ type Options = ClientOptions & OutputOptions;
 type RuleOptions = Options & { readonly deny?: boolean };
 
 const user = "the user; * for all, ANONYMOUS for clients that have not logged in";
-const right = "what may be done, and with what: read,write topic:orders";
+const right = "the operations and their resource: read,write topic:orders";
 
 const withAcls = <T>(
   context: CommandContext,
@@ -63,11 +63,11 @@ async function listAcls(
   }
   if (!isEnforced) {
     terminal.note(
-      "Rules are not enforced: every client may do everything. `millrace acls enforce` ends that.",
+      "ACLs are not enforced: every client has all permissions. `millrace acls enforce` enforces them.",
     );
   }
   if (shown.length === 0) {
-    terminal.note("There are no rules. `millrace acls add USER read topic:NAME` makes one.");
+    terminal.note("There are no ACLs. `millrace acls add USER read topic:NAME` creates one.");
   } else {
     terminal.out(ruleTable(context, shown));
   }
@@ -90,7 +90,7 @@ async function addAcls(
   if (!isKnown) {
     const name = escapeControls(principal);
     terminal.note(
-      `There is no user ${name} with a password here (\`millrace users list\`). The rule waits until one is created, or logs in by a certificate or an identity provider.`,
+      `There is no user ${name} with a password here (\`millrace users list\`). The ACL applies once the user is created, or logs in by a certificate or an identity provider.`,
     );
   }
 }
@@ -108,7 +108,7 @@ async function removeAcls(
   if (
     isAll &&
     options.yes !== true &&
-    !(await confirm(context, `Delete all rules of ${principal}?`))
+    !(await confirm(context, `Delete all ACLs of ${principal}?`))
   ) {
     terminal.note("Nothing was deleted.");
     return;
@@ -127,7 +127,7 @@ async function removeAcls(
     terminal.out(jsonText(removed));
   } else if (removed.length === 0) {
     terminal.note(
-      `There is no such rule. \`millrace acls list ${principal}\` shows what there is.`,
+      `There is no such ACL. \`millrace acls list ${principal}\` lists the existing ones.`,
     );
   } else {
     terminal.out(ruleTable(context, removed));
@@ -165,7 +165,7 @@ async function enforceAcls(
   const isEnforced = options.off !== true;
   await withAcls(context, options, (acls) => acls.enforce(isEnforced, { signal }));
   const text = isEnforced
-    ? "From now on users may only do what rules allow."
+    ? "From now on users may only do what ACLs allow."
     : "From now on every client may do everything.";
   terminal.out(options.json ? jsonText({ isEnforced }) : text);
 }
@@ -186,7 +186,7 @@ export function aclsAddCommand(context: CommandContext): Command {
     .description("let a user do something, or deny it")
     .addArgument(new Argument("<user>", user))
     .addArgument(new Argument("<right...>", right))
-    .option("--deny", "deny it: that wins over all rules that allow it")
+    .option("--deny", "deny the operations; a deny overrides every allow")
     .action((principal: string, words: readonly string[], options: RuleOptions) =>
       addAcls(context, { principal, words }, options),
     );

@@ -22,7 +22,7 @@ export function parseResource(text: string): Resource {
   const resourceType = types.find((type) => type === text.slice(0, at));
   const name = text.slice(at + 1);
   if (resourceType === undefined || name === "") {
-    throw usageError(`${JSON.stringify(text)} is no resource: write ${forms}`);
+    throw usageError(`${JSON.stringify(text)} is not a resource: write ${forms}`);
   }
   const isPrefix = name.length > 1 && name.endsWith("*");
   return isPrefix
@@ -36,7 +36,7 @@ export function parseOperations(text: string): readonly AclOperation[] {
     const operation = aclOperations.find((known) => known === word.trim());
     if (operation === undefined) {
       throw usageError(
-        `${JSON.stringify(word)} is no operation: there are ${aclOperations.join(", ")}`,
+        `${JSON.stringify(word)} is not an operation: expected one of ${aclOperations.join(", ")}`,
       );
     }
     return operation;

@@ -139,7 +139,7 @@ export function auditCommand(context: CommandContext): Command {
         .default(FROM_DEFAULT as StartPosition, "last:100"),
     )
     .option("--user <name>", "only what this user did")
-    .option("-f, --follow", "go on with what comes")
+    .option("-f, --follow", "keep printing new entries")
     .action((options: AuditOptions) => showAudit(context, options));
   addClientOptions(command, context);
   return addExamples(command, [

@@ -219,10 +219,10 @@ async function benchConsume(context: CommandContext, options: ConsumeBenchOption
 
 export function benchConsumeCommand(context: CommandContext): Command {
   const command = new Command("consume")
-    .description("read a topic from its beginning as fast as it comes")
+    .description("read a topic from its beginning at full speed")
     .option(
       "-n, --records <n>",
-      "how many records to write first (without --topic)",
+      "the number of records to write first (without --topic)",
       parsePositiveCount,
       1_000_000,
     )

@@ -199,7 +199,7 @@ export function benchLatencyCommand(context: CommandContext): Command {
     .description("measure produce-to-consume latency at a steady rate, open loop")
     .option("-r, --rate <n>", "records per second", parsePositiveCount, 10_000)
     .option("--seconds <n>", "how long", parseSeconds, 10)
-    .option("--linger <ms>", "how long a batch waits for more", parseDurationMs, 0)
+    .option("--linger <ms>", "the linger time of a batch", parseDurationMs, 0)
     .option("--slice-ms <ms>", "length of a slice of bare fdatasyncs", parseDurationMs, 1_000)
     .action((options: LatencyBenchOptions) => benchLatency(context, options));
   addBenchOptions(command, context);

@@ -33,7 +33,7 @@ export function addBenchOptions(command: Command, context: CommandContext): Comm
     .option("--partitions <n>", "partitions of the new topic", parsePositiveCount, 1)
     .option(
       "--data-dir <dir>",
-      "where the started broker keeps its data; with --bootstrap, a directory on its disk",
+      "the data directory of the started broker; with --bootstrap, a directory on its disk",
     );
   return addOptionalClientOptions(command, context, {
     bootstrap: "broker to measure; without it one is started in its own process",

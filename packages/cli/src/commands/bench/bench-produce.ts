@@ -240,7 +240,7 @@ async function benchProduce(context: CommandContext, options: ProduceBenchOption
 export function benchProduceCommand(context: CommandContext): Command {
   const command = new Command("produce")
     .description("produce as fast as the broker takes it, beside what its disk can do")
-    .option("-n, --records <n>", "how many records", parsePositiveCount, 1_000_000)
+    .option("-n, --records <n>", "the number of records", parsePositiveCount, 1_000_000)
     .option(
       "--warmup <n>",
       "records sent before the clock runs (default: a tenth, at most 50,000)",

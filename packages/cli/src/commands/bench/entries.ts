@@ -10,7 +10,7 @@ export const benchEntries: readonly CatalogueEntry[] = [
   },
   {
     path: ["bench", "consume"],
-    summary: "read a topic from its beginning as fast as it comes",
+    summary: "read a topic from its beginning at full speed",
     load: async () => (await import("./bench-consume.js")).benchConsumeCommand,
   },
   {

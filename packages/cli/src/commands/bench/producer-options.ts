@@ -30,7 +30,7 @@ export function addProducerOptions(command: Command): Command {
       new Option("--acks <acks>", "0, 1 or all").argParser(parseAcks).default("all" as Acks, "all"),
     )
     .option("--batch-bytes <bytes>", "batch size", parseBytes, DEFAULT_BATCH_BYTES)
-    .option("--linger <ms>", "how long a batch waits for more", parseDurationMs, 5)
+    .option("--linger <ms>", "the linger time of a batch", parseDurationMs, 5)
     .option(
       "--window <bytes>",
       "unacknowledged bytes per producer",

@@ -63,7 +63,7 @@ async function recover(
     );
   } else {
     terminal.note(
-      "Nothing was changed. Look at all survivors, and add --apply on the one with the highest epoch, and of those the highest offset.",
+      "Nothing was changed. Inspect all surviving brokers, and add --apply on the one with the highest epoch, and of those the highest offset.",
     );
   }
 }

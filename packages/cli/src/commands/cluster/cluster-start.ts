@@ -232,7 +232,7 @@ export function clusterStartCommand(context: CommandContext): Command {
       "./millrace-cluster",
     )
     .option("--topics <file>", "JSON file of topics to create")
-    .option("--secure", "with TLS, users and access rules, as `millrace start --secure`")
+    .option("--secure", "with TLS, users and ACLs, as `millrace start --secure`")
     .option("-s, --set <key=value...>", "broker configuration, for all of them");
   addJsonOption(
     command,

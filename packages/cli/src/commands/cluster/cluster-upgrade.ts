@@ -33,7 +33,7 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
     );
   } else if (validateOnly) {
     terminal.out(
-      `The cluster's metadata would go from version ${from} to ${to}. There is no way back to a release that does not know it.`,
+      `The cluster's metadata would go from version ${from} to ${to}. A downgrade to a release without that version is impossible afterwards.`,
     );
   } else {
     terminal.out(`The cluster's metadata have version ${to} now. Before it was ${from}.`);

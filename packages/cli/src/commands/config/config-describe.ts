@@ -90,7 +90,7 @@ function similarKey(
 
 export function configDescribeCommand(context: CommandContext): Command {
   const command = new Command("describe")
-    .description("what each configuration key means, with its default; needs no broker")
+    .description("explain each configuration key, with its default; needs no broker")
     .addArgument(new Argument("[word...]", "only keys with one of these in their names"))
     .option("--topics", "only keys of topics")
     .option("--broker", "only keys of brokers")

@@ -69,7 +69,11 @@ export function configShowCommand(context: CommandContext): Command {
   const command = new Command("show")
     .description("show the settings of a running broker")
     .addArgument(new Argument("[word...]", "only keys with one of these in their names"))
-    .option("--node <n>", "the broker's number (default: the one that answers first)", parseCount)
+    .option(
+      "--node <n>",
+      "the broker's node id (default: the first broker that responds)",
+      parseCount,
+    )
     .action((words: string[], options: ShowOptions) => showConfig(context, words, options));
   addClientOptions(command, context);
   return addExamples(command, ["millrace config show", "millrace config show log.flush --node 1"]);

@@ -5,7 +5,7 @@ import type { CatalogueEntry } from "../../catalogue-entry.js";
 export const configEntries: readonly CatalogueEntry[] = [
   {
     path: ["config", "describe"],
-    summary: "what each configuration key means, with its default; needs no broker",
+    summary: "explain each configuration key, with its default; needs no broker",
     load: async () => (await import("./config-describe.js")).configDescribeCommand,
   },
   {

@@ -120,10 +120,7 @@ export function consumeCommand(context: CommandContext): Command {
         .argParser((text) => parseStartPosition(text))
         .default("latest" as StartPosition, "latest"),
     )
-    .option(
-      "-g, --group <name>",
-      "share the topic with the other members of this group, and go on where it is",
-    )
+    .option("-g, --group <name>", "consume as a member of this group, from its committed offsets")
     .option("-p, --partition <list>", "only these partitions: 0 or 0,2,5-7", parsePartitions)
     .addOption(
       new Option("--isolation <level>", "uncommitted: also records of open transactions")

@@ -39,7 +39,7 @@ function topicFor({ origin, record }: FailedRecord, { to }: ReplayOptions): stri
   const topic = to ?? origin?.topic;
   if (topic === undefined) {
     throw usageError(
-      `Record ${record.partition}@${record.offset} does not say where it came from.`,
+      `Record ${record.partition}@${record.offset} does not name its source topic.`,
       "Name a topic with --to.",
     );
   }
@@ -145,9 +145,9 @@ async function replay(
 
 export function deadReplayCommand(context: CommandContext): Command {
   const command = new Command("replay")
-    .description("send dead letters to where they came from")
+    .description("send dead letters back to their source topics")
     .addArgument(new Argument("<topic>", "a dead-letter topic"))
-    .option("--to <topic>", "another topic than the one they came from")
+    .option("--to <topic>", "the target topic, instead of the source topic")
     .option("-y, --yes", "do not ask")
     .action((topic: string, options: ReplayOptions) => replay(context, topic, options));
   addClientOptions(addFilterOptions(command), context);

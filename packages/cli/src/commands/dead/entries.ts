@@ -10,7 +10,7 @@ export const deadEntries: readonly CatalogueEntry[] = [
   },
   {
     path: ["dead", "replay"],
-    summary: "send dead letters to where they came from",
+    summary: "send dead letters back to their source topics",
     load: async () => (await import("./dead-replay.js")).deadReplayCommand,
   },
   {

@@ -66,7 +66,7 @@ export async function readLetters(
   const letters = await DeadLetterTopic.read(client, topic, signal);
   if (letters.isForeign) {
     throw new CliError(
-      `${topic} is no dead-letter topic: none of its records says where it failed.`,
+      `${topic} is not a dead-letter topic: none of its records names a source topic.`,
       { hint: `\`millrace consume ${topic} --from earliest\` shows them.` },
     );
   }

@@ -178,7 +178,7 @@ export function devCommand(context: CommandContext): Command {
       parseCount,
       9092,
     )
-    .option("-d, --data-dir <path>", "where the data is kept", "./.millrace")
+    .option("-d, --data-dir <path>", "the data directory", "./.millrace")
     .option("--fresh", "delete the data of earlier runs first")
     .option("--demo", "send demo records from the start")
     .action((program: string[], options: DevOptions) => dev(context, program, options));

@@ -65,7 +65,7 @@ async function examineNetwork(
   }
   const health = await examination.step("http", async () => {
     const found = judgeAnswer(await askHealth(address, timeout));
-    const message = `a Millrace broker answers: version ${found.version}, node ${found.nodeId}, ${found.status}`;
+    const message = `a Millrace broker responds: version ${found.version}, node ${found.nodeId}, ${found.status}`;
     const warning = describeHealth(found);
     return { found, message, ...(warning === undefined ? {} : { warning }) };
   });
@@ -138,7 +138,7 @@ async function examineBehind(
   }
   const { clusterId, nodeId } = await sayHello(address, timeoutMs);
   if (clusterId !== cluster.clusterId || nodeId !== broker.nodeId) {
-    throw new Unhealthy(`node ${nodeId} of cluster ${clusterId} answers there`, "");
+    throw new Unhealthy(`node ${nodeId} of cluster ${clusterId} responds there`, "");
   }
 }
 

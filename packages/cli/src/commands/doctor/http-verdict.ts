@@ -85,24 +85,24 @@ export function judgeAnswer(answer: Answer): BrokerHealth {
       );
     case "silent":
       throw new Unhealthy(
-        "the port is open, but the program behind it does not answer HTTP",
-        "A TLS port, another protocol, or a broker that hangs waits like this: try wss://, check the port number, and look at the broker's own output.",
+        "the port is open, but the program behind it does not respond to HTTP",
+        "A TLS port, another protocol, or a broker that hangs waits like this: try wss://, check the port number, and read the broker's log.",
       );
     case "closed":
       throw new Unhealthy(
-        "the connection is closed without an answer, as Apache Kafka does with what is not its protocol",
+        "the connection is closed without a response, as Apache Kafka does for other protocols",
         "Check the port: Kafka's default is 9092 too. Millrace clients cannot talk to a Kafka broker.",
       );
     case "other":
       throw new Unhealthy(
-        `something that is no web server answers: "${answer.bytes}"`,
+        `the response is not HTTP: "${answer.bytes}"`,
         "Another program listens there; check the port, or start the broker with another --port.",
       );
     case "http": {
       const health = parseHealth(answer.body);
       if (health === undefined) {
         throw new Unhealthy(
-          `a web server answers (${answer.status}), but no Millrace broker: "${printable(answer.body.trim(), 60)}"`,
+          `a web server responds (${answer.status}), but it is not a Millrace broker: "${printable(answer.body.trim(), 60)}"`,
           "Check the port; behind a proxy, check where it forwards to, and that it passes /health on.",
         );
       }
@@ -120,7 +120,7 @@ function checkServing(health: BrokerHealth): BrokerHealth {
     `the broker is ${health.status}`,
     health.status === "starting"
       ? "It recovers its logs: wait, and try again. Its own output says how far it is."
-      : "Look at the broker's own output, and start it again.",
+      : "Read the broker's log, and start it again.",
   );
 }
 
@@ -132,7 +132,7 @@ const SKEW_RESOLUTION_MS = 1_000;
 /** Whether this machine and the broker mean the same by a time. */
 export function clockWarning(health: BrokerHealth): { message: string; warning?: string } {
   if (health.dateMs === undefined) {
-    return { message: "the broker does not tell its time" };
+    return { message: "the broker does not report its time" };
   }
   const skewMs = health.dateMs - Date.now();
   if (Math.abs(skewMs) < SKEW_WARNING_MS + SKEW_RESOLUTION_MS) {

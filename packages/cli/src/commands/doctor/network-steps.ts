@@ -74,7 +74,7 @@ const refusals: Readonly<Record<string, readonly [problem: string, next: string]
   EACCES: ["this machine forbids it", "Check the local firewall."],
   EPERM: ["this machine forbids it", "Check the local firewall."],
   ETIMEDOUT: [
-    "no answer",
+    "no response",
     "Usually a firewall that drops packets, or a machine that is off: check both.",
   ],
 };
@@ -115,7 +115,7 @@ export function checkTls(address: Address, timeoutMs: number): Promise<string> {
   const place = `${address.host} port ${address.port}`;
   return new Promise((resolve, reject) => {
     const socket = openTls(address);
-    socket.setTimeout(timeoutMs, () => socket.destroy(new Error("no answer in time")));
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error("no response in time")));
     socket.once("secureConnect", () => {
       const agreed = `${socket.getProtocol() ?? "TLS"}, and the certificate is trusted`;
       socket.destroy();

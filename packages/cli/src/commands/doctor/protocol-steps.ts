@@ -38,7 +38,7 @@ function upgrade(
   const target = address.url.replace(/^wss?/, "http");
   const request = httpRequest(target, { headers, createConnection: () => openSocket(address) });
   return new Promise((resolve, reject) => {
-    request.setTimeout(options.timeoutMs, () => request.destroy(new Error("no answer in time")));
+    request.setTimeout(options.timeoutMs, () => request.destroy(new Error("no response in time")));
     request.once("upgrade", (response, socket) => {
       socket.destroy();
       const protocol = response.headers["sec-websocket-protocol"];
@@ -90,7 +90,7 @@ export async function checkUpgrade(
     );
   }
   throw new Unhealthy(
-    `the upgrade to a WebSocket is answered with ${status}: ${body.trim().slice(0, 120)}`,
+    `the WebSocket upgrade is refused with ${status}: ${body.trim().slice(0, 120)}`,
     status === 503
       ? "The broker has too many connections or is stopping; try again later."
       : "Check proxies in between: they must pass WebSockets on.",
@@ -103,10 +103,10 @@ const HELLO_FRAME_BYTES_MAX = 1024 * 1024;
 export async function sayHello(address: Address, timeoutMs: number): Promise<Hello> {
   const answered = new Promise<Uint8Array>((resolve, reject) => {
     const fail = (message: string): void =>
-      reject(new Unhealthy(message, "Look at the broker's own output for the reason."));
+      reject(new Unhealthy(message, "Read the broker's log for the reason."));
     let dialed: Connection | undefined;
     const timer = setTimeout(() => {
-      fail("hello is not answered");
+      fail("hello gets no response");
       // An open socket to a frozen broker would keep the command from ending.
       dialed?.terminate();
     }, timeoutMs);
@@ -143,7 +143,7 @@ export async function sayHello(address: Address, timeoutMs: number): Promise<Hel
   if (frame.errorCode !== 0) {
     throw new Unhealthy(
       `hello is refused with error ${frame.errorCode}`,
-      "Look at the broker's own output for the reason.",
+      "Read the broker's log for the reason.",
     );
   }
   return frame.body.as(apis.hello.response, "hello");
@@ -204,11 +204,7 @@ export async function describeThrough(
 
 function unhealthyFrom(error: unknown, what: string): Unhealthy {
   const { hint, message } = describeError(error);
-  return new Unhealthy(
-    `${what}: ${message}`,
-    hint ?? "Look at the broker's own output for the reason.",
-    {
-      cause: error,
-    },
-  );
+  return new Unhealthy(`${what}: ${message}`, hint ?? "Read the broker's log for the reason.", {
+    cause: error,
+  });
 }

@@ -28,9 +28,8 @@ async function within<Result>(
     if (error instanceof Unhealthy) {
       throw error;
     }
-    const { hint = "Look at the broker's own output for the reason.", message } =
-      describeError(error);
-    const reason = limited.aborted ? `no answer in ${timeoutMs} ms` : message;
+    const { hint = "Read the broker's log for the reason.", message } = describeError(error);
+    const reason = limited.aborted ? `no response in ${timeoutMs} ms` : message;
     throw new Unhealthy(`${what}: ${reason}`, hint, { cause: error });
   }
 }
@@ -76,7 +75,7 @@ export async function roundTrip(
     admin.createTopic(topic, { partitions: 1, replicationFactor, config, signal }),
   );
   try {
-    return await within(options, "a record does not come back", (signal) =>
+    return await within(options, "a produced record cannot be consumed", (signal) =>
       sendAndReceive(client, topic, signal),
     );
   } finally {

@@ -65,8 +65,8 @@ describe("who listens on a port", () => {
       http(503, JSON.stringify({ ...health, status: "starting" })),
       /is starting/,
     ],
-    ["another web server", http(404, "<html>"), /no Millrace broker/],
-    ["another JSON service", http(200, '{"status":"running"}'), /no Millrace broker/],
+    ["another web server", http(404, "<html>"), /not a Millrace broker/],
+    ["another JSON service", http(200, '{"status":"running"}'), /not a Millrace broker/],
     ["a TLS port that sends an alert", Buffer.from([0x15, 3, 1, 0, 2, 2, 70]), /TLS/],
     [
       "a TLS port of a web server",
@@ -80,7 +80,7 @@ describe("who listens on a port", () => {
   });
 
   it("is unknown when nothing comes", async () => {
-    await expect(judge(() => {}, 50)).rejects.toThrow(/does not answer/);
+    await expect(judge(() => {}, 50)).rejects.toThrow(/does not respond/);
   });
 
   it("is a Millrace broker behind a proxy that sends the body in chunks", async () => {
@@ -100,9 +100,9 @@ describe("who listens on a port", () => {
 
   it("is another web server when the body is cut off or has no end", async () => {
     const cutOff = Buffer.from("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{");
-    await expect(judge(cutOff)).rejects.toThrow(/no Millrace broker/);
+    await expect(judge(cutOff)).rejects.toThrow(/not a Millrace broker/);
     const endless = (socket: Socket) => void socket.write(http(200, "x".repeat(2_000_000)));
-    await expect(judge(endless)).rejects.toThrow(/no Millrace broker/);
+    await expect(judge(endless)).rejects.toThrow(/not a Millrace broker/);
   });
 });
 

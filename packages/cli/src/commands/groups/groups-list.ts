@@ -81,7 +81,7 @@ async function listGroups(
     terminal.note(
       hidden.length > 0
         ? "No consumer groups are visible."
-        : "There are no consumer groups yet. `millrace consume TOPIC --group NAME` makes one.",
+        : "There are no consumer groups yet. `millrace consume TOPIC --group NAME` creates one.",
     );
   } else {
     const { colors, columns: width } = terminal;

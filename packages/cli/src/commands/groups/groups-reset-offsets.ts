@@ -101,7 +101,7 @@ async function resetOffsets(
     }
     terminal.out(renderTable(moves, columns, { colors, width }));
     if (moves.some(({ isCut }) => isCut)) {
-      terminal.note("Where the log does not reach as far, the group goes to its start or end.");
+      terminal.note("An offset outside the log becomes the log's start or end.");
     }
     if (isDryRun) {
       terminal.note("Nothing was changed (--dry-run).");

@@ -22,7 +22,7 @@ interface ElectOptions extends ClientOptions, OutputOptions, PartitionOptions {
 }
 
 const QUESTION =
-  "Let replicas lead that may lack records? What they lack is lost, also when complete ones come back later.";
+  "Elect replicas that may lack records? Those records are lost, even if complete replicas return later.";
 
 async function electLeaders(
   context: CommandContext,

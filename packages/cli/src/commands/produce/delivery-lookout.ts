@@ -19,7 +19,7 @@ export function watchDelivery(producer: Producer): Lookout {
       quietSinceMs = nowMs;
       return undefined;
     }
-    const reason = "the broker has not answered yet";
+    const reason = "the broker has not responded yet";
     return { code: "REQUEST_TIMED_OUT", reason, forMs: nowMs - quietSinceMs };
   };
 }

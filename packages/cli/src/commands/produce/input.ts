@@ -72,7 +72,7 @@ export function addFormatOptions(command: Command): Command {
     )
     .option(
       "--encoding <name>",
-      "of the input, such as windows-1252; binary keeps every byte (default: UTF-8 or UTF-16)",
+      "the input's encoding, such as windows-1252; binary keeps every byte (default: UTF-8 or UTF-16)",
       parseEncoding,
     )
     .option("--repartition", "records: choose partitions by key instead of keeping them")

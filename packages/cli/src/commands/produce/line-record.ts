@@ -43,7 +43,7 @@ function lineHeaders(text: string): readonly RecordHeader[] {
   }
   const headers = tryParseHeaders(text);
   if (headers === undefined) {
-    throw new CliError(`${JSON.stringify(text.slice(0, 80))} are no headers.`, {
+    throw new CliError(`${JSON.stringify(text.slice(0, 80))} is not a list of headers.`, {
       exitCode: exitCodes.DATA,
       hint: "Headers of a line look like source=shop,trace=42.",
     });

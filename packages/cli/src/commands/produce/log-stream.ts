@@ -83,7 +83,9 @@ async function sendLine(
   } catch (error) {
     const { code, message } = describeError(error);
     if (signal.aborted) {
-      terminal.note(`${colors.red("✗")} the last line has no answer and may be stored or not`);
+      terminal.note(
+        `${colors.red("✗")} the last line was not acknowledged, and may or may not be stored`,
+      );
       return undefined;
     }
     if (code !== "DELIVERY_TIMEOUT" && code !== "BUFFER_FULL") {

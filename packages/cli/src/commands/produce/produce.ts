@@ -214,7 +214,7 @@ function addLineOptions(command: Command): Command {
     .option("-f, --file <path>", "read lines from this file (- is standard input)")
     .option(
       "-k, --key-separator <text>",
-      "what divides key and value in a line: , or \\t",
+      "the separator between key and value in a line: , or \\t",
       parseSeparator,
     )
     .option(
@@ -224,13 +224,13 @@ function addLineOptions(command: Command): Command {
     )
     .option(
       "--header-separator <text>",
-      "what divides headers (a=b,c=d) at a line's beginning from the rest: \\t",
+      "the separator behind the headers (a=b,c=d) at the start of a line: \\t",
       parseSeparator,
     )
     .option("--null-value <text>", "a value that is just this is a tombstone")
     .option(
       "--delimiter <text>",
-      "what ends a record: \\0, exactly (default: line feed, with or without carriage return)",
+      "the record delimiter: \\0, exactly (default: line feed, with or without carriage return)",
       parseSeparator,
     )
     .option("-p, --partition <n>", "send everything to this partition", parsePartition)

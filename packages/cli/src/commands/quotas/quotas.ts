@@ -86,7 +86,7 @@ async function listQuotas(context: CommandContext, options: Options): Promise<vo
     terminal.out(jsonText(quotas));
   } else if (quotas.length === 0) {
     terminal.note(
-      "There are no quotas. `millrace quotas set --user NAME producer_byte_rate=10MB` makes one.",
+      "There are no quotas. `millrace quotas set --user NAME producer_byte_rate=10MB` creates one.",
     );
   } else {
     terminal.out(quotaTable(context, quotas));

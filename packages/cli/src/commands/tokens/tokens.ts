@@ -57,7 +57,7 @@ async function createToken(context: CommandContext, options: CreateOptions): Pro
   );
   for (const right of missing) {
     const { owner: user } = created;
-    const text = `Warning: ${user} lacks the right "${rightText(right)}", and so does this token. An administrator can give it: millrace acls add '${user}' ${right.operation} '${resourceText(right)}'`;
+    const text = `Warning: ${user} lacks the permission "${rightText(right)}", and so does this token. An administrator can grant it: millrace acls add '${user}' ${right.operation} '${resourceText(right)}'`;
     terminal.note(escapeControls(text));
   }
 }
@@ -91,7 +91,7 @@ async function listTokens(context: CommandContext, options: Options): Promise<vo
   if (options.json) {
     terminal.out(jsonText(tokens));
   } else if (tokens.length === 0) {
-    terminal.note("There are no tokens. `millrace tokens create` makes one.");
+    terminal.note("There are no tokens. `millrace tokens create` creates one.");
   } else {
     const { colors, columns: width } = terminal;
     terminal.out(renderTable(tokens, columns, { colors, width }));
@@ -114,7 +114,7 @@ export function tokensCreateCommand(context: CommandContext): Command {
   const command = new Command("create")
     .description("create a token for a web page or a program; it is printed this once")
     .option("--owner <user>", "the user that it acts for (default: who is logged in)")
-    .option("--lifetime <duration>", "how long it is valid (default: 1h)", parseDurationMs)
+    .option("--lifetime <duration>", "the token's lifetime (default: 1h)", parseDurationMs)
     .option(
       "--only <right...>",
       'the most that it may do: "read topic:orders-*"; not more than its owner',

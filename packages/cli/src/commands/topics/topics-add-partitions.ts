@@ -55,7 +55,7 @@ export function topicsAddPartitionsCommand(context: CommandContext): Command {
   const command = new Command("add-partitions")
     .description("give a topic more partitions; keyed records may go elsewhere from then on")
     .addArgument(new Argument("<name>", "an existing topic"))
-    .requiredOption("--to <n>", "how many there shall be in all", parsePositiveCount)
+    .requiredOption("--to <n>", "the new total number of partitions", parsePositiveCount)
     .option("-y, --yes", "do not ask")
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")
     .action((name: string, options: AddOptions) => addPartitions(context, name, options));

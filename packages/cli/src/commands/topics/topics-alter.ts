@@ -148,7 +148,7 @@ export function topicsAlterCommand(context: CommandContext): Command {
     )
     .option(
       "--replication-factor <n>",
-      "how many brokers shall have a copy of each partition",
+      "the number of replicas of each partition",
       parsePositiveCount,
     )
     .option("--dry-run", "ask the broker whether it would accept this, and change nothing")

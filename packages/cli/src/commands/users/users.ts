@@ -26,7 +26,7 @@ async function listUsers(context: CommandContext, options: Options): Promise<voi
   if (options.json) {
     terminal.out(jsonText(users));
   } else if (users.length === 0) {
-    terminal.note("There are no users yet. `millrace users create NAME` makes one.");
+    terminal.note("There are no users yet. `millrace users create NAME` creates one.");
   } else {
     terminal.out(users.map(({ name }) => name).join("\n"));
   }

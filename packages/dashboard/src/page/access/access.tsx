@@ -1,4 +1,4 @@
-// Who may do what: users and their rights, tokens, quotas, and what was changed.
+// Who may do what: users and their permissions, tokens, quotas, and what was changed.
 
 import type { JSX } from "preact";
 import { link } from "../data/router.js";

@@ -31,7 +31,7 @@ const columnsFor = (remove: (rule: AclRule) => void): readonly Column<AclRule>[]
     cell: (rule) => (
       <Button
         look="link"
-        aria-label={`Remove the rule ${rightText(rule)}`}
+        aria-label={`Remove the ACL ${rightText(rule)}`}
         onClick={() => remove(rule)}
       >
         Remove…
@@ -45,12 +45,12 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
   const [removal, setRemoval] = useState<Removal>();
   const [isChanging, setChanging] = useState(false);
   if (data === undefined) {
-    return <Missing what="users and their rights" error={error} />;
+    return <Missing what="users and their permissions" error={error} />;
   }
   const { hasPassword, rules } = data.all.get(name) ?? { hasPassword: false, rules: [] };
   const removeRule = (rule: AclRule): void =>
     setRemoval({
-      title: "Remove this rule?",
+      title: "Remove this ACL?",
       action: "Remove it",
       command: ruleCommand("remove", rule),
       effect: "It counts from the next request on, also on connections that are open.",
@@ -64,7 +64,7 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
       title: `Delete ${name}?`,
       action: "Delete",
       command: `millrace users delete ${quoted(name)}`,
-      effect: "Its connections are closed. Its rules and tokens go with it.",
+      effect: "Its connections are closed. Its ACLs and tokens are deleted.",
       run: async () => {
         await admin.users.delete(name);
         go(link(["access"]));
@@ -168,13 +168,13 @@ function AskAndAdd({
     <section class="panel">
       <div class="body">
         <h2>What may {name} do?</h2>
-        <Form action="Add this rule" disabled={rule === undefined} onSubmit={add}>
+        <Form action="Add this ACL" disabled={rule === undefined} onSubmit={add}>
           <RightFields typed={typed} onChange={setTyped} />
           <Verdict name={name} right={right} rules={rules} />
           <div class="foot">
             A new rule can
             <Choices
-              label="The rule will"
+              label="The ACL will"
               choices={["allow", "deny"]}
               chosen={choice}
               onChoose={setChoice}
@@ -220,7 +220,7 @@ function Verdict({
         <span class="quiet">Type a name to see whether {name} may, and why.</span>
       ) : !isOne ? (
         <span class="quiet">
-          A rule for many names. Type one of them to see whether {name} may.
+          This ACL covers many names. Type one of them to check the access of {name}.
         </span>
       ) : data === undefined ? (
         "…"

@@ -41,7 +41,7 @@ export function UsersView(): JSX.Element {
   const [sort, setSort] = useState<Sort>({ column: "Name", isDescending: false });
   const filter = route.value.query.get("q") ?? "";
   if (data === undefined) {
-    return <Missing what="users and their rights" error={error} />;
+    return <Missing what="users and their permissions" error={error} />;
   }
   const shown = [...data.all.values()].filter(({ name }) =>
     name.toLowerCase().includes(filter.toLowerCase()),

@@ -85,7 +85,7 @@ export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Elemen
   };
   if (data.isForeign) {
     return (
-      <Empty title="These are no dead letters">
+      <Empty title="These records are not dead letters">
         <p>
           No record in <a href={link(["topics", topic])}>{topic}</a> says where it failed.
         </p>
@@ -250,7 +250,7 @@ function Actions({
         throw failure.reason;
       }
     }
-    return `${plural(withOrigin.length, "record")} went back to where they came from.`;
+    return `${plural(withOrigin.length, "record")} went back to the source topic.`;
   };
   const drop = async (): Promise<string> => {
     await letters.finish(chosen);

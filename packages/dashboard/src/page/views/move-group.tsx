@@ -139,7 +139,7 @@ export function MoveGroup({
         <Problem error={error ?? plan.error} />
         {moves.some(({ isCut }) => isCut) ? (
           <p class="quiet">
-            Where a partition does not reach that far, the group goes to its start or end.
+            Where a partition does not reach that far, becomes the log's start or end.
           </p>
         ) : null}
         <Plan moves={moves} />

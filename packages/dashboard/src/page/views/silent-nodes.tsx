@@ -25,7 +25,7 @@ export function SilentNodes({
     <p class="problem" role="alert">
       <Icon name="warn" />
       <span>
-        No answer from node {silent.map(({ nodeId }) => nodeId).join(", ")}: {effect}.
+        No response from node {silent.map(({ nodeId }) => nodeId).join(", ")}: {effect}.
       </span>
     </p>
   );

@@ -64,7 +64,7 @@ function readRefusal(
   const finish = (): void => {
     response.destroy();
     const reason = body === "" ? "" : `: ${printable(body.trim())}`;
-    done(new DialError("REJECTED", `${url} answered ${status}${reason}`, { status }));
+    done(new DialError("REJECTED", `${url} responded with ${status}${reason}`, { status }));
   };
   response.setEncoding("utf8");
   response.on("data", (text: string) => {
@@ -157,7 +157,7 @@ function dial(
       });
     const onAbort = (): void => fail(aborted());
     const timeout = setTimeout(() => {
-      fail(new DialError("TIMEOUT", `${url} did not answer within ${connectTimeoutMs} ms`));
+      fail(new DialError("TIMEOUT", `${url} did not respond within ${connectTimeoutMs} ms`));
     }, connectTimeoutMs);
     signal?.addEventListener("abort", onAbort, { once: true });
 

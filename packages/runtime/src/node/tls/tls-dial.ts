@@ -80,7 +80,7 @@ function pinProblem(
   const shown = socket.getPeerX509Certificate();
   const wanted = plainFingerprint(fingerprint);
   if (wanted === undefined) {
-    return `"${fingerprint}" is no SHA-256 fingerprint, which has 64 hexadecimal digits`;
+    return `"${fingerprint}" is not a SHA-256 fingerprint, which has 64 hexadecimal digits`;
   }
   const isWanted = (certificate: X509Certificate): boolean =>
     plainFingerprint(certificate.fingerprint256) === wanted;
