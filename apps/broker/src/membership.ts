@@ -3,13 +3,13 @@
 
 import {
   assertSameCluster,
+  BootstrapListener,
   type BrokerListener,
   type BrokerOptions,
   ClusterSecret,
   findCluster,
   findController,
   findNewestLog,
-  Lobby,
   NodeClient,
   RemoteNodes,
 } from "@millrace/broker";
@@ -135,7 +135,7 @@ export class Membership {
     }
     const { config, listener, runtime } = this.#options;
     const { softwareVersion } = config;
-    const lobby = new Lobby({ runtime, secret, softwareVersion });
+    const lobby = new BootstrapListener({ runtime, secret, softwareVersion });
     lobby.member = {
       clusterId: logs.clusterId,
       nodeId: logs.nodeId,
@@ -193,7 +193,7 @@ export class Membership {
   ): Promise<Partial<NewIdentity>> {
     const { config, listener, runtime } = this.#options;
     const { softwareVersion } = config;
-    const lobby = new Lobby({ runtime, secret, softwareVersion });
+    const lobby = new BootstrapListener({ runtime, secret, softwareVersion });
     listener.openLobby(lobby);
     const found = await findCluster({
       runtime,

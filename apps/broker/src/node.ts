@@ -3,9 +3,9 @@
 
 import {
   Broker,
-  BrokerFigures,
   BrokerListener,
   type BrokerListenerOptions,
+  BrokerMetrics,
   type BrokerOptions,
   type Health,
   type ProcessFigures,
@@ -82,7 +82,7 @@ export async function startNode(options: StartNodeOptions): Promise<Node> {
 
 async function assemble(options: StartNodeOptions, closings: Closing[]): Promise<Node> {
   const { runtime, config, changeBroker = (parts) => parts } = options;
-  const figures = new BrokerFigures();
+  const figures = new BrokerMetrics();
   const listener = await openListener(options, figures);
   closings.push(() => listener.close(0));
   const membership = new Membership({ runtime, config, listener, signal: options.signal });
@@ -145,7 +145,7 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
   };
 }
 
-function openListener(options: StartNodeOptions, figures: BrokerFigures): Promise<BrokerListener> {
+function openListener(options: StartNodeOptions, figures: BrokerMetrics): Promise<BrokerListener> {
   const { runtime, config } = options;
   const startedAtMs = runtime.clock.monotonicMs();
   return BrokerListener.open({
@@ -198,7 +198,7 @@ async function openController(
 
 function openLogs(
   options: StartNodeOptions,
-  { figures, identify }: { figures: BrokerFigures; identify: LogManagerOptions["identify"] },
+  { figures, identify }: { figures: BrokerMetrics; identify: LogManagerOptions["identify"] },
 ): Promise<LogManager> {
   const { runtime, config } = options;
   return LogManager.open({

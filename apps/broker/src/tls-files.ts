@@ -11,7 +11,7 @@ import { readSettingFile } from "./setting-files.js";
 
 const LOOK_MS = 10_000;
 const DAY_MS = 86_400_000;
-/** An operator hears of a certificate that ends this soon. */
+/** The broker warns of a certificate that expires this soon. */
 const WARN_MS = 14 * DAY_MS;
 const CRL = /-----BEGIN X509 CRL-----.*?-----END X509 CRL-----/gs;
 

@@ -88,6 +88,7 @@ export {
   ConsumerRecord,
   type DeadLetter,
   type DeadLetterOutlet,
+  type DeadLetterProducer,
   DeadLetterTopic,
   deadLetterHeaders,
   type FailedRecord,

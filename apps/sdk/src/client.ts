@@ -5,7 +5,7 @@ import { Admin, type AdminOptions } from "@millrace/client-admin";
 import {
   Consumer,
   type ConsumerOptions,
-  type DeadLetterOutlet,
+  type DeadLetterProducer,
   type DeadLetterTopic,
   type RecordPlace,
   readDeadLetters,
@@ -124,7 +124,7 @@ export abstract class Client implements AsyncDisposable {
   readonly #tracing: { readonly by: Tracing; readonly about: TracedClient } | undefined;
   #transactions: LateTransactions | undefined;
   /** For the dead letters of all consumers. */
-  #outlet: DeadLetterOutlet | undefined;
+  #outlet: DeadLetterProducer | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
   constructor(

@@ -2,7 +2,7 @@
 // must fit: a large one is compressed, and if that is not enough the topic's limit is raised.
 
 import type { Admin } from "@millrace/client-admin";
-import type { DeadLetter, DeadLetterOutlet } from "@millrace/client-consumer";
+import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
 import {
@@ -35,7 +35,7 @@ interface Clients {
   readonly cluster: ClusterClient;
 }
 
-export function createOutlet(client: Clients): DeadLetterOutlet {
+export function createOutlet(client: Clients): DeadLetterProducer {
   let quick: Producer | undefined;
   let patient: Producer | undefined;
   const write = (letter: DeadLetter): Promise<unknown> => {

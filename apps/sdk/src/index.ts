@@ -86,6 +86,7 @@ export {
   ConsumerRecord,
   type DeadLetter,
   type DeadLetterOutlet,
+  type DeadLetterProducer,
   DeadLetterTopic,
   deadLetterHeaders,
   type FailedRecord,

@@ -1,11 +1,11 @@
-// What a broker is started with.
+// The options with which a broker starts.
 
 import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./broker-config.js";
-import type { BrokerFigures, ProcessFigures } from "./monitoring/broker-figures.js";
+import type { BrokerMetrics, ProcessFigures } from "./monitoring/broker-metrics.js";
 import type { BrokerListener } from "./network/listener.js";
 import type { NodeRequests } from "./nodes/node-requests.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
@@ -22,7 +22,7 @@ export interface BrokerOptions extends LoginSettings {
   readonly advertisedUrl?: string | undefined;
   readonly rack?: string | undefined;
   /** The metrics, shared with the parts that start before the broker. */
-  readonly figures?: BrokerFigures | undefined;
+  readonly figures?: BrokerMetrics | undefined;
   /** Reads the CPU and memory usage of this process. */
   readonly readProcess?: (() => ProcessFigures) | undefined;
   /** The secret with which other nodes may join. */

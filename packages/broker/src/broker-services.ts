@@ -10,7 +10,7 @@ import type { ShardHosts } from "./coordinators/shard-hosts.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
-import type { BrokerFigures } from "./monitoring/broker-figures.js";
+import type { BrokerMetrics } from "./monitoring/broker-metrics.js";
 import type { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import type { NodeStats } from "./monitoring/node-stats.js";
 import type { ByteBudget } from "./network/byte-budget.js";
@@ -58,7 +58,7 @@ export interface BrokerServices {
   /** The hosts of all replicated state machines. */
   readonly shards: ShardHosts;
   readonly responses: ByteBudget;
-  readonly figures: BrokerFigures;
+  readonly figures: BrokerMetrics;
   readonly stats: NodeStats;
   /** Clients that are connected. */
   clients(): Iterable<ConnectedClient>;

@@ -7,7 +7,7 @@ import { ShardHosts } from "./coordinators/shard-hosts.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "./fetching/fetch-session.js";
 import { ParkedFetches } from "./fetching/parked-fetches.js";
 import { EncodedTopics } from "./handlers/metadata.js";
-import { BrokerFigures, unknownProcess } from "./monitoring/broker-figures.js";
+import { BrokerMetrics, unknownProcess } from "./monitoring/broker-metrics.js";
 import { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import { NodeStats } from "./monitoring/node-stats.js";
 import { ByteBudget } from "./network/byte-budget.js";
@@ -83,7 +83,7 @@ export function createServices(
   hooks: ServiceHooks,
 ): BrokerServices {
   const { runtime, config, controller, logs, listener, nodes = noNodes } = options;
-  const figures = options.figures ?? new BrokerFigures();
+  const figures = options.figures ?? new BrokerMetrics();
   const responses = new ByteBudget(config["queued.max.response.bytes"]);
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });

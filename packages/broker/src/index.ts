@@ -14,14 +14,15 @@ export {
   parseBrokerConfig,
 } from "./broker-config.js";
 export type { BrokerOptions } from "./broker-options.js";
-export { BrokerFigures, type ProcessFigures } from "./monitoring/broker-figures.js";
+export { BrokerFigures, Lobby } from "./deprecated-names.js";
+export { BrokerMetrics, type ProcessFigures } from "./monitoring/broker-metrics.js";
 export type { BrokerStatus, Health } from "./monitoring/health.js";
+export { BootstrapListener } from "./network/bootstrap-listener.js";
 export {
   BrokerListener,
   type BrokerListenerOptions,
   type NamedListener,
 } from "./network/listener.js";
-export { Lobby } from "./network/lobby.js";
 export { findController, findNewestLog } from "./nodes/find-controller.js";
 export { assertSameCluster, findCluster, type JoinOptions, type Membership } from "./nodes/join.js";
 export { NodeClient } from "./nodes/node-client.js";

@@ -10,7 +10,7 @@ const STOP_TIMEOUT_MS = 30_000;
 /** `utime` and `stime` in /proc/PID/stat count in these (USER_HZ, 100 on every Linux). */
 const TICKS_PER_SECOND = 100;
 
-/** What a broker says on standard output when it serves. */
+/** The line that a broker prints on standard output when it serves. */
 export interface Listening {
   readonly url: string;
   readonly nodeId: number;
@@ -24,7 +24,7 @@ export class BrokerProcess {
   readonly ended: Promise<number | string>;
   readonly #child: ChildProcess;
 
-  /** `onLog` hears each line of the broker's log. */
+  /** `onLog` receives each line of the broker's log. */
   constructor(parameters: readonly string[], onLog: (line: string) => void) {
     const main = fileURLToPath(new URL("./main.cjs", import.meta.url));
     const child = spawn(process.execPath, [main, "start", "--json", ...parameters], {

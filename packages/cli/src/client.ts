@@ -1,4 +1,4 @@
-// How a command gets to a broker: one cluster client, a first answer (so that a missing broker is told at once, not after
+// How a command gets to a broker: one cluster client, a first response (so that a missing broker is told at once, not after
 // many retries), a word about what it waits for, and an orderly end.
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,7 +12,7 @@ import { exitCodes } from "./exit-codes.js";
 import { RequestWatch } from "./request-watch.js";
 import { Waiting } from "./terminal/waiting.js";
 
-/** Dialing and the first answer together. */
+/** Dialing and the first response together. */
 const CONNECT_TIMEOUT_MS = 5_000;
 /** How long a broker may take to start: scripts call it right before. */
 const STARTING_MS_MAX = 30_000;

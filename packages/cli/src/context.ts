@@ -1,4 +1,5 @@
-// What every command is given: the terminal, the environment, the defaults, and the signal that Ctrl-C raises.
+// The context of every command: the terminal, the environment, the defaults, and the signal that
+// Ctrl-C raises.
 
 import type { Auth } from "@millrace/client-core";
 import type { TlsTrust } from "@millrace/runtime/node";
@@ -12,12 +13,12 @@ export interface DefaultBootstrap {
   readonly isDeliberate: boolean;
 }
 
-/** What options say when they are not given: from the profile, see profile.ts. */
+/** The defaults of options that are not given, from the profile; see profile.ts. */
 export interface CommandDefaults {
   readonly bootstrap?: DefaultBootstrap | undefined;
   /** `--json` without being asked. */
   readonly json?: boolean | undefined;
-  /** Whom to trust when a broker speaks TLS. */
+  /** The certificates to trust when a broker speaks TLS. */
   readonly tls?: TlsTrust | undefined;
   /** The user to log in as. */
   readonly auth?: Auth | undefined;
@@ -29,6 +30,6 @@ export interface CommandContext {
   readonly defaults: CommandDefaults;
   /** Aborted by the first Ctrl-C or SIGTERM; the second ends the process. */
   readonly signal: AbortSignal;
-  /** A command sets this when it ran through but the answer is "no" (damage found). */
+  /** A command sets this when it ran through but the response is "no" (damage found). */
   exitCode: number;
 }

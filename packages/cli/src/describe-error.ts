@@ -1,5 +1,5 @@
-// What goes wrong, as a person reads it: one sentence, and what to do next. Turns any thrown value into that
-// and an exit code; knows nothing about the terminal.
+// Describes an error for a person: one sentence, and the next step. Turns any thrown value into
+// that and an exit code; knows nothing about the terminal.
 
 import { type ErrorName, isMillraceError, type MillraceError } from "@millrace/protocol";
 import { FileError, ListenError, printable } from "@millrace/runtime";
@@ -10,7 +10,7 @@ export interface ErrorDescription {
   /** A Millrace error code, a system error code (`ENOENT`), "USAGE", "UNEXPECTED" or "CLI". */
   readonly code: string;
   readonly message: string;
-  /** What lies behind it, where the message does not say so. */
+  /** The underlying cause, if the message omits it. */
   readonly cause: string | undefined;
   readonly hint: string | undefined;
   readonly exitCode: ExitCode;
@@ -87,7 +87,9 @@ const systemHints: Partial<Record<string, string>> = {
   ENOSPC: "The disk is full; free some space.",
 };
 
-/** What the errors below `error` add: the first reason that it does not name itself, and the first thing to do. */
+/**
+ * Returns the details that the causes of `error` add: the first new reason, and the first remedy.
+ */
 function deeperCause(error: MillraceError): Pick<ErrorDescription, "cause" | "hint"> {
   let found: string | undefined;
   let hint: string | undefined;

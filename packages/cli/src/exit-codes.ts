@@ -1,5 +1,5 @@
 // The exit codes of every command, in one place. Numbers from sysexits.h where it has one, so that scripts can
-// tell "the broker is not there" from "you typed it wrong" from "the answer is no".
+// tell "the broker is not there" from "you typed it wrong" from "the response is no".
 
 export const exitCodes = {
   /** Done. */

@@ -5,12 +5,12 @@ import type { CommandContext } from "./context.js";
 
 export const DEFAULT_BOOTSTRAP = "ws://127.0.0.1:9092";
 
-/** Of commands that talk to a broker. */
+/** The options of commands that connect to a broker. */
 export interface ClientOptions {
   readonly bootstrap: string;
 }
 
-/** Of commands that print a result. */
+/** The options of commands that print a result. */
 export interface OutputOptions {
   readonly json?: boolean;
 }

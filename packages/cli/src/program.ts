@@ -64,7 +64,10 @@ function groupOf(program: Command, name: string): Command {
   return existing ?? program.command(name).description(groups[name] ?? "");
 }
 
-/** What a command line names; for `complete -- WORDS` also what the words name, whose options are asked for. */
+/**
+ * Returns the commands that a command line names; for `complete -- WORDS` also those that the words
+ * name.
+ */
 function wantedEntries(argv: readonly string[]): ReadonlySet<CatalogueEntry | undefined> {
   const own = findEntry(argv);
   const dashes = argv.indexOf("--");

@@ -1,5 +1,5 @@
-// What requests of this process fail with, as the clients' diagnostics tell it: an error that is retried shows nowhere
-// else until the last attempt is over.
+// Watches the clients' diagnostics for failed requests: a retried error shows nowhere else until
+// the last attempt is over.
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { type ErrorName, isMillraceError } from "@millrace/protocol";

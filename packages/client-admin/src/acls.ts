@@ -14,7 +14,7 @@ import { callOptions, right } from "./arguments.js";
 import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 
-/** The access rules of a cluster. */
+/** The ACLs of a cluster. */
 export interface AclListing {
   /** false: every client may do everything, whatever the rules say. */
   readonly isEnforced: boolean;

@@ -3,11 +3,11 @@
 
 import {
   abortSignal,
-  type Habits,
   integerFrom,
   listOf,
   mismatch,
   numberFrom,
+  type OptionHints,
   type OptionTable,
   objectOf,
   oneOf,
@@ -42,7 +42,7 @@ export const callOptions = {
   signal: optional(abortSignal),
 } satisfies OptionTable<CallOptions>;
 
-/** An operation and what it is done with: of access rules, and of tokens. */
+/** An operation and what it is done with: of ACLs, and of tokens. */
 export const right = {
   operation: oneOf(...aclOperations),
   resourceType: oneOf("topic", "group", "cluster", "transactionalId", "everything"),
@@ -122,7 +122,7 @@ const topicSettings = {
 export const createTopicOptions = { ...createTopicsOptions, ...topicSettings };
 
 /** Names of kafkajs. */
-export const topicHabits: Habits = {
+export const topicHabits: OptionHints = {
   topic: "write name",
   topics: "write createTopics([{ name, partitions }])",
   numPartitions: "write partitions",

@@ -1,6 +1,6 @@
 // Reads the options of an admin call. Warnings about unknown options go to the client's log.
 
-import { type ConfigOf, type Habits, readOptions, refusal } from "@millrace/client-core";
+import { type ConfigOf, type OptionHints, readOptions, refusal } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import type { AdminContext } from "./item-outcomes.js";
 
@@ -16,7 +16,7 @@ export function readCallOptions<Table extends Parameters<typeof readOptions>[1]>
   context: AdminContext,
   options: object,
   table: Table,
-  habits?: Habits,
+  habits?: OptionHints,
 ): ConfigOf<Table> {
   return readOptions(options, table, habits, warnIn(context));
 }

@@ -9,7 +9,7 @@ export interface BrokerDescription {
   /** Where clients reach it. */
   readonly url: string;
   readonly rack: string | null;
-  /** "running", "fenced" (it is not heard of) or "stopping". */
+  /** "running", "fenced" (its heartbeats have stopped) or "stopping". */
   readonly state: string;
   /** Its replicas go elsewhere. */
   readonly isDraining: boolean;

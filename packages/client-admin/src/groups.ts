@@ -23,7 +23,9 @@ export interface GroupMember {
   readonly instanceId: string | null;
   /** The name that the user gave the client; null: none. */
   readonly clientId: string | null;
-  /** Where its last request came from; null: nothing was heard since the coordinator started. */
+  /**
+   * The host of the member's last request; null without a request since the coordinator started.
+   */
   readonly clientHost: string | null;
   readonly isConnected: boolean;
   /** The member's current partitions, including those that it is releasing. */

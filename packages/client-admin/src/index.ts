@@ -3,7 +3,7 @@
  * @packageDocumentation
  */
 
-// Access rules
+// ACLs
 export {
   type AccessQuestion,
   type AccessVerdict,

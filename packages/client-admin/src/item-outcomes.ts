@@ -32,7 +32,7 @@ export interface Attempt {
   readonly number: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignalLike | undefined;
-  /** An earlier attempt may have taken effect although its answer never came. */
+  /** An earlier attempt may have taken effect although its response never came. */
   readonly isRepeated: boolean;
 }
 
@@ -141,7 +141,7 @@ export function outcomeOf<Value>(
   return { ok: false, error: isTopicUnknown ? unknownTopicError(topic) : error };
 }
 
-/** The answer left out something that was asked for. */
+/** The response left out something that was asked for. */
 export function unanswered(what: string): Outcome<never> {
   return {
     ok: false,

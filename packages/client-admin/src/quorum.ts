@@ -13,7 +13,10 @@ export interface Voter {
   readonly nodeId: NodeId;
   /** Everything before it is on its disk; -1: the controller did not answer. */
   readonly flushedOffset: number;
-  /** Since the controller last heard it, in milliseconds; -1: never, or the controller did not answer. */
+  /**
+   * The milliseconds since its last contact with the controller; -1: never, or the controller did
+   * not respond.
+   */
   readonly silentMs: number;
 }
 

@@ -1,4 +1,4 @@
-// Where replicas are, and who leads: what operators change, and how the answers read.
+// Where replicas are, and who leads: what operators change, and how the responses read.
 
 import type { NodeId } from "@millrace/protocol";
 import { isMillraceError } from "@millrace/protocol";
@@ -140,7 +140,7 @@ export function unregisterBroker(
     try {
       await context.client.request("controller", "unregisterBroker", body, attempt);
     } catch (error) {
-      // An earlier attempt removed it, and its answer got lost.
+      // An earlier attempt removed it, and its response got lost.
       const isGone = isMillraceError(error) && error.code === "BROKER_ID_NOT_REGISTERED";
       if (!attempt.isRepeated || !isGone) {
         throw error;

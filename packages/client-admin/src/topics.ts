@@ -1,4 +1,4 @@
-// Creating, deleting, listing, describing and extending topics: what is asked and how the answers read.
+// Creating, deleting, listing, describing and extending topics: what is asked and how the responses read.
 
 import type {
   NodeId,

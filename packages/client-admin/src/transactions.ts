@@ -24,7 +24,7 @@ export interface TransactionName {
 
 /** A transaction that has not ended in each of its partitions. */
 export interface TransactionListing extends TransactionName {
-  /** `"open"`, or `"committing"` or `"aborting"` while partitions have to hear how it ended. */
+  /** `"open"`, or `"committing"` or `"aborting"` while markers are written to the partitions. */
   readonly state: string;
   readonly openedAtMs: TimestampMs;
   /** An open one is rolled back after this time. */

@@ -3,10 +3,10 @@
 import {
   type ClusterClientOptions,
   type ConfigOf,
-  type Habits,
   integerFrom,
   listOf,
   mismatch,
+  type OptionHints,
   type OptionTable,
   objectOf,
   objectWith,
@@ -29,7 +29,7 @@ import {
   readGroupConfig,
 } from "./group-options.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
-import type { DeadLetterOutlet } from "./processing/dead-letters.js";
+import type { DeadLetterProducer } from "./processing/dead-letters.js";
 import type { AroundAttempt } from "./processing/record-handler.js";
 
 /** One partition, with a start of its own if it names one. */
@@ -141,7 +141,7 @@ export const isolationLevels = { committed: 1, uncommitted: 0 } as const;
 /** The rule and the default of each option. */
 export const consumerOptions = {
   ...groupOptions,
-  outlet: optional(objectWith<DeadLetterOutlet>("a DeadLetterOutlet", "prepare", "send")),
+  outlet: optional(objectWith<DeadLetterProducer>("a DeadLetterProducer", "prepare", "send")),
   aroundAttempt: optional(
     rule<AroundAttempt>("a function", (value) => typeof value === "function"),
   ),
@@ -167,7 +167,7 @@ export const consumerOptions = {
 const ofRun = "that is for run(handler, { ... })";
 
 /** Options of kafkajs and of Kafka's other clients. */
-const consumerHabits: Habits = {
+const consumerHabits: OptionHints = {
   groupId: 'write group: "..."',
   "group.id": 'write group: "..."',
   "group.instance.id": 'write instanceId: "..."',
@@ -209,7 +209,7 @@ export type ConsumerConfig = Omit<
 /** The dependencies that `new Millrace(...).consumer()` adds. */
 export interface ConsumerSurroundings {
   /** Needed for `run({ deadLetter })`. */
-  readonly outlet?: DeadLetterOutlet | undefined;
+  readonly outlet?: DeadLetterProducer | undefined;
   readonly aroundAttempt?: AroundAttempt | undefined;
 }
 

@@ -19,6 +19,7 @@ export {
   kindOfFailure,
   originalOf,
 } from "./dead-letter-topic.js";
+export type { DeadLetterOutlet } from "./deprecated.js";
 export type { AssignmentListener, GroupOptions } from "./group-options.js";
 export type { CommittedPosition } from "./groups/committer.js";
 export type {
@@ -34,7 +35,7 @@ export type { PartitionLag, PartitionOffset } from "./partitions/offset-query.js
 export type { StartPosition } from "./partitions/start-lookup.js";
 export {
   type DeadLetter,
-  type DeadLetterOutlet,
+  type DeadLetterProducer,
   deadLetterHeaders,
 } from "./processing/dead-letters.js";
 export type {

@@ -18,7 +18,7 @@ import {
 } from "./options/option-rules.js";
 import {
   type ConfigOf,
-  type Habits,
+  type OptionHints,
   type OptionTable,
   objectOf,
   readOptions,
@@ -133,7 +133,7 @@ export const clusterClientOptions = {
 export type ClusterClientConfig = ConfigOf<typeof clusterClientOptions>;
 
 /** Options of kafkajs. */
-export const clusterClientHabits: Habits = {
+export const clusterClientHabits: OptionHints = {
   brokers: 'write bootstrap: "127.0.0.1:9092", or a list of addresses',
   ssl: "write an address with wss:// in bootstrap, and name your own certificate authority in tls: { ca }",
   sasl: "write auth: { username, password } or auth: { token }",

@@ -52,6 +52,7 @@ export { CorrelationIds } from "./connection/correlation.js";
 export { CreditQueue } from "./connection/credits.js";
 export { openRequest, type RequestContext } from "./connection/open-request.js";
 export type { PendingRequest } from "./connection/pending-request.js";
+export type { Habits } from "./deprecated.js";
 // Metadata
 export type { MetadataCache } from "./metadata/metadata-cache.js";
 export { unknownTopicError } from "./metadata/topic-directory.js";
@@ -81,7 +82,7 @@ export {
 export {
   type ConfigOf,
   copyOptions,
-  type Habits,
+  type OptionHints,
   type OptionTable,
   objectOf,
   readArgument,

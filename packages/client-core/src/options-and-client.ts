@@ -12,7 +12,7 @@ import {
   type AnyTable,
   type ConfigOf,
   copyOptions,
-  type Habits,
+  type OptionHints,
   readOptions,
 } from "./options/options.js";
 import { warnerOf } from "./options/unknown-options.js";
@@ -31,7 +31,7 @@ export interface OptionsAndClient<Client, Table extends AnyTable> {
 export function readOptionsAndClient<Client extends object, Table extends AnyTable>(
   options: { readonly client: Client } | ClusterClientOptions,
   table: Table,
-  habits: Habits = {},
+  habits: OptionHints = {},
 ): OptionsAndClient<Client, Table> {
   const given: Readonly<Record<string, unknown>> = { ...copyOptions(options) };
   const isShared = given["client"] !== undefined;
@@ -53,7 +53,7 @@ export function readOptionsAndClient<Client extends object, Table extends AnyTab
 const sharedClient = objectWith<ClusterClient>("a ClusterClient", "metadata", "request");
 
 /** Hints for client options that are mistakenly passed to a producer, consumer or admin. */
-const habitsBesideClient: Habits = Object.fromEntries(
+const habitsBesideClient: OptionHints = Object.fromEntries(
   Object.keys({ ...clusterClientOptions, ...clusterClientHabits }).map((name) => [
     name,
     "that is for the client which makes this: new Millrace({ ... })",

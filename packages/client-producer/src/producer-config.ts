@@ -4,10 +4,10 @@
 import {
   type ClusterClientOptions,
   type ConfigOf,
-  type Habits,
   integerFrom,
   mismatch,
   numberFrom,
+  type OptionHints,
   type OptionTable,
   oneOf,
   optional,
@@ -122,7 +122,7 @@ function isPartitioner(value: unknown): boolean {
 }
 
 /** Options of kafkajs and of Kafka's other clients. */
-const producerHabits: Habits = {
+const producerHabits: OptionHints = {
   allowAutoTopicCreation: "no topic is created by being mentioned; admin().createTopic() does it",
   transactionalId: "transactions need no id: client.transaction((tx) => { tx.send(...) })",
   createPartitioner: "write partitioner",

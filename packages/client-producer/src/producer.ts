@@ -43,9 +43,9 @@ import { Sender } from "./sending/sender.js";
 /** For one call of `send`. */
 export interface SendOptions {
   /**
-   * Ends the wait. A record that has not left is taken back: the promise rejects with `ABORTED` and `details.definite: true`, and the
-   * record is not stored. One whose request is out cannot be recalled, nor can those of a list: `details.definite` is false, and
-   * the record may be stored.
+   * Ends the wait. A record that has not been sent is cancelled: the promise rejects with `ABORTED`
+   * and `details.definite: true`, and the record is not stored. One whose request is out cannot be
+   * recalled, nor can those of a list: `details.definite` is false, and the record may be stored.
    */
   readonly signal?: AbortSignalLike | undefined;
 }

@@ -206,7 +206,7 @@ export class Controller implements ClusterMetadata {
     return quorumStatus(this.#quorum, this.#store, { controllerId, nodeId, nowMs });
   }
 
-  /** Where other nodes reach a node, by all that this one has heard, committed or not. */
+  /** Returns a node's address for other nodes, from committed or uncommitted metadata. */
   urlOf(nodeId: NodeId): string | undefined {
     return this.#store.nodes.registrations.get(nodeId)?.nodeUrl ?? undefined;
   }

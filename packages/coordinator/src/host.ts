@@ -20,7 +20,7 @@ export interface Waiter {
 export interface HostOptions<Task> {
   readonly machine: AnyStateMachine;
   readonly clock: Clock;
-  /** What callers get when the shard leads the log no more. */
+  /** Returns the error for callers after the shard has lost the leadership. */
   readonly notLeader: () => MillraceError;
   readonly onTimer: (timer: string, command: unknown) => void;
   /** A command that waited is to be decided again. */

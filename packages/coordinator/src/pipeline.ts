@@ -1,6 +1,6 @@
 // The way of a command from its decision to its response. Records are applied at once. At the end
-// of the turn of the event loop all of them go to the log as one batch. What the log takes back is
-// undone.
+// of the turn of the event loop all of them go to the log as one batch. Changes are undone when the
+// log rolls their records back.
 
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClientRuntime, Compute } from "@millrace/runtime";
@@ -17,7 +17,7 @@ import type { Task } from "./task.js";
  */
 const SLICE_MS = 5;
 
-/** What a shard takes of a runtime. */
+/** The parts of a runtime that a shard uses. */
 export interface ShardRuntime extends Pick<ClientRuntime, "clock" | "random" | "logger"> {
   readonly compute: Pick<Compute, "crc32c">;
 }
@@ -31,7 +31,7 @@ export interface PipelineOptions {
 type AnyDecision = Decision<unknown, unknown, unknown>;
 type AnyEffects = Effects<unknown, unknown>;
 
-/** What one machine does for a command. */
+/** One machine's part in a command. */
 interface Part extends Pick<Task, "host" | "timer"> {
   readonly effects: AnyEffects;
 }
@@ -42,7 +42,7 @@ export class Pipeline {
   readonly #batches: OpenBatches;
   /** Commands that waited, to be decided again in the next turn. */
   readonly #woken = new Set<Task>();
-  /** What was loaded cannot be undone. */
+  /** Loaded records cannot be undone. */
   readonly loadedOffset: Offset;
   /** Where the log will end when the open batches are appended. */
   #endOffset: Offset;
@@ -169,8 +169,8 @@ export class Pipeline {
   }
 
   /**
-   * What another machine does in the same batch. Undefined: the command writes nothing, or brings
-   * none.
+   * Returns another machine's decision for the same batch. Undefined: the command writes nothing,
+   * or brings none.
    */
   #jointDecision({ companion }: Task, decision: AnyDecision, at: Moment): AnyDecision | undefined {
     const count = "records" in decision ? (decision.records?.length ?? 0) : 0;

@@ -10,7 +10,7 @@ export interface ReplicatedLog {
   /** Everything below survives any failure that the log is made for. Only moves forward. */
   readonly committedOffset: Offset;
   /**
-   * Queues one batch. It may still be taken back, until it is committed. The log owns the bytes
+   * Queues one batch. The batch may be rolled back until it is committed. The log owns the bytes
    * from now on.
    */
   append(batch: Uint8Array, options: ShardAppendOptions): ShardAppendOutcome;

@@ -21,7 +21,7 @@ export interface ShardOptions {
   readonly maxWaiting?: number | undefined;
 }
 
-/** What callers have of a state machine in a shard. */
+/** The callers' interface to a state machine in a shard. */
 export interface Coordinator<State, Command, Answer> {
   /** To look at; it may hold what is not committed yet. */
   readonly state: State;

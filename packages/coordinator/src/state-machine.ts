@@ -1,5 +1,5 @@
-// What a coordinator is made of: a state machine whose commands are pure, and whose state changes
-// only by applying records. Types only; shard.ts runs them.
+// The core of a coordinator: a state machine whose commands are pure, and whose state changes only
+// by applying records. Types only; shard.ts runs them.
 
 import type {
   Offset,
@@ -15,11 +15,12 @@ import type { Store } from "./store.js";
  * One kind of replicated state: consumer groups, the cluster's metadata, transactions.
  *
  * The shard calls `decide` for each command, applies the records of the decision at once, and
- * releases the response when the log has committed them. What the log takes back, the shard undoes.
- * After a failover the next leader replays the log with the same `apply` and gets the same state.
+ * releases the response when the log has committed them. The shard undoes the records that the log
+ * rolls back. After a failover the next leader replays the log with the same `apply` and gets the
+ * same state.
  */
 export interface StateMachine<State, Command, Answer, Rec> {
-  /** What callers get when this node stops leading the log. */
+  /** The error for callers when this node stops leading the log. */
   readonly notLeader: "NOT_COORDINATOR" | "NOT_CONTROLLER";
   readonly codec: RecordCodec<Rec>;
   /**
@@ -28,9 +29,9 @@ export interface StateMachine<State, Command, Answer, Rec> {
    */
   create(store: Store): State;
   /**
-   * What to do about a command. Pure: it changes nothing, and all that it needs besides the state
-   * is in `at`. It may be called again for the same command: after a wait, and when the log took
-   * back something that it had seen.
+   * Decides a command. Pure: it changes nothing, and all that it needs besides the state is in
+   * `at`. It may be called again for the same command: after a wait, and when the log took back
+   * something that it had seen.
    */
   decide(state: State, command: Command, at: Moment): Decision<Answer, Rec, Command>;
   /**
@@ -87,13 +88,13 @@ export interface Place {
   readonly offset: Offset;
   /** Wall-clock time of the decision, in milliseconds since 1970; the same after a replay. */
   readonly timestampMs: TimestampMs;
-  /** Of the transaction that the record belongs to; -1 for none. */
+  /** The producer id of the record's transaction; -1 for none. */
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
 }
 
 /**
- * What becomes of a command: a response, a wait, or an error. A response or an error leaves when
+ * The outcome of a command: a response, a wait, or an error. A response or an error leaves when
  * everything that the decision may have seen is committed.
  *
  * A wait is the only way to wait. The command is decided again when the entry behind `waitFor`
@@ -105,7 +106,7 @@ export type Decision<Answer, Rec, Command> =
   | (Effects<Rec, Command> & { readonly waitFor: string; readonly untilMs: number })
   | { readonly error: WireErrorName; readonly message: string };
 
-/** What a decision changes: the records first, then the volatile ones, then the timers. */
+/** The effects of a decision: the records first, then the volatile ones, then the timers. */
 export interface Effects<Rec, Command> {
   /** Written to the log, all or none, and applied at once. */
   readonly records?: readonly Rec[] | undefined;

@@ -1,5 +1,5 @@
-// What was decided and may still be taken back, in the order of the decisions. Each step knows
-// where the log ended after it: it stands when the log has committed everything up to there.
+// The decisions that may still be rolled back, in their order. Each step knows where the log ended
+// after it: it stands when the log has committed everything up to there.
 
 import type { Offset } from "@millrace/protocol";
 import { type Undo, undoAll } from "./store.js";

@@ -1,5 +1,5 @@
-// Memory whose changes can be taken back. A state machine keeps all its state in maps of a store;
-// the shard notes how to undo what each command changed, until the log has committed it.
+// Memory whose changes can be undone. A state machine keeps all its state in maps of a store; the
+// shard notes how to undo what each command changed, until the log has committed it.
 
 /** Takes one change back. */
 export type Undo = () => void;
@@ -10,7 +10,7 @@ export class Store {
   readonly #onChange: ((change: string) => void) | undefined;
   #undos: Undo[] | undefined;
 
-  /** @param onChange hears of each entry that changed, by its `changeOf` */
+  /** @param onChange receives the `changeOf` of each entry that changed */
   constructor(onChange?: (change: string) => void) {
     this.#onChange = onChange;
   }
@@ -76,7 +76,7 @@ export class StoreMap<Key extends EntryKey, Value> extends Map<Key, Value> {
     this.#name = name;
   }
 
-  /** What a decision returns as `waitFor`, to be made again when this entry is set or deleted. */
+  /** Returns the `waitFor` with which a decision is repeated when this entry is set or deleted. */
   changeOf(key: Key): string {
     return `${this.#name}/${key}`;
   }

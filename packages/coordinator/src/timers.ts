@@ -70,7 +70,7 @@ export class Timers<Command> {
     const { clock } = this.#options;
     const remainingMs = entry.atMs - clock.monotonicMs();
     const alarm = clock.setTimer(remainingMs > 0 ? remainingMs : overdueMs, () =>
-      // What arrived before is decided before.
+      // Commands that arrived earlier are decided first.
       afterInput(clock, () => this.#fired(timer, alarm)),
     );
     this.#alarms.set(timer, { atMs: entry.atMs, alarm });

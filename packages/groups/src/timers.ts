@@ -6,8 +6,8 @@ import type { GroupCommand, MemberName } from "./command.js";
 type Timer = TimerChange<GroupCommand>;
 
 /**
- * When it rings, the member is removed: nothing was heard of it. `atMs` null stops it, here and
- * below.
+ * The member is removed when this timer fires, because its heartbeats have stopped. `atMs` null
+ * stops it, here and below.
  */
 export function sessionTimer({ groupId, memberId }: MemberName, atMs: number | null): Timer {
   const timer = `session/${groupId}/${memberId}`;

@@ -1,5 +1,5 @@
-// What the leader of a classic group of consumers writes for each member (Kafka's `ConsumerProtocolAssignment`). To brokers
-// these are mere bytes; tools read them.
+// The assignment that the leader of a classic group writes for each member (Kafka's
+// `ConsumerProtocolAssignment`). To brokers these are mere bytes; tools read them.
 
 import { Reader } from "./reader.js";
 import { struct } from "./struct.js";
@@ -31,7 +31,10 @@ export function encodeConsumerAssignment(assignedPartitions: readonly AssignedTo
   return joined;
 }
 
-/** Of any version: later ones only add to the end. @throws ProtocolError `INVALID_REQUEST` for other bytes */
+/**
+ * Decodes any version, because later ones only add to the end. @throws ProtocolError
+ * `INVALID_REQUEST` for other bytes
+ */
 export function decodeConsumerAssignment(bytes: Uint8Array): readonly AssignedTopic[] {
   return bytes.length === 0 ? [] : assignment.read(new Reader(bytes)).assignedPartitions;
 }

@@ -27,7 +27,7 @@ export type ResponseInput<N extends ApiName> =
 type ApiOf<N extends ApiName> = Api<RequestOf<N>, RequestInput<N>, ResponseOf<N>, ResponseInput<N>>;
 const apiOf = <N extends ApiName>(name: N): ApiOf<N> => apis[name] as unknown as ApiOf<N>;
 
-/** What every request begins with, whatever its API and version. */
+/** The start of every request, whatever its API and version. */
 export interface RequestHeader {
   readonly apiKey: number;
   readonly apiVersion: number;
@@ -35,7 +35,7 @@ export interface RequestHeader {
   readonly correlationId: number;
 }
 
-/** Whom a response is for. */
+/** The request to which a response belongs. */
 export type Addressee = Omit<RequestHeader, "apiKey">;
 
 const HEADER_BYTES = 8;
@@ -50,8 +50,9 @@ export function readRequestHeader(message: Uint8Array): RequestHeader {
 }
 
 /**
- * The rest of a request, whose API has this version. Byte fields are views of the message. What stands behind the last field
- * is ignored, as Kafka does: some clients (librdkafka 2.16 in Metadata) send more than they should.
+ * The rest of a request, whose API has this version. Byte fields are views of the message. Bytes
+ * behind the last field are ignored, as in Kafka: some clients (librdkafka 2.16 in Metadata) send
+ * more than they should.
  * @throws ProtocolError `INVALID_REQUEST` naming the byte where it is malformed
  */
 export function decodeRequest<N extends ApiName>(

@@ -1,5 +1,6 @@
-// Reads the fields of one message, never behind its end. What comes from a peer is bounded here: every length is held
-// against the bytes that are left, and all arrays together against a number of elements, before memory is taken.
+// Reads the fields of one message, never behind its end. The reader bounds a peer's input before it
+// allocates: every length is checked against the remaining bytes, and all arrays together against a
+// number of elements.
 
 import { ProtocolError } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
@@ -17,7 +18,7 @@ export class Reader {
   readonly #view: DataView;
   #at = 0;
   #elementsLeft = ELEMENTS_MAX;
-  /** Of the message's API; which fields there are depends on it. */
+  /** The version of the message's API, which determines its fields. */
   version = 0;
   /** Whether lengths are compact and structs end with tagged fields (KIP-482). */
   isFlexible = false;

@@ -9,7 +9,7 @@ export interface Field<Out, In> {
   readonly type: Type<Out, In>;
   readonly from: number;
   readonly to: number;
-  /** What it reads as where it is missing, and is written as when it is left out. */
+  /** The value of a missing field, in reading and in writing. */
   readonly absent: Out;
   readonly tag?: number;
 }
@@ -58,7 +58,7 @@ export function tagged<Out, In>(
 type Value = Record<string, unknown>;
 type NamedField = Field<unknown, unknown> & { readonly name: string };
 
-/** What a struct has in one version. */
+/** The fields of a struct in one version. */
 interface Layout {
   readonly fields: readonly NamedField[];
   readonly tagged: ReadonlyMap<number, NamedField>;

@@ -1,5 +1,5 @@
-// The types of Kafka's message definitions: how each is read and written. What a null is, and how long lengths are,
-// depends on whether the message's version is flexible (KIP-482).
+// The types of Kafka's message definitions: how each is read and written. The encoding of nulls and
+// lengths depends on whether the message's version is flexible (KIP-482).
 
 import { ProtocolError, type TopicId, uuidFromBytes, uuidToBytes } from "@millrace/protocol";
 import type { Reader } from "./reader.js";
@@ -9,7 +9,7 @@ import { Writer } from "./writer.js";
 export interface Type<Out, In = Out> {
   read(reader: Reader): Out;
   write(writer: Writer, value: In): void;
-  /** What a field of this type reads as in versions that lack it. */
+  /** The value of a field of this type in versions that lack it. */
   readonly absent: Out;
 }
 
@@ -48,7 +48,10 @@ export const int32: Type<number> = {
   absent: 0,
 };
 
-/** What came from a peer may lie outside the safe integers, and is then inexact: check it with `Number.isSafeInteger`. */
+/**
+ * A peer's value may lie outside the safe integers, and is then inexact: check it with
+ * `Number.isSafeInteger`.
+ */
 export const int64: Type<number> = {
   read: (reader) => reader.int64(),
   write: (writer, value) => writer.int64(value),

@@ -11,7 +11,7 @@ export class Writer {
   #sizeBytes = 0;
   #piece = new Uint8Array(PIECE_BYTES);
   #view = new DataView(this.#piece.buffer);
-  /** What lies before it is in `#pieces`. */
+  /** The bytes before this position are in `#pieces`. */
   #from = 0;
   #at = 0;
   /** As in `Reader`. */

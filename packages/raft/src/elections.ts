@@ -14,7 +14,7 @@ export function answerVote(state: State, from: Voter, vote: VoteQuestion): void 
   state.send(from, { kind: "voteAnswer", term, isPreVote, isGranted });
 }
 
-/** While this node hears a leader, others must not disturb. */
+/** Other nodes must not start an election while this node has a live leader. */
 function hearsOther({ following, leadership, nowMs, timing }: State, { nodeId }: Voter): boolean {
   const isHeard =
     following !== undefined &&

@@ -77,7 +77,7 @@ export class Leadership {
     });
   }
 
-  /** Returns the most recently heard of the followers that have the whole log. */
+  /** Returns the follower with the whole log that responded most recently. */
   #successor({ endOffset }: LogState): Progress | undefined {
     return this.#followers
       .filter(({ matchedOffset }) => matchedOffset >= endOffset)

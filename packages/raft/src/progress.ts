@@ -18,7 +18,7 @@ export class Progress {
   #nextOffset: Offset;
   #matchedOffset: Offset = 0;
   #lastHeardMs: number;
-  /** Where the logs are equal is not known yet: entries would be in vain. */
+  /** The match offset is not known yet, so entries would be refused. */
   #isProbing = true;
   /** It has just said where else to look. */
   #isProbeDue = true;

@@ -70,7 +70,10 @@ export class Raft {
     return this.#state.committedOffset;
   }
 
-  /** When another leader was last heard, by the clock of `nowMs`; before that, when this node started. */
+  /**
+   * The time of the last contact with another leader, by the clock of `nowMs`; before that, the
+   * start of this node.
+   */
   get leaderHeardAtMs(): number {
     return this.#state.leaderHeardAtMs;
   }
@@ -219,7 +222,7 @@ export class Raft {
     }
   }
 
-  /** Its term is over. It hears that from the response. */
+  /** Its term is over. The old leader learns that from the response. */
   #refuseOldLeader(to: Voter): void {
     const { term } = this.#state;
     const log = { endOffset: 0, epoch: -1 };

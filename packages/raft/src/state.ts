@@ -48,7 +48,7 @@ export class State {
    */
   owedOffset: Offset = 0;
   snapshotFrom: NodeId | undefined;
-  /** When any leader was last heard. */
+  /** The time of the last contact with any leader. */
   leaderHeardAtMs: number;
   /** The effects of the current step. */
   effects: Effects = {};
@@ -66,7 +66,7 @@ export class State {
     this.log = options.log;
     this.nowMs = options.nowMs;
     this.leaderHeardAtMs = options.nowMs;
-    // A leader that is there is heard first. A node alone has no other to wait for.
+    // The delay lets an existing leader make contact first. A node alone has no other to wait for.
     this.dueAtMs = options.nowMs + (this.isAlone ? 0 : this.timing.nextRoundMs());
   }
 

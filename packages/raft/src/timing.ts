@@ -5,7 +5,7 @@ import type { Random } from "@millrace/runtime";
 
 export interface TimingOptions {
   readonly random: Random;
-  /** How often a leader is heard. Default 150. */
+  /** The interval of a leader's heartbeats. Default 150. */
   readonly heartbeatMs?: number | undefined;
   /** How long a follower waits for its leader: between these. Default 1000 and 2000. */
   readonly electionMinMs?: number | undefined;

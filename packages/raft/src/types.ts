@@ -31,7 +31,7 @@ export interface LogState {
   readonly startOffset: Offset;
   /** Exclusive, as all ends are. */
   readonly endOffset: Offset;
-  /** Nothing before it is taken back by a full disk. */
+  /** A full disk rolls back nothing before this offset. */
   readonly writtenOffset: Offset;
   /** Everything before it survives a power cut. */
   readonly flushedOffset: Offset;
@@ -78,7 +78,7 @@ export type Message =
       /** The candidate's term; with `isPreVote` the term that it would begin. */
       readonly term: LeaderEpoch;
       readonly isPreVote: boolean;
-      /** The leader asked for this election: voters answer although they hear a leader. */
+      /** The leader asked for this election: voters respond although they have a live leader. */
       readonly isTransfer: boolean;
       readonly log: LogEnd;
     }

@@ -23,7 +23,7 @@ export interface PooledBuffer {
 }
 
 export interface BufferPoolOptions {
-  /** Of what was given back. 0: nothing is used again. */
+  /** The limit for released buffers. 0: nothing is reused. */
   readonly maxFreeBytes: number;
   /**
    * For tests: a buffer of any size is overwritten when it is given back, and not used again. This
@@ -49,7 +49,7 @@ export class BufferPool {
     return this.#freeBytes;
   }
 
-  /** Of buffers that were not given back, those that never will be included. */
+  /** The bytes of unreleased buffers, including those that never will be released. */
   get takenBytes(): number {
     return this.#takenBytes;
   }
@@ -67,7 +67,10 @@ export class BufferPool {
     return this.takeFree(length) ?? this.#lend(new ArrayBuffer(grains * GRAIN_BYTES), length);
   }
 
-  /** Of the free ones of a fitting size the most recently used: its pages are there, perhaps in the processor's cache. */
+  /**
+   * Returns the most recently used free buffer of a fitting size: its pages are mapped, and perhaps
+   * in the processor's cache.
+   */
   takeFree(length: number): PooledBuffer | undefined {
     const found = this.#free.findLastIndex(
       ({ byteLength }) => byteLength >= length && byteLength <= length * WASTE_MAX,

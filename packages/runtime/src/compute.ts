@@ -43,7 +43,7 @@ export interface Compute {
   };
 }
 
-/** What brokers need besides. */
+/** The additional functions that brokers need. */
 export interface ServerCompute extends Compute {
   sha256(bytes: Uint8Array): Uint8Array;
   hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array;

@@ -57,7 +57,8 @@ function plain(value: unknown, depth = 0): unknown {
   return Object.fromEntries(entries.map(([key, item]) => [key, plain(item, depth + 1)]));
 }
 
-// What JSON leaves as it is, and a terminal does not: delete, C1 controls, line and direction marks.
+// The characters that JSON leaves unescaped and a terminal interprets: delete, C1 controls, line
+// and direction marks.
 const unprintable = /[\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
 const escaped = (text: string): string =>
   text.replace(unprintable, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);

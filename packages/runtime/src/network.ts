@@ -36,7 +36,7 @@ export interface ClientCertificate {
   readonly expiresAtMs: number;
 }
 
-/** What TLS says of a connection. */
+/** The TLS properties of a connection. */
 export interface ConnectionSecurity {
   /**
    * The TLS channel binding (RFC 9266): 32 bytes that only the two ends of this connection know. A
@@ -131,7 +131,7 @@ export interface Network {
   ): Promise<Connection>;
 }
 
-/** What a listener bounds by itself, before any message reaches the handler. */
+/** The limits that a listener enforces before any message reaches the handler. */
 export interface ListenLimits {
   /** Largest message from one connection; may be raised per connection by `AcceptedConnection.setMaxFrameBytes`. */
   readonly maxFrameBytes: number;
@@ -170,9 +170,12 @@ export interface UpgradeRefusal {
 export interface TlsIdentity {
   readonly certificate: string;
   readonly key: string;
-  /** Of authorities, in PEM: clients are asked for a certificate, and one that none of these has signed is refused. */
+  /**
+   * The certificate authorities for clients, in PEM: clients are asked for a certificate, and one
+   * that none of these has signed is refused.
+   */
   readonly clientCa?: string | undefined;
-  /** Lists of certificates that these authorities have taken back, in PEM: one text for each authority. */
+  /** The certificate revocation lists (CRLs), in PEM: one text for each certificate authority. */
   readonly clientCrls?: readonly string[] | undefined;
 }
 
@@ -238,7 +241,7 @@ export interface ListeningNetwork extends Network {
   listen(options: ListenOptions): Promise<Listener>;
 }
 
-/** What a listener answers for a verdict of `allowUpgrade` that is not true. */
+/** Returns the listener's response for a verdict of `allowUpgrade` that is not true. */
 export function refusalOf(verdict: string | UpgradeRefusal): UpgradeRefusal {
   return typeof verdict === "string" ? { status: 403, reason: verdict } : verdict;
 }

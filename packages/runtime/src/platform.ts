@@ -4,7 +4,7 @@
 // The few platform types that pure packages need, declared structurally, so that they compile without the
 // DOM's and without Node's types. Node's and the browser's own types are assignable to these.
 
-/** What is used of an `AbortSignal`; the platform's own fits. */
+/** The used part of an `AbortSignal`; the platform's own fits. */
 export interface AbortSignalLike {
   readonly aborted: boolean;
   readonly reason: unknown;
@@ -21,7 +21,7 @@ export interface TextDecoderLike {
   decode(input?: Uint8Array): string;
 }
 
-/** What is used of an `AbortController`. */
+/** The used part of an `AbortController`. */
 export interface AbortControllerLike {
   readonly signal: AbortSignalLike;
   abort(reason?: unknown): void;

@@ -28,7 +28,7 @@ export function createPooledRandom(draw: (target: Uint8Array) => void): Random {
       if (target.length <= 64) {
         const start = take(target.length);
         target.set(pool.subarray(start, start + target.length));
-        // What was handed out may become a secret: it must not be found here.
+        // The returned bytes may become a secret, so the pool must not keep them.
         pool.fill(0, start, start + target.length);
         return target;
       }

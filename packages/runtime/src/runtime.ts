@@ -9,7 +9,7 @@ import type { ListeningNetwork, Network } from "./network.js";
 import type { Random } from "./random.js";
 import type { StallMonitor } from "./stall-monitor.js";
 
-/** What a client needs. Node, browsers and the simulation all provide it. */
+/** The runtime of a client. Node, browsers and the simulation all provide it. */
 export interface ClientRuntime {
   readonly clock: Clock;
   readonly random: Random;
@@ -19,7 +19,10 @@ export interface ClientRuntime {
   readonly diagnostics: Diagnostics;
 }
 
-/** What a broker needs besides: files, and listening. Node and the simulation provide it. */
+/**
+ * The runtime of a broker: a client's, plus files and listening. Node and the simulation provide
+ * it.
+ */
 export interface ServerRuntime extends ClientRuntime {
   readonly network: ListeningNetwork;
   readonly compute: ServerCompute;

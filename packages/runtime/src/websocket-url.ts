@@ -8,7 +8,7 @@ interface UrlLike {
 
 const { URL: PlatformUrl } = globalThis as unknown as { URL: new (text: string) => UrlLike };
 
-/** What is wrong with `url` as the address of a WebSocket; undefined when nothing is. */
+/** Returns the problem with `url` as the address of a WebSocket; undefined without one. */
 export function webSocketUrlProblem(url: string): string | undefined {
   let parsed: UrlLike;
   try {

@@ -1,5 +1,5 @@
-// What is wrong with a test broker's world at the moment. Only the switches: the network, the clock and the file system
-// in front of the real ones look at them.
+// The current faults of a test broker. Only the switches: the network, the clock and the file
+// system in front of the real ones look at them.
 
 import { Gate } from "./gate.js";
 
@@ -31,7 +31,7 @@ export class Faults {
     this.fullDisk = initial.fullDisk ?? false;
   }
 
-  /** The process stands still: nothing reaches it, nothing leaves it, and no timer fires. */
+  /** Freezes the process: nothing reaches it, nothing leaves it, and no timer fires. */
   set isFrozen(isFrozen: boolean) {
     this.#isFrozen = isFrozen;
     this.#setGates();

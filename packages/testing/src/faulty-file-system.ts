@@ -106,7 +106,7 @@ export class FaultyFileSystem implements FileSystem {
     );
   }
 
-  /** A response that comes after the end is no response: nobody is left to hear it. */
+  /** A result that arrives after the process has ended is dropped. */
   async #run<Value>(path: string, work: () => Promise<Value>): Promise<Value> {
     this.check(path);
     const value = await work();

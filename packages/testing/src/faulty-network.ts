@@ -108,7 +108,7 @@ export class FaultyNetwork implements ListeningNetwork {
     };
   }
 
-  /** Nobody answers while the broker is cut off. */
+  /** A dial gets no response while the broker is cut off. */
   async #opens(url: string, { connectTimeoutMs, signal }: DialOptions): Promise<void> {
     const fail = (code: "TIMEOUT" | "ABORTED"): never => {
       throw new DialError(code, `${url}: the broker is cut off`);

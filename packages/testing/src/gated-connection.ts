@@ -1,5 +1,6 @@
-// A connection behind a gate: while it is shut nothing passes either way, as with a frozen process or a machine that is cut off.
-// The owner may give the connection up meanwhile; its peer hears of that when the gate opens.
+// A connection behind a gate: while it is shut nothing passes either way, as with a frozen process
+// or a machine that is cut off. The owner may close the connection meanwhile; its peer is notified
+// when the gate opens.
 
 import type { Connection, ConnectionEvents } from "@millrace/runtime";
 import type { Gate } from "./gate.js";
@@ -7,7 +8,7 @@ import type { Gate } from "./gate.js";
 export interface GatedConnection<Kind extends Connection> {
   /** For the owner. */
   readonly connection: Kind;
-  /** What the owner's handlers are replaced by. */
+  /** Returns the handlers that replace the owner's. */
   gate(events: ConnectionEvents): ConnectionEvents;
 }
 

@@ -1,4 +1,4 @@
-// What a test can ask for when it makes a broker, and the node configuration that makes of it.
+// The options of a test broker, and the node configuration that follows from them.
 
 import { developmentConfig, parseBrokerConfig } from "@millrace/broker";
 import { MillraceError } from "@millrace/protocol";
@@ -15,7 +15,7 @@ export interface TestTopic {
   readonly config?: Readonly<Record<string, string>>;
 }
 
-/** What a test broker is made with; all of it is optional. */
+/** The options of a test broker; all are optional. */
 export interface TestBrokerOptions {
   /**
    * Where the log lives: `"memory"` (default), or `"temporary"`: a directory of the operating system that is
@@ -30,9 +30,9 @@ export interface TestBrokerOptions {
   readonly port?: number;
   /** Origins of web pages let in besides those from loopback. */
   readonly allowedOrigins?: readonly string[];
-  /** Receives the broker's log lines. Default: nobody. */
+  /** Receives the broker's log lines. Default: no logging. */
   readonly logger?: Logger;
-  /** What is wrong from the start. */
+  /** The faults that are present from the start. */
   readonly faults?: LastingFaults;
 }
 

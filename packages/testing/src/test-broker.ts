@@ -29,7 +29,7 @@ export interface RestartOptions {
 /** How long `close()` waits for clients whose broker is gone. */
 const ORPHANS_GRACE_MS = 500;
 
-/** What makes a broker one of several. */
+/** The options that make a broker a member of a cluster. */
 export type ClusterMember = Pick<
   NodeConfig,
   "clusterSecret" | "join" | "clampReplication" | "nodeId"
@@ -221,7 +221,9 @@ export class TestBroker implements AsyncDisposable {
     }
   }
 
-  /** Producers send what they hold first. What was meant for a broker that is gone goes nowhere, though. */
+  /**
+   * Producers send what they hold first. Records for a stopped broker cannot be delivered, though.
+   */
   async #closeClients(): Promise<void> {
     const closing = Promise.allSettled([...this.#clients].map((client) => client.close()));
     const { clock } = this.#parts.runtime;

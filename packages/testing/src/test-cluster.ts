@@ -8,7 +8,7 @@ import { readTopic } from "./read-topic.js";
 import { TestBroker, type TestClientOptions } from "./test-broker.js";
 import type { TestBrokerOptions } from "./test-broker-options.js";
 
-/** What a test cluster is made with; all of it is optional. */
+/** The options of a test cluster; all are optional. */
 export interface TestClusterOptions
   extends Pick<TestBrokerOptions, "topics" | "config" | "logger" | "dataDirectory"> {
   /** How many. Default 3: new topics then have a replica on each, and records survive the loss of any of them. */
@@ -22,7 +22,7 @@ const LOOK_MS = 20;
 /** Brokers of one cluster in this process; `createTestCluster` makes one. */
 export class TestCluster implements AsyncDisposable {
   readonly brokers: readonly TestBroker[];
-  /** Of all brokers: a client may begin at any of them. */
+  /** The addresses of all brokers: a client may bootstrap from any of them. */
   readonly urls: readonly string[];
   readonly #clients = new Set<Millrace>();
   readonly #own: Millrace;
@@ -43,7 +43,8 @@ export class TestCluster implements AsyncDisposable {
         `brokers: expected a number from 1 on, got ${count}`,
       );
     }
-    // What each of them is told at its next start: the first one founds the cluster, since it knows of no other.
+    // The addresses that each broker gets at its next start. The first broker bootstraps the
+    // cluster, since it knows no other.
     const join: string[] = [];
     // The cluster gives each of them its id.
     const member = { clusterSecret: SECRET, clampReplication: false, nodeId: undefined, join };
@@ -137,9 +138,9 @@ export class TestCluster implements AsyncDisposable {
   async #close(): Promise<void> {
     this.heal();
     const closing = Promise.allSettled([...this.#clients].map((client) => client.close()));
-    // What a client still holds may be for a broker that is down.
+    // A client may still hold records for a broker that is down.
     await Promise.race([closing, pause(CLIENTS_GRACE_MS)]);
-    // A controlled shutdown would wait in vain for another broker to take over.
+    // A controlled shutdown would time out, because no other broker takes over.
     await Promise.all(this.brokers.map((broker) => broker.kill()));
     await Promise.all(this.brokers.map((broker) => broker.close()));
   }

@@ -1,4 +1,4 @@
-// What a coordinator of transactions can be asked, and what it answers.
+// The commands of a transaction coordinator, and their responses.
 
 import type { Decision } from "@millrace/coordinator";
 import type {
@@ -19,12 +19,12 @@ export interface TransactionName {
 
 export type TopicPartitions = TransactionRecordBody["partitions"][number];
 
-/** A transaction that has ended, and what its partitions have to hear. */
+/** A transaction that has ended, and the markers that its partitions need. */
 export interface Ending {
   readonly producerId: ProducerId;
   /**
-   * Of the markers: one more than that of the transaction, so that nothing of it can be written
-   * behind them.
+   * The markers' epoch: one more than the transaction's, so that none of its records can follow
+   * them.
    */
   readonly epoch: ProducerEpoch;
   /** But for clients that have one epoch for all transactions. */
@@ -42,7 +42,7 @@ export interface ListedTransaction extends Omit<TransactionRecordBody, "epoch"> 
 }
 
 interface Owned {
-  /** The principal that asks. Others than the one who registered the producer do not hear of it. */
+  /** The principal that asks. The producer is hidden from all other principals. */
   readonly owner: string;
   /** As a client of Kafka says it. */
   readonly transactionalId?: string | undefined;
@@ -128,7 +128,7 @@ interface Exchanges {
     { readonly after: Offset },
     { readonly newest: Offset; readonly endings: readonly Ending[] },
   ];
-  /** All partitions have heard of this ending. */
+  /** All partitions have the marker of this ending. */
   readonly marked: [Pick<Ending, "producerId" | "decidedAt">, undefined];
   /** A timer: the transaction is open for too long, or the producer idle. */
   readonly overdue: [TransactionName, undefined];

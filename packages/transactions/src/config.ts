@@ -1,4 +1,4 @@
-// What an operator can set. Kafka's configuration keys are in the comments.
+// The configuration of transactions. Kafka's configuration keys are in the comments.
 
 import type { ProducerEpoch } from "@millrace/protocol";
 
@@ -21,7 +21,7 @@ export interface TransactionsConfig {
   readonly joinWaitMs: number;
   /** Producers that one coordinator remembers. It bounds what clients can fill. */
   readonly producersMax: number;
-  /** Of a new producer. Tests begin near the end, because ids change there. */
+  /** The epoch of a new producer. Tests begin near the end, because ids change there. */
   readonly firstEpoch: ProducerEpoch;
 }
 

@@ -118,8 +118,8 @@ function endAgain(
 }
 
 /**
- * This applies even if nothing was written: a request in flight must not reopen the transaction.
- * Whose transaction is rolled back without being asked gets another epoch in any case.
+ * This applies even if nothing was written: a request in flight must not reopen the transaction. A
+ * producer whose transaction is aborted without its request always gets a new epoch.
  */
 export function ended(
   { config, transactions }: TransactionState,

@@ -9,7 +9,7 @@ import type { TransactionState } from "./state.js";
 const RETRY_MS = 100;
 const RETRY_MAX_MS = 2_000;
 
-/** What a partition writes behind the records of a transaction. */
+/** The marker that a partition writes behind the records of a transaction. */
 export type Marker = Omit<Ending, "partitions">;
 
 /**

@@ -1,4 +1,4 @@
-// What a coordinator knows of its transactions, and what each record changes.
+// The state of a transaction coordinator, and the change that each record makes.
 
 import type { Place, Store, StoreMap } from "@millrace/coordinator";
 import type {
@@ -18,8 +18,8 @@ export interface TransactionState {
   /** The producer that has a transactional id now. */
   readonly transactionalIds: StoreMap<string, ProducerId>;
   /**
-   * Transactions of which partitions have to hear that they ended, each with the offset of the
-   * record that decided it.
+   * Ended transactions whose markers are not all written, each with the offset of the record that
+   * decided it.
    */
   readonly endings: StoreMap<ProducerId, Offset>;
   /** The offset of the last such record; one entry. */

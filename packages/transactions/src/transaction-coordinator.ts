@@ -1,5 +1,5 @@
-// What the broker uses: the transactions of one shard. Requests in, answers out, and markers to the
-// partitions.
+// The broker's interface to the transactions of one shard. Requests in, answers out, and markers to
+// the partitions.
 
 import type { Companion, Coordinator, Shard } from "@millrace/coordinator";
 import { isMillraceError } from "@millrace/protocol";

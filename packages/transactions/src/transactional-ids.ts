@@ -77,8 +77,8 @@ function isAnsweredAgain(
 }
 
 /**
- * The epochs of the old id are used up. What it had is remembered for a while, and nothing can be
- * written with it.
+ * The epochs of the old id are used up. The previous producer id is remembered for a while, and
+ * cannot write.
  */
 function withNewId(
   state: TransactionState,

@@ -39,7 +39,7 @@ export class PartitionLog implements ReplicatedLog {
 
   /**
    * Resolves when the log takes nothing back any more of what it holds: an earlier leader's records
-   * may not be written yet. Those that listen hear when all of it is committed.
+   * may not be written yet. Listeners are notified when all of it is committed.
    */
   async whenFlushed(): Promise<void> {
     const { log } = this.#partition;
@@ -85,7 +85,7 @@ export class PartitionLog implements ReplicatedLog {
       const message = `the log ${log.topic}-${log.partition} failed`;
       this.lose(new MillraceError("KAFKA_STORAGE_ERROR", message, { cause }));
     } else if (this.endOffset < this.#endOffset) {
-      // The first of the batches that were taken back speaks for all.
+      // The first rolled-back batch determines the end offset.
       this.#endOffset = this.endOffset;
       const reason = isMillraceError(cause)
         ? cause

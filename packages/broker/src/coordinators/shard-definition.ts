@@ -1,4 +1,5 @@
-// What a feature declares to get replicated state machines on an internal topic. Types only.
+// The definition with which a feature gets replicated state machines on an internal topic. Types
+// only.
 
 import type { Shard } from "@millrace/coordinator";
 import type { LeaderEpoch, Schema } from "@millrace/protocol";
@@ -27,7 +28,7 @@ export interface ShardCommands<Machines, Request, Response> {
 }
 
 export interface ShardDefinition<Machines extends HostedMachines, Request, Response> {
-  /** What the topic stores, as a plural noun for logs and health reports. */
+  /** The topic's content, as a plural noun for logs and health reports. */
   readonly subject: string;
   /** The name of the compacted internal topic. It begins with two underscores. */
   readonly topic: string;

@@ -1,7 +1,7 @@
 // Client connections: the sweep of idle ones, and the metrics of connections and requests.
 
 import { apis } from "@millrace/protocol";
-import type { BrokerFigures } from "../monitoring/broker-figures.js";
+import type { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Connections } from "../network/connections.js";
 import type { BrokerListener } from "../network/listener.js";
@@ -47,7 +47,7 @@ function addTraffic(text: MetricsText, { figures, quotas }: FeatureContext): voi
   text.add("millrace_sent_bytes_total", figures.sentBytes);
 }
 
-function addRequests(text: MetricsText, figures: BrokerFigures): void {
+function addRequests(text: MetricsText, figures: BrokerMetrics): void {
   for (const api of Object.keys(apis) as (keyof typeof apis)[]) {
     text.add("millrace_requests_total", figures.requests[api], { api });
   }

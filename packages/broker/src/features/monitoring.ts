@@ -1,6 +1,6 @@
 // The broker's view of itself: statistics for the dashboard, stalled work, and process metrics.
 
-import type { BrokerFigures } from "../monitoring/broker-figures.js";
+import type { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import { STALL_REPORT_INTERVAL_MS } from "../monitoring/cluster-stalls.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Feature, FeatureContext } from "./feature.js";
@@ -27,7 +27,7 @@ export function monitoringFeature(broker: FeatureContext): Feature {
   };
 }
 
-function addProcess(text: MetricsText, { platform }: BrokerFigures): void {
+function addProcess(text: MetricsText, { platform }: BrokerMetrics): void {
   text.add("millrace_event_loop_stalls_total", platform.loopStalls);
   text.add("millrace_event_loop_utilization_ratio", platform.loopUtilization);
   text.add("process_cpu_seconds_total", platform.cpuSeconds);

@@ -13,7 +13,7 @@ import type { FetchedPartition, FetchPartition } from "./fetch-session.js";
 export type FetchTarget =
   | { readonly ok: true; readonly partition: Partition }
   | { readonly ok: false; readonly error: WireErrorName; readonly message: string }
-  /** The caller may not read it, and hears nothing more of it. */
+  /** The caller may not read the partition, and gets no details of it. */
   | { readonly ok: false; readonly forbidden: MillraceError }
   /** The reader has read what is gone since: there its log leaves this one (KIP-320). */
   | { readonly ok: false; readonly partition: Partition; readonly leaderEnd: EpochEnd };

@@ -56,7 +56,7 @@ export class ReplicaSession implements FollowerSession {
   #order: number;
   readonly #partitions: PartitionSet;
   readonly #followed = new Map<string, Followed>();
-  /** There are records for them, or something that the follower has to hear. */
+  /** These partitions have records or an error for the follower. */
   readonly #due = new Set<string>();
   /** Their high watermark moved: the next response says so. */
   readonly #stale = new Set<string>();

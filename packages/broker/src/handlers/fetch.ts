@@ -141,7 +141,7 @@ function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<vo
   if (available >= minBytes) {
     return undefined;
   }
-  call.letGo(session === undefined ? wanted.length * WANTED_PARTITION_BYTES : 0);
+  call.releaseRequest(session === undefined ? wanted.length * WANTED_PARTITION_BYTES : 0);
   return broker.parkedFetches.park({
     watched,
     isolation,

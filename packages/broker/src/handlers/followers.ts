@@ -60,7 +60,7 @@ export async function fetchAsReplica(
   if (news !== undefined) {
     const { clock } = broker.runtime;
     const timer = clock.setTimer(request.maxWaitMs, () => session.endWait());
-    call.letGo(0);
+    call.releaseRequest(0);
     await news;
     timer.cancel();
     call.startedAtMs = clock.monotonicMs();

@@ -31,7 +31,7 @@ export type NodeServices = Pick<
 > &
   Partial<Pick<BrokerServices, "refusedNodes">>;
 
-export type NodeCall = Pick<Call, "records" | "letGo"> & {
+export type NodeCall = Pick<Call, "records" | "releaseRequest"> & {
   readonly caller: Pick<Caller, "whenClosed">;
 };
 
@@ -119,7 +119,7 @@ export async function fetchMetadata(
 ): Promise<Answer<"fetch">> {
   const link = linkOf(broker);
   const fetchOffset = wanted?.fetchOffset ?? 0;
-  call.letGo(0);
+  call.releaseRequest(0);
   try {
     const { batches, committedOffset, snapshot } = await untilClosed(call, (signal) =>
       link.fetchMetadata(fetchOffset, signal),

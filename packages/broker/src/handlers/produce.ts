@@ -41,7 +41,8 @@ class Pending implements FlushWaiter {
     this.#partition = partition;
     this.#accepted = accepted;
     this.#acks = acks;
-    // In the step of the append: another one may get its offsets when this one is taken back.
+    // The wait begins synchronously with the append: another batch may get the offsets after a
+    // rollback.
     partition.awaitDurability(accepted.lastOffset, acks, this);
   }
 
@@ -213,7 +214,7 @@ function appendAll(
   });
 }
 
-/** One batch on its way into the log. */
+/** One batch that is being appended. */
 interface Appending {
   readonly broker: BrokerServices;
   readonly target: Target;
@@ -288,12 +289,12 @@ function answerWhenDurable(
   { timeoutMs, call }: { readonly timeoutMs: number; readonly call: Call },
 ): Promise<Answer<"produce">> {
   return new Promise((resolve) => {
-    let letGo = (): void => {};
+    let releaseRequest = (): void => {};
     const answer = (): void => resolve({ body: { partitions: outcomesOf(started, timeoutMs) } });
     const timer = broker.runtime.clock.setTimer(timeoutMs, () => {
       call.holdUntil(
         new Promise<void>((done) => {
-          letGo = done;
+          releaseRequest = done;
         }),
       );
       answer();
@@ -301,7 +302,7 @@ function answerWhenDurable(
     whenDecided(started, () => {
       timer.cancel();
       answer();
-      letGo();
+      releaseRequest();
     });
   });
 }

@@ -92,7 +92,7 @@ export class KafkaConnection extends BaseConnection {
       ...admitted,
       message,
       countedBytes: message.length,
-      letGo: undefined,
+      releaseRequest: undefined,
       atMs,
       answer: undefined,
       release: undefined,
@@ -116,7 +116,7 @@ export class KafkaConnection extends BaseConnection {
     this.outstanding.close();
     this.options.turns.leave(this);
     for (const received of this.#waiting.splice(0)) {
-      this.outstanding.letGo(received, 0);
+      this.outstanding.releaseRequest(received, 0);
     }
     this.notifyClosed();
     this.#logger.debug({ code, reason: printable(reason) }, "connection closed");
@@ -229,7 +229,7 @@ export class KafkaConnection extends BaseConnection {
       records: noBytes,
       // The message's memory is not pooled, so logs keep the batches without a copy.
       releaseRecords: undefined,
-      letGo: (stillHeldBytes) => this.outstanding.letGo(received, stillHeldBytes),
+      releaseRequest: (stillHeldBytes) => this.outstanding.releaseRequest(received, stillHeldBytes),
       holdUntil: () => {},
       whenSent: (release) => {
         received.release = release;
@@ -256,7 +256,7 @@ export class KafkaConnection extends BaseConnection {
       } else {
         this.output.send(answer.chunks, release);
       }
-      this.outstanding.letGo(this.#inService[0], 0);
+      this.outstanding.releaseRequest(this.#inService[0], 0);
       this.#inService.shift();
       this.outstanding.remove();
     }

@@ -60,7 +60,7 @@ async function create(
 /** Connections about which the log has a line. */
 const explained = new WeakSet<CallConnection>();
 
-/** The client only hears that there is no such topic, and tries again for a while. */
+/** The client only learns that the topic does not exist, and retries for a while. */
 function explainMissing({ runtime }: BrokerServices, topic: string, { caller }: KafkaCall): void {
   if (!explained.has(caller)) {
     explained.add(caller);

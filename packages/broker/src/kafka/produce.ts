@@ -52,7 +52,9 @@ const refused = (code: number): Produced => ({
 
 const hasId = ({ topicId }: Topic): boolean => topicId !== NO_UUID;
 
-/** Java's producer repeats a batch with UNKNOWN_PRODUCER_ID until it hears the log's start. */
+/**
+ * Java's producer retries a batch with UNKNOWN_PRODUCER_ID until it learns the log start offset.
+ */
 const refusalsByLog: readonly WireErrorName[] = [
   "UNKNOWN_PRODUCER_ID",
   "OUT_OF_ORDER_SEQUENCE_NUMBER",

@@ -2,12 +2,12 @@
 // are. `describeStats` reads them, for the dashboard and `millrace top`.
 
 import type { Traffic } from "../partitions/traffic.js";
-import type { BrokerFigures, ProcessFigures } from "./broker-figures.js";
+import type { BrokerMetrics, ProcessFigures } from "./broker-metrics.js";
 import { type DurationHistogram, percentileSince } from "./duration-histogram.js";
 import { type Merge, StatsHistory } from "./stats-history.js";
 
 export interface NodeStatsOptions {
-  readonly figures: BrokerFigures;
+  readonly figures: BrokerMetrics;
   readonly traffic: Traffic;
   /** Reads the process's metrics, and resets those that measure since the previous reading. */
   readonly readProcess: () => ProcessFigures;

@@ -13,9 +13,9 @@ const call = (apiKey: number, caller: Partial<ConnectionState> = {}, apiVersion 
 
 describe("who may call an API", () => {
   it.each([
-    ["stranger", "anyone", true],
-    ["stranger", "client", false],
-    ["stranger", "node", false],
+    ["unauthenticated", "anyone", true],
+    ["unauthenticated", "client", false],
+    ["unauthenticated", "node", false],
     ["client", "anyone", true],
     ["client", "client", true],
     ["client", "node", false],
@@ -31,10 +31,10 @@ describe("who may call an API", () => {
     ["who has", {}, ["hello", "authenticate"]],
   ])("is hardly any for a stranger %s", (_what, caller, expected) => {
     const open = Object.entries(apis).filter(
-      ([, { key }]) => call(key, { standing: "stranger", ...caller }) === undefined,
+      ([, { key }]) => call(key, { standing: "unauthenticated", ...caller }) === undefined,
     );
     expect(open.map(([name]) => name)).toEqual(expected);
-    expect(call(999, { standing: "stranger" })).toBe("ILLEGAL_SASL_STATE");
+    expect(call(999, { standing: "unauthenticated" })).toBe("ILLEGAL_SASL_STATE");
   });
 });
 

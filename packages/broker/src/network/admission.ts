@@ -14,8 +14,8 @@ import { wireErrorOf } from "../wire-error.js";
 
 export interface ConnectionState {
   readonly hasSaidHello: boolean;
-  /** The standing "stranger" means that the connection must still authenticate. */
-  readonly standing: "stranger" | "client" | "node";
+  /** The standing "unauthenticated" means that the connection must still authenticate. */
+  readonly standing: "unauthenticated" | "client" | "node";
   /** Why nothing at all is served on this connection. */
   readonly refusal?: MillraceError | undefined;
   /** The broker begins no more work for others. */
@@ -42,7 +42,7 @@ export function refusalOf(
   const api = apiName(apiKey);
   const definition = api === undefined ? undefined : apis[api];
   const isTooEarly = !caller.hasSaidHello && api !== "hello";
-  if (isTooEarly || (caller.standing === "stranger" && definition?.caller !== "anyone")) {
+  if (isTooEarly || (caller.standing === "unauthenticated" && definition?.caller !== "anyone")) {
     return {
       error: "ILLEGAL_SASL_STATE",
       message: isTooEarly ? "the first request must be hello" : "authenticate first",

@@ -1,4 +1,4 @@
-// What the connections of both protocols share: the caller that operations see, the accounting of
+// The base class of both protocols' connections: the caller that operations see, the accounting of
 // requests in flight, the output gate and the idle timeout. A subclass decides which requests are
 // admitted, and in which order they are served and answered.
 
@@ -83,7 +83,7 @@ export abstract class BaseConnection implements ConnectionEvents, CallConnection
     });
   }
 
-  abstract onMessage(message: Uint8Array, letGo?: () => void): void;
+  abstract onMessage(message: Uint8Array, releaseRequest?: () => void): void;
   abstract onClose(reason: CloseReason): void;
   abstract serveNext(): boolean;
   abstract introduce(client: { clientId: string | null; software: string }): void;

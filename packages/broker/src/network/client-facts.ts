@@ -1,9 +1,9 @@
 // A client's identity and traffic, for operators.
 
 import { printable } from "@millrace/runtime";
-import type { BrokerFigures } from "../monitoring/broker-figures.js";
+import type { BrokerMetrics } from "../monitoring/broker-metrics.js";
 
-type NodeBytes = Pick<BrokerFigures, "receivedBytes" | "sentBytes">;
+type NodeBytes = Pick<BrokerMetrics, "receivedBytes" | "sentBytes">;
 
 export class ClientFacts {
   readonly connectedAtMs: number;

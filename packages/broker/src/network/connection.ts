@@ -56,15 +56,21 @@ export class ClientConnection extends BaseConnection {
     });
   }
 
-  onMessage(message: Uint8Array, letGo?: () => void): void {
+  onMessage(message: Uint8Array, releaseRequest?: () => void): void {
     if (this.#state === "closing" || this.#state === "closed") {
-      letGo?.();
+      releaseRequest?.();
       return;
     }
     const atMs = this.noteArrival(message);
     this.outstanding.add();
     const fits = this.outstanding.hold(message.length);
-    const received: Received = { message, countedBytes: message.length, letGo, fits, atMs };
+    const received: Received = {
+      message,
+      countedBytes: message.length,
+      releaseRequest,
+      fits,
+      atMs,
+    };
     const { turns } = this.options;
     if (this.#queue.length > 0 || !this.#canServe || turns.areBusy) {
       this.#queue.push(received);
@@ -204,8 +210,8 @@ export class ClientConnection extends BaseConnection {
       caller: this,
       startedAtMs: received.atMs,
       records,
-      releaseRecords: received.letGo,
-      letGo: (stillHeldBytes) => this.outstanding.letGo(received, stillHeldBytes),
+      releaseRecords: received.releaseRequest,
+      releaseRequest: (stillHeldBytes) => this.outstanding.releaseRequest(received, stillHeldBytes),
       holdUntil: (work) => {
         held = work;
       },
@@ -245,7 +251,7 @@ export class ClientConnection extends BaseConnection {
 
   /** The request has been served, or never will be. */
   #release(received: Received): void {
-    this.outstanding.letGo(received, 0);
+    this.outstanding.releaseRequest(received, 0);
     this.outstanding.remove();
   }
 

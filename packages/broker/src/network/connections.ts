@@ -1,8 +1,8 @@
-// All connections of a broker: clients, and nodes of the cluster, which have seats and budgets of
-// their own. Unauthenticated connections are counted separately. These are all new connections
-// where logins are required, and otherwise those beyond `connections.max`, which may only be nodes.
-// They take no seat of a client, and while many try, the one that has taken longest gives up its
-// own.
+// All connections of a broker: clients, and nodes of the cluster, which have their own connection
+// slots and budgets. Unauthenticated connections are counted separately. These are all new
+// connections where logins are required, and otherwise those beyond `connections.max`, which may
+// only be nodes. They take no client's connection slot. When too many are pending, the oldest one
+// is closed.
 
 import { changesUser, endsToken } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
@@ -81,7 +81,7 @@ export class Connections {
     return this.#budgets.requests.usedBytes;
   }
 
-  /** Whether there is a seat for one more client. */
+  /** Whether a connection slot is free for one more client. */
   get hasSeat(): boolean {
     const { config } = this.#options.broker;
     // Counting the nodes is only worth it near the bound.
@@ -104,7 +104,8 @@ export class Connections {
       !hasSeat || refusal !== undefined || (broker.logins.isRequired && certified === undefined);
     // That protocol cannot say why a connection is closed, so its clients come again and again.
     const speaksKafka = Client !== ClientConnection;
-    // Without a seat only a node may come, and none speaks Kafka's protocol; which has no response to a bad certificate, either.
+    // Without a free slot only a node may connect, and no node speaks Kafka's protocol. That
+    // protocol also has no response for a bad certificate.
     if (speaksKafka && (!hasSeat || refusal !== undefined)) {
       if (refusal !== undefined) {
         const { remoteAddress } = connection;

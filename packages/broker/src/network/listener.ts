@@ -20,13 +20,13 @@ import { dashboardRoutes } from "../http/dashboard-routes.js";
 import { isOpenToAll, monitoringRoutes, withoutNames } from "../http/monitoring-routes.js";
 import type { Route, Site } from "../http/route.js";
 import { RouteTable } from "../http/route-table.js";
-import type { BrokerFigures, RefusalCause } from "../monitoring/broker-figures.js";
+import type { BrokerMetrics, RefusalCause } from "../monitoring/broker-metrics.js";
 import type { Health } from "../monitoring/health.js";
 import { NODE_QUERY, RUNNING_QUERY } from "../nodes/node-url.js";
 import { hostProblem } from "../security/host.js";
 import { originProblem } from "../security/origin.js";
+import type { BootstrapListener } from "./bootstrap-listener.js";
 import { UNAUTHENTICATED_MAX } from "./connections.js";
-import type { Lobby } from "./lobby.js";
 import { RepeatedWarnings } from "./repeated-warnings.js";
 
 /** A further port for clients in another network, such as those outside a container. */
@@ -50,15 +50,15 @@ export interface BrokerListenerOptions {
   readonly listeners?: readonly NamedListener[] | undefined;
   /** Origins of web pages let in besides loopback and this listener's own hosts. */
   readonly allowedOrigins: readonly string[];
-  /** Other nodes may come: they have seats beyond `connections.max`. */
+  /** Other nodes may connect: they have connection slots beyond `connections.max`. */
   readonly hasNodes?: boolean | undefined;
-  /** Clients have to log in: those that have not yet have seats beyond `connections.max`. */
+  /** Clients must log in: unauthenticated ones have connection slots beyond `connections.max`. */
   readonly requiresLogin?: boolean | undefined;
   /** TLS on the port. Absent: none. */
   readonly tls?: ListenTls | undefined;
   /** Until `serve` is called. */
   readonly healthWhileStarting: () => Health;
-  readonly figures: BrokerFigures;
+  readonly figures: BrokerMetrics;
   /** Whether clients that speak Kafka's protocol are served, too. Default true. */
   readonly servesKafka?: boolean | undefined;
   /** Answers with files of the dashboard; undefined: there is none at this path. Default: no dashboard. */
@@ -89,7 +89,7 @@ export interface ConnectionAcceptor {
 const listenerRoutes: readonly Route[] = [...monitoringRoutes, ...dashboardRoutes];
 
 /** Connections of nodes beyond `connections.max`. */
-const NODE_SEATS = 1000;
+const NODE_SLOTS = 1000;
 /** The authority of a `Host` header: a name or an address, and a port. */
 const authorityPattern = /^(\[[0-9a-f:.]{2,45}\]|[a-z0-9._-]{1,253})(:\d{1,5})?$/i;
 const wildcards: ReadonlySet<string> = new Set(["0.0.0.0", "::", "[::]"]);
@@ -109,7 +109,7 @@ export class BrokerListener {
   readonly #ports: Listener[] = [];
   #door: ConnectionAcceptor | undefined;
   #routes = new RouteTable(listenerRoutes);
-  #lobby: Lobby | undefined;
+  #lobby: BootstrapListener | undefined;
   /** Why the request that is refused right now is; undefined: for the runtime's own reasons. */
   #refusal: RefusalCause | undefined;
 
@@ -194,7 +194,7 @@ export class BrokerListener {
   }
 
   /** Until `serve` is called, nodes are let in here. */
-  openLobby(lobby: Lobby | undefined): void {
+  openLobby(lobby: BootstrapListener | undefined): void {
     this.#lobby = lobby;
   }
 
@@ -226,7 +226,7 @@ export class BrokerListener {
         partialMessageTimeoutMs: config["connection.partial.message.timeout.ms"],
         maxConnections:
           config["connections.max"] +
-          (hasNodes === true ? NODE_SEATS : 0) +
+          (hasNodes === true ? NODE_SLOTS : 0) +
           (requiresLogin === true ? UNAUTHENTICATED_MAX : 0),
         handshakeTimeoutMs: config["connection.hello.timeout.ms"],
       },

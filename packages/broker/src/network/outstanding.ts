@@ -10,7 +10,7 @@ export interface Held {
   /** The bytes that it counts against the budgets. */
   countedBytes: number;
   /** As in `ConnectionEvents.onMessage`. */
-  letGo: (() => void) | undefined;
+  releaseRequest: (() => void) | undefined;
 }
 
 const noBytes = new Uint8Array(0);
@@ -55,17 +55,17 @@ export class Outstanding {
     }
   }
 
-  /** Counts a message's bytes, until `letGo`. Returns false if they exceed the broker's budget. */
+  /** Counts a message's bytes, until `releaseRequest`. Returns false if they exceed the broker's budget. */
   hold(bytes: number): boolean {
     this.#bytes += bytes;
     return this.#budget.count(bytes);
   }
 
   /** Releases the message. The request then counts at most `stillHeldBytes`. */
-  letGo(held: Held, stillHeldBytes: number): void {
-    held.letGo?.();
+  releaseRequest(held: Held, stillHeldBytes: number): void {
+    held.releaseRequest?.();
     held.message = noBytes;
-    held.letGo = undefined;
+    held.releaseRequest = undefined;
     const freedBytes = Math.max(0, held.countedBytes - stillHeldBytes);
     held.countedBytes -= freedBytes;
     this.#bytes -= freedBytes;

@@ -35,7 +35,7 @@ export class Peer implements Credentials {
     this.#options = options;
     this.origin = options.origin;
     this.user = options.certified;
-    this.standing = options.mustAuthenticate ? "stranger" : "client";
+    this.standing = options.mustAuthenticate ? "unauthenticated" : "client";
   }
 
   get listenerName(): string | undefined {
@@ -47,7 +47,7 @@ export class Peer implements Credentials {
   }
 
   get mustAuthenticate(): boolean {
-    return this.standing === "stranger";
+    return this.standing === "unauthenticated";
   }
 
   becomeNode(): void {

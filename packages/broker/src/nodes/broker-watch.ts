@@ -40,8 +40,8 @@ export class BrokerWatch {
   }
 
   /**
-   * The former controller heard the brokers before this node does, and may itself be the one that
-   * is gone.
+   * The former controller received the brokers' last heartbeats, and may itself be the failed
+   * broker.
    */
   #takeOver(controllerId: NodeId): void {
     const { image, nodeId } = this.#options.controller;

@@ -1,5 +1,5 @@
-// This node hears of a change some milliseconds after the controller has made it. Before it says
-// that there is no such topic, it makes sure that it has heard of the newest ones.
+// This node learns of a change some milliseconds after the controller has made it. Before it
+// reports an unknown topic, it makes sure that its metadata is current.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { readBarrier } from "@millrace/controller/internal";

@@ -3,8 +3,8 @@
 // once all others have said that they have none. So all nodes can be started by the same command,
 // in any order.
 //
-// Two nodes that were given different lists may both take themselves for the first. Each says so
-// before it asks the others for the last time, so at least one of the two hears of the other.
+// Two nodes that were given different lists may both take themselves for the first. Each announces
+// that before its last query of the others, so at least one of the two learns of the other.
 
 import type { CommandRequest } from "@millrace/controller";
 import {

@@ -3,8 +3,8 @@
 import type { MetadataImage } from "@millrace/controller";
 
 /**
- * Ends the address that a node dials, so that the other side lets it in though all seats of clients
- * are taken. It proves nothing: who does not prove itself then is sent away.
+ * The suffix of the address that a node dials, so that it is admitted when all clients' connection
+ * slots are taken. It proves nothing: who does not prove itself then is sent away.
  */
 export const NODE_QUERY = "?node";
 

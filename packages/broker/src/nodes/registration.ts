@@ -155,8 +155,8 @@ export class Registration {
       await clock.sleep(RETRY_MS);
     }
     if (controller.controllerId === controller.nodeId) {
-      // No other node can decide. Its handover is the last change that others hear of, and only
-      // those that wait for news get it.
+      // No other node can decide. The handover is the last change that this node publishes, and
+      // only waiting requests get it.
       await clock.sleep(NEWS_PAUSE_MS);
     }
     const { remainingLeaders } = await controller.submit("controlledShutdown", incarnation);
@@ -183,8 +183,8 @@ export class Registration {
   }
 
   /**
-   * The first heartbeat comes at once: over its connection the controller hears when the process
-   * ends.
+   * The first heartbeat leaves immediately, because its connection shows the controller when the
+   * process ends.
    */
   #speak(): void {
     const { clock, controller } = this.#options;

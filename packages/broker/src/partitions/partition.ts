@@ -301,8 +301,8 @@ export class Partition {
   }
 
   /**
-   * `waiter` hears when everything up to `lastOffset` is as durable as `acks` and the topic ask, or that it never will be;
-   * perhaps before this returns.
+   * Notifies `waiter` when everything up to `lastOffset` is as durable as `acks` and the topic
+   * require, or never will be; perhaps before this returns.
    */
   awaitDurability(lastOffset: number, acks: Acks, waiter: FlushWaiter): void {
     const { leader } = this;

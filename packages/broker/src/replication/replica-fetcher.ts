@@ -55,7 +55,7 @@ const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): 
 export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions;
   readonly #followed = new Map<string, Followed>();
-  /** The leader has to hear what is wanted of them now. */
+  /** The next fetch must name these partitions. */
   readonly #toAsk = new Set<ReplicaFollower>();
   readonly #forgotten = new Map<string, { topicId: string; partition: number }>();
   readonly #flushed = new Set<ReplicaFollower>();
@@ -66,7 +66,7 @@ export class ReplicaFetcher {
   #isRunning = false;
   #isFetching = false;
   #isReporting = false;
-  /** The session epoch of a fetch that waits at the leader in vain. */
+  /** The session epoch of an outdated fetch that waits at the leader. */
   #fetchToEnd = 0;
   #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
   #wasTold = false;
@@ -132,7 +132,7 @@ export class ReplicaFetcher {
     }
   }
 
-  /** The leader hears at once what else is wanted: the fetch that waits there ends. */
+  /** Adds the partition to the next fetch, and ends the fetch that waits at the leader. */
   #ask(follower: ReplicaFollower): void {
     if (this.#followed.get(keyOf(follower.log))?.follower !== follower) {
       return;

@@ -99,7 +99,10 @@ export class ReplicaLeader {
     return this.#minInsyncReplicas;
   }
 
-  /** `waiter` hears when every replica in sync has `offset`, as durably as the topic asks, or that it never will be so. */
+  /**
+   * Notifies `waiter` when every in-sync replica has `offset`, as durably as the topic requires, or
+   * never will.
+   */
   awaitReplicas(offset: Offset, waiter: FlushWaiter): void {
     this.log.awaitFlush(offset, {
       flushed: (isSynced) => {

@@ -1,4 +1,4 @@
-// What a protocol's adapter passes to `execute` for one request.
+// The arguments that a protocol's adapter passes to `execute` for one request.
 
 import type { Call } from "./operation.js";
 

@@ -31,7 +31,7 @@ export interface Call<C extends Caller = Caller> {
    * Releases the request's message before a long wait. The request then counts only
    * `stillHeldBytes` against the budget, so that waiting requests do not block others.
    */
-  letGo(stillHeldBytes: number): void;
+  releaseRequest(stillHeldBytes: number): void;
   /** Keeps the request's bytes counted until `work` settles, even if the response leaves before. */
   holdUntil(work: Promise<unknown>): void;
 }
@@ -76,7 +76,7 @@ export function createCall(
     startedAtMs,
     records,
     releaseRecords: undefined,
-    letGo: ignore,
+    releaseRequest: ignore,
     holdUntil: ignore,
   };
 }

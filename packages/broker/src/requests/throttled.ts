@@ -77,7 +77,7 @@ export async function throttled<Reply>(
   const delay = quota === "exempt" ? undefined : quotas.wait(meters, isProduce ? {} : patience);
   if (delay !== undefined) {
     if (exchange.isAnsweredEarly !== true) {
-      call.letGo(0);
+      call.releaseRequest(0);
     }
     await delay;
   }

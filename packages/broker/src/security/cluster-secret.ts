@@ -1,13 +1,14 @@
-// How nodes prove to each other that they hold the cluster's secret, without sending it: each makes an HMAC over both
-// sides' nonces. The side that dialed proves first, so that a stranger who dials learns nothing to guess the secret by.
+// How nodes prove to each other that they hold the cluster's secret, without sending it: each makes
+// an HMAC over both sides' nonces. The side that dialed proves first, so that a stranger who dials
+// learns nothing to guess the secret by.
 //
-//   dialing -- its nonce ------------------------> accepting
-//           <------------------------ its nonce --
+//   dialing -- its nonce ------------------------> accepting <------------------------ its nonce --
 //           -- HMAC("dialing", both nonces) ----->            checks it
 //   checks  <-- HMAC("accepting", both nonces) ---
 //
-// Over TLS the HMACs are also over what only the two ends of one TLS connection know. So a node needs no certificate that
-// others trust: whoever stands between has two TLS connections, and proofs of one are worth nothing on the other.
+// Over TLS the HMACs are also over what only the two ends of one TLS connection know. A node
+// therefore needs no trusted certificate: a man in the middle has two TLS connections, and a proof
+// for one is invalid on the other.
 
 import { isSame } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";

@@ -23,7 +23,7 @@ export class Door {
     return { ...runtime, network: { dial, listen } };
   };
 
-  /** What the broker holds of requests. */
+  /** The bytes of requests that the broker holds. */
   get queuedBytes(): number {
     return this.#options?.queuedBytes?.() ?? -1;
   }

@@ -7,7 +7,7 @@ import { Simulation } from "@millrace/simulation";
 import { LogManager, type StorageConfig } from "@millrace/storage";
 import { Broker } from "../broker.js";
 import { parseBrokerConfig } from "../broker-config.js";
-import { BrokerFigures } from "../monitoring/broker-figures.js";
+import { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import { BrokerListener } from "../network/listener.js";
 import { ClusterSecret } from "../security/cluster-secret.js";
 import { WireClient } from "./wire-client.js";
@@ -72,7 +72,7 @@ export class World {
     const node = this.simulation.node("broker");
     const runtime = change(node.runtime({ logger: this.#recordingLogger({}) }));
     const broker = parseBrokerConfig(entries);
-    const figures = new BrokerFigures();
+    const figures = new BrokerMetrics();
     const listener = await BrokerListener.open({
       runtime,
       config: broker,

@@ -8,7 +8,7 @@ import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { Broker } from "../broker.js";
 import { parseBrokerConfig } from "../broker-config.js";
-import { BrokerFigures } from "../monitoring/broker-figures.js";
+import { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import { BrokerListener } from "../network/listener.js";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { ClusterSecret } from "../security/cluster-secret.js";
@@ -61,7 +61,7 @@ export class SimulatedCluster {
     return WireClient.open(this.simulation.node("client").runtime().network, urlOf(nodeId));
   }
 
-  /** The machine loses power, and the controller hears of it at once. */
+  /** The machine loses power, and the controller fences the broker immediately. */
   async kill(nodeId: NodeId): Promise<void> {
     this.simulation.node(`node-${nodeId}`).crash();
     this.nodes.delete(nodeId);
@@ -72,7 +72,7 @@ export class SimulatedCluster {
   async start(nodeId: NodeId): Promise<ClusterNode> {
     const runtime = this.simulation.node(`node-${nodeId}`).runtime();
     const config = parseBrokerConfig(this.#config);
-    const figures = new BrokerFigures();
+    const figures = new BrokerMetrics();
     const clusterSecret = new ClusterSecret(SECRET, runtime);
     const listener = await BrokerListener.open({
       runtime,
@@ -92,7 +92,7 @@ export class SimulatedCluster {
       path: "/data",
       nodeId,
       clusterId: "cluster",
-      // What is read comes from the disk.
+      // Every read comes from the disk.
       config: { tailCacheBytes: 0 },
     });
     if (nodeId === 0) {
@@ -159,7 +159,7 @@ export class SimulatedCluster {
   }
 }
 
-/** One connection for each node and channel, made anew when it breaks. */
+/** One connection for each node and channel, reopened when it breaks. */
 class WireNodes implements NodeRequests {
   readonly #network: Network;
   readonly #secret: ClusterSecret;

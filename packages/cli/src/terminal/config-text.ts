@@ -49,7 +49,7 @@ export function configText(value: string, meaning: Meaning): string {
   return readable === undefined ? value : `${value} (${readable})`;
 }
 
-/** Of a topic; keys of newer brokers are not known here, and stay as they are. */
+/** Formats a topic's configuration value. Unknown keys of newer brokers stay as they are. */
 export function topicConfigText(name: string, value: string): string {
   const key: TopicConfigKey | undefined = isTopicConfigKey(name)
     ? topicConfigKeys[name]

@@ -1,4 +1,4 @@
-// Asking before something is gone for good.
+// Asks for confirmation before an irreversible change.
 
 import { createInterface } from "node:readline/promises";
 import { usageError } from "../cli-error.js";

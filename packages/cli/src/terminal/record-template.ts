@@ -73,7 +73,7 @@ function compileTemplate(template: string, options: RecordFormatOptions): Record
   for (const match of template.matchAll(/%(.?)|[^%]+/gs)) {
     const letter = match[1];
     if (letter === undefined) {
-      // What the user typed is meant: colours in a template are welcome.
+      // The template is the user's own text, so its colour codes are kept.
       const typed = unescapeText(match[0]);
       const literal = options.escapesControls ? typed : byteEncoder.text(typed);
       parts.push(() => literal);

@@ -82,7 +82,10 @@ export class Terminal {
     this.streams.stderr.write(`${line}\n`);
   }
 
-  /** What goes on at the moment, in place of what was said before. Silent unless standard error is a terminal. */
+  /**
+   * Shows the current activity, in place of the previous one. Silent unless standard error is a
+   * terminal.
+   */
   status(text: string): void {
     if (!this.showsProgress || (this.#statusLines > 0 && text === this.#status)) {
       return;

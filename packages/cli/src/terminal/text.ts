@@ -1,4 +1,4 @@
-// Text from outside on its way to a terminal: a record must not move the cursor, change colours or set a title.
+// Untrusted text for a terminal: a record must not move the cursor, change colours or set a title.
 
 const dangerous =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what this finds.
@@ -35,7 +35,7 @@ export function truncate(text: string, width: number): string {
 // biome-ignore lint/suspicious/noControlCharactersInRegex: colours begin with one.
 const COLOURS = /\u001b\[\d+m/g;
 
-/** What a terminal shows of it: colours take no room. */
+/** Returns the visible text: colour codes take no columns. */
 export const withoutColours = (text: string): string => text.replace(COLOURS, "");
 
 /** Breaks between words, so that no line is longer than `width` unless one word is. Without `width`: one line. */

@@ -39,7 +39,7 @@ export class Waiting {
   readonly #signal: AbortSignal;
   readonly #timer: NodeJS.Timeout;
   #lookout: Lookout;
-  /** What was said last, and since when it holds; undefined: nothing is waited for. */
+  /** The last reported reason, and since when it holds; undefined while nothing waits. */
   #told: { readonly reason: string; readonly sinceMs: number } | undefined;
 
   constructor(

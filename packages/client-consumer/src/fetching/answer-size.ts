@@ -1,19 +1,18 @@
-// How much to ask one leader for at once. A large answer costs both sides hardly more work around
-// its records than a small one; but it lies in the broker's memory until it has left, and what
-// comes behind it waits. So an answer may be as large as what comes within a moment, as the last
-// full one showed: a reader that is fast gets much; one behind a slow line, or busy with what it
-// has, little. Pure.
+// How much to ask one leader for at once. A large answer costs both sides hardly more work around its records than a
+// small one; but it lies in the broker's memory until it has left, and what comes behind it waits. So a response may be as
+// large as what comes within a moment, as the last full one showed: a reader that is fast gets much; one behind a slow
+// line, or busy with what it has, little. Pure.
 
-/** An answer may always have this size. */
+/** A response may always have this size. */
 const LEAST_BYTES = 1024 * 1024;
 /**
  * Beyond it V8 no longer finds the memory of what was read while that is young, which costs more
  * than is won.
  */
 const MOST_BYTES = 2 * 1024 * 1024;
-/** An answer may be as large as what arrives in this time. */
+/** A response may be as large as what arrives in this time. */
 const MOMENT_MS = 100;
-/** From one answer to the next. */
+/** From one response to the next. */
 const GROWTH_MAX = 2;
 
 export class AnswerSize {
@@ -28,7 +27,7 @@ export class AnswerSize {
     this.#bytes = this.#leastBytes;
   }
 
-  /** For the partitions of an answer together. */
+  /** For the partitions of a response together. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -41,10 +40,7 @@ export class AnswerSize {
     return Math.max(this.#leastBytes, Math.floor(this.#bytes / partitionCount));
   }
 
-  /**
-   * An answer came, `elapsedMs` after it was asked for. One that is far from full says nothing:
-   * there was no more.
-   */
+  /** A response came, `elapsedMs` after it was asked for. One that is far from full says nothing: there was no more. */
   came(bytes: number, elapsedMs: number): void {
     if (bytes < this.#bytes / 2) {
       return;

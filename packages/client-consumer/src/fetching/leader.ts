@@ -5,7 +5,7 @@ import { AbortSource, type Backoff } from "@millrace/client-core";
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import { type ConsumerConfig, isolationLevels } from "../consumer-config.js";
-import { Contact } from "../partitions/contact.js";
+import { FetchHealth } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import { AnswerSize } from "./answer-size.js";
 import { applyFetched, type FetchedPartition } from "./fetch-answer.js";
@@ -13,9 +13,8 @@ import { type FetchPartition, FetchSession, type SessionRequest } from "./fetch-
 import type { PrefetchBuffer } from "./prefetch-buffer.js";
 
 /**
- * After an answer of this size the next request leaves before the loop hears of the records: it
- * goes through them in one go, CRCs included, and a request that is sent meanwhile waits for its
- * end.
+ * After a response of this size the next request leaves before the loop is notified: the loop
+ * processes the records in one go, CRCs included, which would delay the request.
  */
 const LARGE_ANSWER_BYTES = 64 * 1024;
 /**
@@ -60,7 +59,7 @@ interface Plan {
 }
 
 export class Leader {
-  readonly contact = new Contact();
+  readonly contact = new FetchHealth();
   readonly #nodeId: number;
   readonly #options: LeaderOptions;
   readonly #session = new FetchSession();
@@ -179,7 +178,7 @@ export class Leader {
     this.#options.onIdle();
   }
 
-  /** Takes an answer in. Returns whether it brought records. */
+  /** Takes a response in. Returns whether it brought records. */
   #apply(plan: Plan, entries: readonly FetchedPartition[], records: Uint8Array): boolean {
     let at = 0;
     let hasRecords = false;
@@ -192,8 +191,7 @@ export class Leader {
         continue;
       }
       const error = applyFetched(asked.state, entry, bytes, this.#options.buffer);
-      // An answer that names another leader needs no rest and no question: that one is asked next
-      // (KIP-951).
+      // A response that names another leader needs no rest and no question: that one is asked next (KIP-951).
       const isMoved = asked.state.follow(entry);
       if (error === undefined) {
         hasRecords ||= bytes.length > 0;

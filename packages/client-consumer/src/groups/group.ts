@@ -162,7 +162,10 @@ export class Group implements PartitionSource {
     }));
   }
 
-  /** Hands out partitions whose start is known and committed, after the user has heard of them. */
+  /**
+   * Releases partitions whose start is known and committed, after the user has been notified of
+   * them.
+   */
   admit(): void {
     if (!this.#isAdmitting) {
       this.#isAdmitting = true;

@@ -1,16 +1,16 @@
-// The shell of a group's member: one heartbeat is always under way, and its answers say what the
-// consumer reads. Which partitions are whose is decided in member.ts.
+// The shell of a group's member: one heartbeat is always under way, and its responses say what the consumer reads. Which
+// partitions are whose is decided in member.ts.
 
 import { AbortSource, Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
-import { Contact } from "../partitions/contact.js";
+import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import type { Member, MemberSettings, OwnedPartition } from "./member.js";
 
-/** An answer that is this late will not come: the connection is dead. */
+/** A response that is this late will not come: the connection is dead. */
 const LATE_MS = 5_000;
 const STOOD_STILL =
   "this process stalled for longer than its session timeout, so other members may own its partitions; check for a handler that blocks the event loop";
@@ -36,7 +36,7 @@ export interface MembershipOptions {
   readonly member: Member;
   readonly retryBackoffMs: number;
   readonly retryBackoffMaxMs: number;
-  /** The member has taken in an answer. */
+  /** The member has taken in a response. */
   onAnswer(): void;
   /** Read these from now on, from where the group is. */
   onGained(partitions: readonly OwnedPartition[]): void;
@@ -55,7 +55,7 @@ export interface MembershipOptions {
 }
 
 export class Membership {
-  readonly contact = new Contact();
+  readonly contact = new FetchHealth();
   readonly #options: MembershipOptions;
   readonly #backoff: Backoff;
   #beat = new AbortSource();
@@ -168,7 +168,7 @@ export class Membership {
     this.#doubtTimer?.cancel();
     this.#awakeTimer?.cancel();
     const { link, member } = this.#options;
-    // The coordinator may have it as a member by now, though the answer will not be read.
+    // The coordinator may have it as a member by now, though the response will not be read.
     const isJoiningAgain = member.epoch === 0 && this.#isAsking && this.#graceMs > 0;
     this.tell();
     await this.#run;
@@ -176,7 +176,7 @@ export class Membership {
       const { groupId, memberId } = member;
       const members = [{ memberId, instanceId: null }];
       const timeoutMs = isJoiningAgain ? SHORT_WAIT_MS : LATE_MS;
-      // Without an answer the group notices by itself that the connection is gone.
+      // Without a response the group notices by itself that the connection is gone.
       await link
         .request("leaveGroup", { groupId, members, isRestarting }, { timeoutMs })
         .catch(() => undefined);
@@ -188,8 +188,7 @@ export class Membership {
     for (let failureCount = 0; !this.#isClosed; ) {
       this.#beat = new AbortSource();
       try {
-        // The answer must not wait for news when it shall say that the partitions are still the
-        // member's.
+        // The response must not wait for news when it shall say that the partitions are still the member's.
         await this.#once(failureCount > 0 || this.#isInDoubt);
         failureCount = 0;
       } catch (error) {
@@ -229,7 +228,7 @@ export class Membership {
     this.#graceMs = answer.graceMs;
     this.#sessionEnd = later(sentAt, answer.sessionTimeoutMs);
     if (this.#stoodStill()) {
-      // The answer is from before.
+      // The response is from before.
       return;
     }
     this.#awakeUntil ??= this.#watchSleep();
@@ -309,8 +308,7 @@ export class Membership {
     if (isSessionOver && hasSlept) {
       client.runtime.logger.warn({ group: member.groupId }, STOOD_STILL);
     }
-    // Elsewhere only an answer that counts moves it on. Before the first one, the member would seem
-    // to have slept again and again.
+    // Elsewhere only a response that counts moves it on. Before the first one, the member would seem to have slept again and again.
     this.#awakeUntil &&= later(now, this.#graceMs);
     this.#doubt();
     return true;

@@ -15,7 +15,7 @@ import {
 } from "@millrace/protocol";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import type { GroupConfig } from "../group-options.js";
-import { Contact, type Trouble } from "../partitions/contact.js";
+import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { GroupJournal, RunUnderWay } from "../processing/group-journal.js";
 import type { ResultsOutlet } from "../processing/results-outlet.js";
@@ -64,7 +64,7 @@ export class Positions implements GroupJournal {
   readonly #committer: Committer;
   /** By partition. */
   readonly #unsaved = new Map<string, Unsaved>();
-  readonly #contact = new Contact();
+  readonly #contact = new FetchHealth();
   #timer: Timer | undefined;
   #isEnding = false;
   /** The log says it once for all failures in a row. */
@@ -83,7 +83,7 @@ export class Positions implements GroupJournal {
   }
 
   /** Returns why commits have been failing for some seconds; undefined when they have not. */
-  trouble(nowMs: number): Trouble | undefined {
+  trouble(nowMs: number): FetchProblem | undefined {
     const trouble = this.#contact.trouble(nowMs);
     return trouble !== undefined && trouble.forMs >= LASTING_MS ? trouble : undefined;
   }
@@ -334,7 +334,7 @@ const isWithoutBroker = (error: unknown): boolean =>
   isMillraceError(error) &&
   (error.code === "CONNECTION_FAILED" || error.code === "NETWORK_EXCEPTION");
 
-/** Another attempt will have the same answer, and no other part of the consumer finds out. */
+/** Another attempt will have the same response, and no other part of the consumer finds out. */
 const isHopeless = (error: unknown): boolean =>
   !isMillraceError(error) || !(error.retriable || toldElsewhere.has(error.code));
 

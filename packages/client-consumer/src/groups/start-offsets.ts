@@ -6,7 +6,7 @@ import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { GroupConfig } from "../group-options.js";
-import { Contact } from "../partitions/contact.js";
+import { FetchHealth } from "../partitions/contact.js";
 import { partitionKey } from "../partitions/partition-state.js";
 import { FoundProgress } from "../processing/run-progress.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
@@ -36,7 +36,7 @@ export class StartOffsets {
   readonly #options: StartOffsetsOptions;
   readonly #topics: GroupTopics;
   readonly #firstStart: FirstStart;
-  readonly #lookups = new Set<Contact>();
+  readonly #lookups = new Set<FetchHealth>();
   /** Assignments whose committed offsets are being looked up. */
   #takingCount = 0;
 
@@ -48,7 +48,7 @@ export class StartOffsets {
   }
 
   /** One for each lookup that is being retried. */
-  get contacts(): Iterable<Contact> {
+  get contacts(): Iterable<FetchHealth> {
     return this.#lookups;
   }
 
@@ -150,7 +150,7 @@ export class StartOffsets {
   /** Goes on until the consumer is closed. */
   async #persist<T>(attempt: () => Promise<T>): Promise<T> {
     const { runtime } = this.#options.client;
-    const contact = new Contact();
+    const contact = new FetchHealth();
     const work = {
       operation: "looking up the group's positions",
       group: this.#options.member.groupId,

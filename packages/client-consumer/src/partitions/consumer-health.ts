@@ -2,7 +2,7 @@
 // reason. Plain data, ready for JSON.
 
 import type { ErrorName } from "@millrace/protocol";
-import type { Trouble } from "./contact.js";
+import type { FetchProblem } from "./contact.js";
 
 /** Whether a consumer gets what it is to read. */
 export interface ConsumerHealth {
@@ -78,7 +78,7 @@ export function paused(reason: PausedPartition["reason"]): PausedPartition {
   return { state: "paused", reason };
 }
 
-export function stalled({ error, forMs }: Trouble): StalledPartition {
+export function stalled({ error, forMs }: FetchProblem): StalledPartition {
   const { code, reason } = error;
   return { state: "stalled", code, reason, stalledMs: Math.max(0, Math.round(forMs)) };
 }

@@ -13,19 +13,16 @@ interface RetryOptions {
   readonly retryBackoffMaxMs: number;
 }
 
-/**
- * An answer may be this late before its lateness counts: busy machines and slow lines are no
- * trouble.
- */
+/** A response may be this late before its lateness counts: busy machines and slow lines are no trouble. */
 const GRACE_MS = 1_000;
 
-export interface Trouble {
+export interface FetchProblem {
   readonly error: MillraceError;
-  /** Since the first failure in a row, or since the answer is late. */
+  /** Since the first failure in a row, or since the response is late. */
   readonly forMs: number;
 }
 
-export class Contact {
+export class FetchHealth {
   #failureCount = 0;
   #failingSinceMs = 0;
   #error: MillraceError | undefined;
@@ -70,7 +67,7 @@ export class Contact {
   }
 
   /** undefined: all is well, as far as is known. */
-  trouble(nowMs: number): Trouble | undefined {
+  trouble(nowMs: number): FetchProblem | undefined {
     if (this.#error !== undefined) {
       return { error: this.#error, forMs: nowMs - this.#failingSinceMs };
     }

@@ -66,9 +66,8 @@ export function byLeader<Item>(
 }
 
 /**
- * Asks the leaders of the queries' partitions and hands each answer to `onAnswer`.
- * @throws MillraceError what a request throws, or `onAnswer`; answers of other leaders count
- *   nevertheless.
+ * Asks the leaders of the queries' partitions and hands each response to `onAnswer`.
+ * @throws MillraceError what a request throws, or `onAnswer`; answers of other leaders count nevertheless.
  */
 export async function queryOffsets<Query extends OffsetQuery>(
   client: ClusterPort,
@@ -101,7 +100,7 @@ export async function queryOffsets<Query extends OffsetQuery>(
 
 /**
  * Where these partitions end: behind the last record that consumers can see.
- * @throws MillraceError what a request throws, or a partition's answer says
+ * @throws MillraceError what a request throws, or a partition's response says
  */
 export async function queryEndOffsets(
   client: ClusterPort,

@@ -9,12 +9,12 @@
 import { AbortSource, type CurrentLeader } from "@millrace/client-core";
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { Contact } from "./contact.js";
+import { FetchHealth } from "./contact.js";
 import { HeldResults } from "./held-results.js";
 import { ReadEpochs } from "./read-epochs.js";
 import { isLost, StartLookup, type StartPosition } from "./start-lookup.js";
 
-/** Bytes of whole batches, back to back, as one answer brought them. */
+/** Bytes of whole batches, back to back, as one response brought them. */
 export interface FetchedChunk {
   readonly bytes: Uint8Array;
   /** Where the first batch begins that is not used up. */
@@ -40,7 +40,7 @@ export class PartitionState {
   key: string;
   leaderId = -1;
   leaderEpoch = -1;
-  /** -1 until the first answer. */
+  /** -1 until the first response. */
   highWatermark = -1;
   logStartOffset = -1;
   /** `pause()` was called. */
@@ -68,9 +68,9 @@ export class PartitionState {
   /** True when the last response cannot be split into batches. Fetching stops until a seek. */
   isUnreadable = false;
   /** With its leader, about this partition alone. */
-  readonly contact = new Contact();
+  readonly contact = new FetchHealth();
   /** With the dead-letter topic: while it cannot be written, the partition waits. */
-  readonly deadLetters = new Contact();
+  readonly deadLetters = new FetchHealth();
   /** The uncommitted output of a transactional run. */
   readonly results = new HeldResults();
   restsUntilMs = 0;

@@ -1,5 +1,4 @@
-// Where reading begins in a partition: what to ask its leader, and what follows from the answers.
-// Pure.
+// Where reading begins in a partition: what to ask its leader, and what follows from the responses. Pure.
 
 import {
   EARLIEST_TIMESTAMP,
@@ -58,7 +57,7 @@ export class StartLookup {
     this.start = start;
   }
 
-  /** The timestamp to ask for next; undefined: the answers say enough. */
+  /** The timestamp to ask for next; undefined: the responses say enough. */
   get question(): number | undefined {
     return questionsOf(this.start)[this.#answers.length];
   }

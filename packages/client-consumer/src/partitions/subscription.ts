@@ -19,7 +19,7 @@ import {
   stalled,
   type Work,
 } from "./consumer-health.js";
-import { Contact, retryBackoff } from "./contact.js";
+import { FetchHealth, retryBackoff } from "./contact.js";
 import { asMillraceError } from "./partition-failure.js";
 import { PartitionState } from "./partition-state.js";
 import { StartFinder, type StartFinderOptions } from "./start-finder.js";
@@ -52,7 +52,7 @@ export class Subscription {
   /** The former ids of recreated topics. */
   readonly #formerTopicIds = new Set<TopicId>();
   /** With the brokers that know leaders and starts. */
-  readonly #contact = new Contact();
+  readonly #contact = new FetchHealth();
 
   constructor(options: SubscriptionOptions) {
     this.#options = options;
@@ -137,7 +137,7 @@ export class Subscription {
   }
 
   /** Partitions, leaders or starts are being looked for. */
-  #search(own?: Contact): PartitionActivity {
+  #search(own?: FetchHealth): PartitionActivity {
     const nowMs = this.#nowMs();
     const trouble = own?.trouble(nowMs) ?? this.#contact.trouble(nowMs);
     if (trouble !== undefined) {

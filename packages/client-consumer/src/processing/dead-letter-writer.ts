@@ -3,9 +3,9 @@
 import type { Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { Contact, type Trouble } from "../partitions/contact.js";
+import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
 import type { Delivery } from "../reading/delivery.js";
-import { type DeadLetterOutlet, deadLetter } from "./dead-letters.js";
+import { type DeadLetterProducer, deadLetter } from "./dead-letters.js";
 import type { RunTask } from "./run-task.js";
 
 /** The longest pause between two attempts. */
@@ -19,7 +19,7 @@ const pauseMs = (backoff: Backoff, count: number): number =>
 export interface DeadLetterOfficeOptions {
   readonly runtime: Pick<ClientRuntime, "clock" | "logger">;
   readonly delivery: Pick<Delivery, "checkSession">;
-  readonly outlet: Pick<DeadLetterOutlet, "prepare" | "send">;
+  readonly outlet: Pick<DeadLetterProducer, "prepare" | "send">;
   readonly groupId: string | undefined;
   readonly backoff: Backoff;
   /** Aborts when the run ends. */
@@ -28,14 +28,14 @@ export interface DeadLetterOfficeOptions {
 
 export class DeadLetterWriter {
   readonly #options: DeadLetterOfficeOptions;
-  readonly #preparation = new Contact();
+  readonly #preparation = new FetchHealth();
 
   constructor(options: DeadLetterOfficeOptions) {
     this.#options = options;
   }
 
   /** Why there is no topic yet, if that keeps the run from reading. */
-  trouble(nowMs: number): Trouble | undefined {
+  trouble(nowMs: number): FetchProblem | undefined {
     return this.#preparation.trouble(nowMs);
   }
 

@@ -18,7 +18,7 @@ export interface DeadLetter {
 }
 
 /** How a consumer writes. The client that makes the consumer provides it. */
-export interface DeadLetterOutlet {
+export interface DeadLetterProducer {
   /** Creates the topic if it does not exist, for records from `sources`. @throws MillraceError */
   prepare(topic: string, sources: readonly string[]): Promise<void>;
   /** Resolves when the record is stored. @throws MillraceError */

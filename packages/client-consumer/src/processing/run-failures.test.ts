@@ -2,9 +2,9 @@ import { MillraceError } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
 import type { RecordFailure } from "../consumer-events.js";
 import { inTime } from "../test-support/in-time.js";
-import type { DeadLetter, DeadLetterOutlet } from "./dead-letters.js";
+import type { DeadLetter, DeadLetterProducer } from "./dead-letters.js";
 
-class Grave implements DeadLetterOutlet {
+class Grave implements DeadLetterProducer {
   readonly letters: DeadLetter[] = [];
   prepare = async (): Promise<void> => {};
   send = async (letter: DeadLetter): Promise<void> => {

@@ -2,8 +2,8 @@
 
 import {
   type ConfigOf,
-  type Habits,
   integerFrom,
+  type OptionHints,
   type OptionTable,
   objectOf,
   oneOf,
@@ -105,7 +105,7 @@ export const runOptions = {
   signal: signalOption,
 } satisfies OptionTable<RunOptions>;
 
-const runHabits: Habits = {
+const runHabits: OptionHints = {
   partitionsConsumedConcurrently: "write concurrency",
   timeout: "write timeoutMs",
 };

@@ -66,7 +66,7 @@ export class BatchReader {
       }
       const header = this.#readHeader(turn);
       if (header === undefined) {
-        // The rest is less than a batch: it comes again with the next answer.
+        // The rest is less than a batch: it comes again with the next response.
         buffer.drop(turn, turn.chunk.bytes.length - turn.chunk.at);
       } else if (this.#isWorthReading(turn, header)) {
         return this.#open(turn, header);

@@ -21,7 +21,7 @@ import type { ClusterPort } from "../cluster-port.js";
 import { Consumer } from "../consumer.js";
 import type { ConsumerOptions } from "../consumer-config.js";
 import { partitionKey } from "../partitions/partition-state.js";
-import type { DeadLetterOutlet } from "../processing/dead-letters.js";
+import type { DeadLetterProducer } from "../processing/dead-letters.js";
 
 export const TOPIC_ID = "00000000-0000-4000-8000-000000000001";
 export const compute: ClientRuntime["compute"] = {
@@ -270,7 +270,7 @@ export class ScriptedCluster implements ClusterPort {
     const isOutside = !isDiverged && (offset < startOffset || offset > endOffset);
     const ownProblem = topicId === this.topicId ? undefined : "UNKNOWN_TOPIC_ID";
     const code = failure ?? ownProblem ?? (isOutside ? "OFFSET_OUT_OF_RANGE" : undefined);
-    // One batch an answer, so that there are many answers.
+    // One batch a response, so that there are many answers.
     const batch = batches.find(({ lastOffset }) => lastOffset >= offset);
     if (code === undefined && batch === undefined && !isDiverged) {
       return [];
@@ -295,7 +295,7 @@ export class ScriptedCluster implements ClusterPort {
   }
 }
 
-export type Options = ConsumerOptions & { readonly outlet?: DeadLetterOutlet };
+export type Options = ConsumerOptions & { readonly outlet?: DeadLetterProducer };
 
 export function create(
   options: Options = {},

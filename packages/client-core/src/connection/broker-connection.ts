@@ -23,7 +23,7 @@ import {
   violationError,
 } from "./connection-errors.js";
 import type { LoginSettings } from "./connection-login.js";
-import { ConnectionLogin, type Patience } from "./connection-login.js";
+import { ConnectionLogin, type LoginTimeout } from "./connection-login.js";
 import { InFlightTable } from "./correlation.js";
 import { nodeHello } from "./credits.js";
 import { PendingRequest, type RawAnswer, type RequestHolder } from "./pending-request.js";
@@ -53,14 +53,14 @@ const CLOSE_PROTOCOL_ERROR = 1002;
 /** How long a polite close may take before the connection is cut. */
 const CLOSE_GRACE_MS = 1000;
 
-/** Silence for this long while an answer is due is told to the holder; then again and again. */
+/** Silence for this long while a response is due is told to the holder; then again and again. */
 const SILENCE_MS = 1_000;
 const SILENCE_AGAIN_MS = 500;
 /** The events that a connection reports to its owner. */
 export interface BrokerConnectionEvents {
   /** A request of this size was answered, whether or not its caller still waits. */
   onAnswered(sizeBytes: number): void;
-  /** An answer is due, and nothing comes. */
+  /** A response is due, and nothing comes. */
   onSilent(): void;
   /** Once, last of all, after every request in flight was rejected. */
   onClosed(error: MillraceError, cause: "idle" | "broken"): void;
@@ -231,8 +231,8 @@ export class BrokerConnection implements RequestHolder {
   }
 
   /**
-   * The caller gave up a request that was written. Its answer may still come, so it stays in the
-   * table. But a peer that said nothing at all since it was asked is taken for dead.
+   * The caller gave up a request that was written. Its response may still come, so it stays in the table. But a
+   * peer that said nothing at all since it was asked is taken for dead.
    */
   givenUp(request: PendingRequest, cause: "timeout" | "abort"): void {
     if (cause === "timeout" && this.#lastMessageAtMs <= request.sentAtMs) {
@@ -273,7 +273,7 @@ export class BrokerConnection implements RequestHolder {
   async #ask<Name extends ApiName>(
     api: Name,
     body: RequestOf<Name>,
-    { deadlineMs, signal }: Patience,
+    { deadlineMs, signal }: LoginTimeout,
   ): Promise<ResponseOf<Name>> {
     const { clock } = this.#settings.runtime;
     const answer = await new Promise<RawAnswer>((resolve, reject) => {

@@ -21,7 +21,7 @@ export interface LoginSettings {
     | undefined;
 }
 
-/** Sends what a mechanism has to say, and resolves with the other side's answer. */
+/** Sends what a mechanism has to say, and resolves with the other side's response. */
 export type AuthenticationStep = (
   mechanism: string,
   authBytes: Uint8Array,
@@ -36,7 +36,7 @@ export interface UnknownPeer {
   readonly isPrivate: boolean;
 }
 
-export interface Patience {
+export interface LoginTimeout {
   readonly deadlineMs: number;
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -45,7 +45,7 @@ export interface ConnectionLoginOptions {
   readonly url: string;
   readonly peer: Omit<UnknownPeer, "isPrivate">;
   isOpen(): boolean;
-  ask(body: RequestOf<"authenticate">, patience: Patience): Promise<ResponseOf<"authenticate">>;
+  ask(body: RequestOf<"authenticate">, patience: LoginTimeout): Promise<ResponseOf<"authenticate">>;
 }
 
 export class ConnectionLogin {
@@ -60,7 +60,7 @@ export class ConnectionLogin {
   }
 
   /** @throws what `LoginSettings.authenticate` throws */
-  async run(patience: Patience): Promise<void> {
+  async run(patience: LoginTimeout): Promise<void> {
     const { ask, peer, url } = this.#options;
     const renewInMs = await this.#settings.authenticate?.(
       (mechanism, authBytes) => ask({ mechanism, authBytes }, patience),

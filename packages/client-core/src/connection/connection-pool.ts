@@ -24,7 +24,7 @@ export interface ConnectionPoolOptions {
   readonly mendsItself?: boolean | undefined;
   /** As in `NodeChannelOptions`. */
   readonly pingIds?: CorrelationIds | undefined;
-  /** An answer of the node is due, and nothing comes. */
+  /** A response of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;
 }
 

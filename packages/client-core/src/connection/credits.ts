@@ -6,9 +6,9 @@
 import { NODE_FRAME_BYTES_MAX } from "@millrace/protocol";
 
 export interface CreditLimits {
-  /** Requests without an answer. */
+  /** Requests without a response. */
   readonly maxRequests: number;
-  /** Bytes of requests without an answer. */
+  /** Bytes of requests without a response. */
   readonly maxBytes: number;
 }
 

@@ -40,7 +40,7 @@ export interface NodeChannelOptions {
   readonly mendsItself?: boolean | undefined;
   /** Correlation ids for pings. With them a dead connection to a living node is replaced. */
   readonly pingIds?: CorrelationIds | undefined;
-  /** An answer of the node is due, and nothing comes. */
+  /** A response of the node is due, and nothing comes. */
   onSilent(nodeId: NodeId): void;
 }
 
@@ -49,7 +49,7 @@ export class NodeChannel implements RequestHolder {
   readonly #queue = new CreditQueue<PendingRequest>();
   #connection: BrokerConnection | undefined;
   #isConnecting = false;
-  /** Breaks and failed dials since the last answer. */
+  /** Breaks and failed dials since the last response. */
   #failureCount = 0;
   #dialNotBeforeMs = Number.NEGATIVE_INFINITY;
   /** The connection broke and is to be made again, needed or not. */

@@ -15,7 +15,7 @@ export interface RequestContext {
   readonly timeoutMs: number;
   /** Sends the request. */
   send(request: PendingRequest): void;
-  /** It got its answer, or `error`. */
+  /** It got its response, or `error`. */
   readonly onSettled?: ((request: PendingRequest, error: unknown) => void) | undefined;
 }
 

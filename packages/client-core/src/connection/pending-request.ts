@@ -1,4 +1,4 @@
-// One request from the call to its end. It settles exactly once, by an answer, an error, its
+// One request from the call to its end. It settles exactly once, by a response, an error, its
 // timeout or the caller's signal, and then leaves no timer and no listener behind. Its current
 // holder, a queue or a connection, is notified when it ends early.
 
@@ -13,7 +13,7 @@ import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { abortedError, onAbort } from "../abort.js";
 import type { Costed } from "./credits.js";
 
-/** An answer before its body got a type. */
+/** A response before its body got a type. */
 export interface RawAnswer {
   readonly body: unknown;
   readonly records: Uint8Array;
@@ -96,7 +96,7 @@ export class PendingRequest implements Costed {
     return this.#sentAtMs;
   }
 
-  /** From here on silence is strange: the broker may hold the answer to a long poll back. */
+  /** From here on silence is strange: the broker may hold the response to a long poll back. */
   get dueAtMs(): number {
     const { body } = this.#options;
     return this.#sentAtMs + ("maxWaitMs" in body ? body.maxWaitMs : 0);

@@ -51,7 +51,7 @@ export class MetadataCache {
     this.#directory = new TopicDirectory(options.maxAgeMs);
   }
 
-  /** Empty until a first answer. */
+  /** Empty until a first response. */
   get brokers(): readonly BrokerMetadata[] {
     return this.#directory.brokers;
   }

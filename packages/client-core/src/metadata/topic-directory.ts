@@ -30,7 +30,7 @@ interface Entry {
   lastUsedAtMs: number;
 }
 
-/** When a request for metadata was written; its answer knows nothing of what happened after. */
+/** When a request for metadata was written; its response knows nothing of what happened after. */
 export interface Asked {
   readonly version: number;
   readonly names: ReadonlySet<string>;
@@ -118,7 +118,7 @@ export class TopicDirectory {
     return [...this.#byName.keys()];
   }
 
-  /** Takes an answer in. Returns the errors of single topics, by name. */
+  /** Takes a response in. Returns the errors of single topics, by name. */
   apply(
     response: MetadataResponse,
     asked: Asked,

@@ -21,7 +21,7 @@ export type ConfigOf<Table extends AnyTable> = {
 };
 
 /** Names that other clients give to options, each with what to write here. */
-export type Habits = Readonly<Record<string, string>>;
+export type OptionHints = Readonly<Record<string, string>>;
 
 /**
  * Reads each option once and checks it. An option that is `undefined` counts as not given. An
@@ -32,7 +32,7 @@ export type Habits = Readonly<Record<string, string>>;
 export function readOptions<Table extends AnyTable>(
   options: object,
   table: Table,
-  habits: Habits = {},
+  habits: OptionHints = {},
   warn?: (message: string) => void,
 ): ConfigOf<Table> {
   return readMembers(options, { table, habits, path: "", warn });
@@ -42,7 +42,10 @@ export function readOptions<Table extends AnyTable>(
  * An object with members of its own. Errors name them in full: `topics[1].name`. An item of a list
  * may carry further fields without a warning.
  */
-export function objectOf<T extends object>(table: OptionTable<T>, habits: Habits = {}): Rule<T> {
+export function objectOf<T extends object>(
+  table: OptionTable<T>,
+  habits: OptionHints = {},
+): Rule<T> {
   return (value, name, warn) => {
     if (typeof value !== "object" || value === null) {
       throw refusal(mismatch(name, `{ ${Object.keys(table).join(", ")} }`, value));
@@ -53,7 +56,7 @@ export function objectOf<T extends object>(table: OptionTable<T>, habits: Habits
 
 interface Shape<Table> {
   readonly table: Table;
-  readonly habits: Habits;
+  readonly habits: OptionHints;
   readonly path: string;
   readonly warn: Warn | undefined;
 }

@@ -1,5 +1,5 @@
 // The delivery timeout: how long after it was sent a record may wait for its acknowledgement. A batch whose request is out
-// is reported as lost to those who wait, but stays known, because its answer decides how the partition goes on.
+// is reported as lost to those who wait, but stays known, because its response decides how the partition goes on.
 
 import type { MillraceError } from "@millrace/protocol";
 import { deliveryError } from "./delivery-errors.js";

@@ -242,7 +242,7 @@ export class PartitionQueue {
   }
 
   /**
-   * Counted from the oldest batch without an answer, not by their number: answers overtake each other, and the
+   * Counted from the oldest batch without a response, not by their number: answers overtake each other, and the
    * broker only knows the last five batches again. A sixth one would make it forget the oldest. One at a time until
    * the leader knows the producer id: it takes any sequence from a producer it does not know (as in Kafka), so when it
    * refused the first batch for a moment (overload, a full disk) it would put the second one before it. A new leader

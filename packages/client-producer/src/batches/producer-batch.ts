@@ -78,7 +78,7 @@ export class ProducerBatch {
   attempts = 0;
   /** Where the last attempt went. */
   leaderId = -1;
-  /** An attempt had no answer, or one that leaves open whether the batch was appended. */
+  /** An attempt had no response, or one that leaves open whether the batch was appended. */
   hasUncertainAttempt = false;
   /** Takes the last attempt back while it waits for a connection; false: it has left. */
   recall: (() => boolean) | undefined;
@@ -228,8 +228,8 @@ export class ProducerBatch {
   }
 
   /**
-   * Whether nothing of it is stored, nor will be by the attempt that is out: one that waits for a connection is taken back, and fails
-   * soon.
+   * Returns whether the batch is not stored, and will not be by the current attempt. An attempt
+   * that waits for a connection is cancelled, and fails soon.
    */
   takeBack(): boolean {
     return !this.hasUncertainAttempt && (this.state !== "sent" || this.recall?.() === true);

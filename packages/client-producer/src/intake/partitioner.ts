@@ -16,7 +16,7 @@ export interface Partitioner {
   onNewBatch?(topic: string, partitionCount: number, previousPartition: number): void;
 }
 
-/** A choice by name, a function, or an object that also hears of new batches. */
+/** A partitioner's name, a function, or an object that is also notified of new batches. */
 export type PartitionerOption =
   | "sticky"
   | "roundRobin"

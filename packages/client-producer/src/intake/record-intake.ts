@@ -32,7 +32,10 @@ export interface IntakeOptions {
   /** The producer compresses records that exceed their topic's limit. */
   readonly mayCompress: boolean;
   cachedTopic(name: string): TopicMetadata | undefined;
-  /** Asks the cluster, past the cache. Tries until `signal` aborts; `onFailure` hears why it takes so long. */
+  /**
+   * Asks the cluster, past the cache. Retries until `signal` aborts; `onFailure` receives the cause
+   * of each failed attempt.
+   */
   findTopic(
     name: string,
     search: { readonly signal: AbortSignalLike; onFailure(error: unknown): void },
@@ -56,7 +59,7 @@ interface Waiting {
   /** Monotonic time at which `send` was called; for a list, at which its next record's turn came. */
   readonly sinceMs: number;
   leaveLine(): void;
-  /** Why it waited in vain. */
+  /** Returns the reason why the wait failed. */
   error(): MillraceError;
 }
 
@@ -309,7 +312,7 @@ export class RecordIntake {
   }
 }
 
-/** `cause` is why the wait was in vain, as far as that is known. */
+/** `cause` is the reason for the timeout, if known. */
 function tooLong(
   topic: string,
   code: "BUFFER_FULL" | "DELIVERY_TIMEOUT",

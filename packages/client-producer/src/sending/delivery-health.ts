@@ -22,7 +22,7 @@ export interface StalledDelivery {
   readonly stalledMs: number;
 }
 
-interface Trouble {
+interface FetchProblem {
   readonly topic: string;
   readonly partition: number | null;
   readonly error: unknown;
@@ -32,7 +32,7 @@ interface Trouble {
 const keyOf = (topic: string, partition: number | null): string => `${partition ?? ""} ${topic}`;
 
 export class DeliveryHealth {
-  readonly #troubles = new Map<string, Trouble>();
+  readonly #troubles = new Map<string, FetchProblem>();
 
   /** Returns the time since the first failure in a row. */
   failed(

@@ -1,5 +1,5 @@
 // Moves batches: drains the accumulator into produce requests to the leaders, and tells it what came back. Keeps
-// the metadata of its topics and the producer id fresh. Everything that happens - a new record, an answer, new
+// the metadata of its topics and the producer id fresh. Everything that happens - a new record, a response, new
 // metadata, time - ends in `wake`, and one drain serves all that came up meanwhile.
 
 import { Backoff, type TopicMetadata } from "@millrace/client-core";
@@ -29,7 +29,7 @@ export class Sender {
   readonly #backoff: Backoff;
   readonly #requester: ProduceRequester;
   readonly #leaders: Leaders;
-  /** Topics whose leaders were looked for in vain during the present drain. */
+  /** Topics whose leaders were not found during the current drain. */
   readonly #leaderless = new Set<string>();
   readonly #refreshing = new Set<string>();
   #isObtainingIdentity = false;

@@ -233,14 +233,14 @@ export class TransactionStore {
         await metadata.refresh([topic]);
         await metadata.topic(topic, { signal });
       }
-      // A leader may hear of a new id a moment later than the client that got it.
+      // A leader may learn of a new id a moment later than the client that got it.
       throw code === "UNKNOWN_PRODUCER_ID" || code === "UNKNOWN_TOPIC_ID"
         ? new MillraceError(code, reasonOf(error), { retriable: true, details })
         : error;
     }
   }
 
-  /** Asks until the answer is there: the epoch makes it safe. */
+  /** Asks until the response is there: the epoch makes it safe. */
   async #end(
     producer: Identity,
     committed: boolean,

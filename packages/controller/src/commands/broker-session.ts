@@ -39,7 +39,7 @@ export interface BrokerHeartbeatResponse {
   readonly isFenced: boolean;
 }
 
-/** A broker that was fenced, and is heard of again, may lead and be in sync again. */
+/** A fenced broker that sends a heartbeat again may lead and rejoin the in-sync replicas. */
 export function brokerHeartbeat(
   image: MetadataImage,
   request: BrokerHeartbeatRequest,

@@ -55,7 +55,7 @@ export interface MetadataMachineOptions {
 
 export interface FormerController {
   readonly nodeId: NodeId;
-  /** For how long nothing was heard of it when this node began. */
+  /** The time since the broker's last heartbeat when this node took over. */
   readonly silentMs: number;
 }
 
@@ -134,8 +134,8 @@ export function metadataMachine({
 
 /**
  * Every broker gets a full session, because heartbeats were not counted without a leader. The
- * former controller has what its silence left of one, and at most a half: if it works, it gives a
- * heartbeat as soon as it hears of this node.
+ * former controller gets the rest of one session, and at most half: if it works, it sends a
+ * heartbeat as soon as it learns of this node.
  */
 function leadingTimers(
   image: MetadataImage,

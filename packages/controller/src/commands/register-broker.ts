@@ -60,13 +60,13 @@ export interface RegisterBrokerRequest {
    */
   readonly maxMetadataVersion?: number;
   /**
-   * The epoch that the node had when it last ran, as its own disk knows it. If the controller heard
-   * of a newer incarnation, the disk was set back. Default: it was not.
+   * The epoch that the node had when it last ran, as its own disk knows it. If the controller knows
+   * a newer incarnation, the disk is stale. Default: it was not.
    */
   readonly previousBrokerEpoch?: number;
   /**
-   * How far its disk had the metadata log when it started: less than the controller last heard says
-   * the same.
+   * The end of the disk's metadata log at the start. An offset below the last reported one also
+   * means a stale disk.
    */
   readonly metadataOffset?: number;
   /** The node stopped without a word. Its unflushed records may be lost. Default false. */

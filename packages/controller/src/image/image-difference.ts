@@ -1,5 +1,5 @@
-// The records that turn one image into another. A node that gets a snapshot takes the same way as
-// one that follows the log: all that listen hear of records, and of nothing else. Pure.
+// The records that turn one image into another. A node that gets a snapshot takes the same path as
+// one that follows the log: listeners receive only records. Pure.
 
 import { configResourceOf } from "./image-records.js";
 import type { MetadataImage, TopicImage } from "./metadata-image.js";

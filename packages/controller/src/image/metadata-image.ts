@@ -30,8 +30,8 @@ export interface BrokerImage {
   /** The newest `metadata.version` that the node understands. */
   readonly maxMetadataVersion: number;
   /**
-   * It was not heard of for `broker.session.timeout.ms`, or its connection broke: it leads nothing
-   * and is in sync nowhere.
+   * The broker sent no heartbeat for `broker.session.timeout.ms`, or its connection broke: it leads
+   * nothing and is in sync nowhere.
    */
   readonly isFenced: boolean;
   /** It is about to stop, and gets nothing more to lead. */
@@ -41,13 +41,13 @@ export interface BrokerImage {
   /** It takes no records for want of space: it leads nothing that others can lead. */
   readonly isDiskFull: boolean;
   /**
-   * Epoch of the newest incarnation that was heard of after its registration; -1: none. A disk that
-   * knows only older ones was set back.
+   * The epoch of the newest incarnation that sent a heartbeat after its registration; -1: none. A
+   * disk that knows only older ones was set back.
    */
   readonly heardBrokerEpoch: number;
   /**
-   * How far its own disk had the metadata log when it was last heard of after a change. A disk that
-   * has less was set back.
+   * The end of the broker's own metadata log at its last heartbeat after a change. A disk that has
+   * less was set back.
    */
   readonly heardMetadataOffset: number;
 }

@@ -37,7 +37,7 @@ export type ConfigResourceType = Infer<typeof configResource>;
 
 /** The fields that change during a broker's incarnation. */
 const brokerState = {
-  /** It was not heard of for too long: it leads nothing and is in sync nowhere. */
+  /** The broker's session expired: it leads nothing and is in sync nowhere. */
   isFenced: sparse(boolean, false),
   /** It is about to stop, and gets nothing more to lead. */
   isShuttingDown: sparse(boolean, false),
@@ -46,8 +46,8 @@ const brokerState = {
   /** It takes no records for want of space: others lead, and no leader waits for it. */
   isDiskFull: sparse(boolean, false),
   /**
-   * Epoch of the newest incarnation that was heard of after its registration, and so is known to
-   * the broker's own disk.
+   * The epoch of the newest incarnation that sent a heartbeat after its registration, and so is
+   * known to the broker's own disk.
    */
   heardBrokerEpoch: sparse(integer(), -1),
   /** How far its own disk had the metadata log then. */

@@ -32,7 +32,7 @@ export interface ControllerOutage {
   readonly controllerId: NodeId;
   /** The voters, of which a majority must work to elect a controller. */
   readonly voters: readonly NodeId[];
-  /** The node that does not hear the controller. */
+  /** The node that cannot reach the controller. */
   readonly nodeId: NodeId;
 }
 

@@ -69,7 +69,7 @@ export class LedLog implements ReplicatedLog {
       const message = `the log ${log.topic}-${log.partition} failed`;
       this.lose(new MillraceError("KAFKA_STORAGE_ERROR", message, { cause: error }));
     } else if (log.logEndOffset < this.#appendedOffset) {
-      // The first of the batches that were taken back speaks for all.
+      // The first rolled-back batch determines the end offset.
       this.#appendedOffset = log.logEndOffset;
       this.#store.trim();
       const reason = isMillraceError(error)

@@ -120,7 +120,7 @@ export class Quorum {
     return this.#raft.isResigning;
   }
 
-  /** Monotonic: when another leader was last heard. */
+  /** The monotonic time of the last contact with another leader. */
   get leaderHeardAtMs(): number {
     return this.#raft.leaderHeardAtMs;
   }

@@ -63,7 +63,7 @@ export class MetadataFollower {
     }
   }
 
-  /** The leader changed, by what this node hears as a voter. */
+  /** Call it when this voter learns of a new leader. */
   roleChanged(): void {
     this.#foundId = -1;
     this.#leaderlessSinceMs = this.#options.runtime.clock.monotonicMs();

@@ -15,7 +15,7 @@ import { joined } from "../log/joined.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 
 const FETCH_BYTES_MAX = 1024 * 1024;
-/** A node that hears nothing for longer than this has lost the controller. */
+/** A node without a response for longer than this has lost the controller. */
 const FETCH_WAIT_MS = 10_000;
 
 export interface MetadataSourceOptions {

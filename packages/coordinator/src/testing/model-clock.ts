@@ -43,7 +43,7 @@ export class ModelClock implements Clock {
 
   /**
    * One turn of the event loop in Node's order: timers that are due, `input`, then what was
-   * deferred. What that defers again waits for the next turn.
+   * deferred. Work that is deferred again waits for the next turn.
    */
   turn(input?: () => void): void {
     for (let alarm = this.#next(); alarm !== undefined; alarm = this.#next()) {
@@ -74,7 +74,7 @@ export class ModelClock implements Clock {
     this.#monotonicMs = endMs;
   }
 
-  /** The process stands still for `ms`: the next turn finds its timers late. */
+  /** Pauses the process for `ms`: the next turn finds its timers late. */
   pause(ms: number): void {
     this.#monotonicMs += ms;
   }

@@ -95,8 +95,8 @@ export class ModelLog implements ReplicatedLog {
 
   /**
    * Another node leads from now on, under the next epoch. It has all that was committed and `kept`
-   * of the batches that were not. The shard of the former leader hears that it lost the log; load a
-   * new one.
+   * of the batches that were not. The former leader's shard is notified that it lost the log; load
+   * a new one.
    */
   changeLeader(kept = 0): void {
     const open = this.#batches.filter(({ baseOffset }) => baseOffset >= this.#committedOffset);

@@ -1,4 +1,4 @@
-// What a shard takes of a runtime, for tests: the model clock and randomness from a seed.
+// A shard's runtime for tests: the model clock and seeded randomness.
 
 import { crc32c, type Random, silentLogger } from "@millrace/runtime";
 import type { ShardRuntime } from "../pipeline.js";

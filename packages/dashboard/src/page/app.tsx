@@ -12,7 +12,7 @@ import { Icon, type IconName, Logo } from "./ui/icons.js";
 import { later } from "./ui/later.js";
 import { Overview } from "./views/overview.js";
 
-/** Loaded when somebody goes there: the first page stays small. */
+/** These views load on first use, so that the first page stays small. */
 const AccessView = later(async () => (await import("./access/access.js")).AccessView);
 const ClusterView = later(async () => (await import("./views/cluster.js")).ClusterView);
 const NodeView = later(async () => (await import("./views/cluster.js")).NodeView);

@@ -104,8 +104,8 @@ export function classicSessionOver(
   }
   const { group, groupId, member, memberId, round } = membership;
   const isSyncing = member.sync > member.join;
-  // Those that waited for their partitions heard of the next round when it began, and could say
-  // nothing before.
+  // Members that waited for their assignment learned of the next rebalance when it began, and could
+  // send nothing before.
   const isTold = isSyncing && at.monotonicMs < round.startedAtMs + member.sessionTimeoutMs;
   const isWaiting =
     round.phase === "preparing"

@@ -1,5 +1,5 @@
-// A member's heartbeat: it joins with the first, and hears from each what to work on. The response
-// waits until there is news for this member.
+// A member's heartbeat: the first one joins the group, and each response has the assignment. The
+// response waits until there is news for this member.
 
 import type { Effects, Moment, TimerChange } from "@millrace/coordinator";
 import { type CommandOf, type GroupCommand, type GroupDecision, refused } from "../command.js";

@@ -1,4 +1,4 @@
-// A member goes: it leaves, it was not heard for too long, or an operator removes it.
+// Removes a member: it leaves, its session expires, or an operator removes it.
 
 import type { Moment, TimerChange } from "@millrace/coordinator";
 import type { CommandOf, GroupCommand, GroupDecision } from "../command.js";

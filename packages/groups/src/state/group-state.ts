@@ -17,7 +17,7 @@ export type CommittedOffset = GroupRecordBody<"offset"> & { readonly committedAt
 
 /** A member's current assignment. */
 export interface Holding {
-  /** Changes with `partitions`: a member that names another epoch has not heard of them yet. */
+  /** Changes with `partitions`: a member that names another epoch has not received them yet. */
   readonly epoch: number;
   /** The partitions that it may consume. */
   readonly partitions: readonly OwnedPartitions[];
@@ -80,7 +80,7 @@ export interface ClientInfo {
   readonly keepsSessions?: boolean;
 }
 
-/** Volatile: how a member was last heard. */
+/** Volatile: the state of a member's last heartbeat. */
 export interface Session {
   /** Where its last request came from. */
   readonly client: ClientInfo;

@@ -19,7 +19,7 @@ export interface ModelBatch extends BatchFacts {
 
 export interface ModelSnapshot extends SnapshotEnd {
   readonly voters: readonly Voter[];
-  /** What the entries before its end come to. */
+  /** The state after the entries before its end. */
   readonly state: string;
 }
 
@@ -67,13 +67,13 @@ export class ModelLog {
     return this.#flushedOffset;
   }
 
-  /** What the core is told of it. */
+  /** The log's state as the core sees it. */
   get state(): LogState {
     this.#facts ??= this.#describe();
     return this.#facts;
   }
 
-  /** Of the batch that ends there; undefined when there is none. */
+  /** Returns the epoch of the batch that ends there; undefined when there is none. */
   epochBefore(offset: Offset): LeaderEpoch | undefined {
     return epochBefore(this.state, offset);
   }
@@ -129,7 +129,7 @@ export class ModelLog {
     this.#mark(snapshot.endOffset, snapshot.endOffset);
   }
 
-  /** What is before the offset goes into the snapshot. */
+  /** Moves the entries before the offset into the snapshot. */
   compact(endOffset: Offset, state: string): void {
     const last = this.#batches.find((batch) => batch.endOffset === endOffset);
     if (last === undefined) {

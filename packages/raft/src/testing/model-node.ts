@@ -7,7 +7,7 @@ import type { TimingOptions } from "../timing.js";
 import type { Input, Message, Outgoing, Output, RoleChange, TermAndVote, Voter } from "../types.js";
 import { type ModelBatch, ModelLog, type ModelSnapshot, nextState } from "./model-log.js";
 
-/** A message on its way, with what was read for it. */
+/** A message in flight, with the entries that were read for it. */
 export interface Letter {
   readonly from: Voter;
   readonly to: Voter;
@@ -26,7 +26,7 @@ export interface ModelNodeOptions {
   readonly onStep?: ((node: ModelNode, output: Output) => void) | undefined;
 }
 
-/** What the entries up to an offset come to. */
+/** The state after the entries up to an offset. */
 export interface Applied {
   readonly offset: Offset;
   readonly state: string;
@@ -35,9 +35,9 @@ export interface Applied {
 export class ModelNode {
   readonly self: Voter;
   readonly log: ModelLog;
-  /** What the disk has of term and vote. */
+  /** The term and vote on the disk. */
   stored: TermAndVote = { term: 0, votedFor: null };
-  /** What it was given, oldest first. */
+  /** The terms and votes that wait to be stored, oldest first. */
   unstored: readonly TermAndVote[] = [];
   /** Not read and not sent yet. */
   outbox: readonly Outgoing[] = [];
@@ -70,7 +70,7 @@ export class ModelNode {
     this.step({ time: true }, nowMs);
   }
 
-  /** The process ends. Of what was written and not flushed, the disk keeps what lies before the offset. */
+  /** The process ends. The disk keeps the unflushed entries before the offset. */
   crash(keptOffset = this.log.flushedOffset): void {
     this.log.truncateTo(Math.max(this.log.flushedOffset, keptOffset));
     this.log.write();
@@ -125,7 +125,10 @@ export class ModelNode {
     }
   }
 
-  /** Everything before the offset is committed. Observers hear that from the node that they fetch from. */
+  /**
+   * Everything before the offset is committed. Observers learn that from the node that they fetch
+   * from.
+   */
   apply(committedOffset: Offset): void {
     for (const batch of this.log.batches) {
       if (batch.endOffset > this.applied.offset && batch.endOffset <= committedOffset) {

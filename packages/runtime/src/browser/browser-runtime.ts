@@ -27,7 +27,7 @@ function writeToConsole(line: string, level: LogLevel): void {
   }
 }
 
-/** Of all clients that are given none. */
+/** The logger of all clients that are given none. */
 const consoleLogger = createConsoleLogger({ level: "info", format: "text", write: writeToConsole });
 
 export function createBrowserRuntime(options: BrowserRuntimeOptions = {}): ClientRuntime {

@@ -81,7 +81,7 @@ function writeCopies(output: Uint8Array, at: number, distance: number, total: nu
       output[end + 1] = distance;
       return end + 2;
     }
-    // What is left over for the last copy is never less than four bytes, which the short form can hold.
+    // The last copy gets at least four bytes, which the short form can hold.
     const length =
       rest > COPY_2_BYTES_MAX && rest < COPY_2_BYTES_MAX + 4
         ? SHORT_LITERAL

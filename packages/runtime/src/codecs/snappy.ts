@@ -15,7 +15,7 @@ import type { Steps } from "./steps.js";
 /** "\x82SNAPPY\0", version 1, readable by version 1. */
 const HEADER = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1);
 const MAGIC_BYTES = 8;
-/** What the Java library puts into one block. */
+/** The block size of the Java library. */
 const BLOCK_BYTES = 32 * 1024;
 
 export function compressSnappy(bytes: Uint8Array): Uint8Array {

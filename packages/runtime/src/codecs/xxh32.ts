@@ -15,7 +15,7 @@ const rotateLeft = (value: number, bits: number): number =>
 const round = (lane: number, input: number): number =>
   Math.imul(rotateLeft((lane + Math.imul(input, PRIME_2)) | 0, 13), PRIME_1);
 
-/** Of what is added, in pieces; the seed is 0. */
+/** The hash of bytes that are added in pieces; the seed is 0. */
 export class Xxh32 {
   readonly #lanes = Int32Array.of(PRIME_1 + PRIME_2, PRIME_2, 0, -PRIME_1);
   readonly #rest = new Uint8Array(STRIPE_BYTES);
@@ -79,7 +79,9 @@ export class Xxh32 {
   }
 }
 
-/** Of the bytes from `from` to before `to`, as an unsigned number; the seed is 0. */
+/**
+ * Returns the hash of the bytes from `from` to before `to`, as an unsigned number; the seed is 0.
+ */
 export function xxh32(bytes: Uint8Array, from = 0, to = bytes.length): number {
   const hash = new Xxh32();
   hash.add(bytes, from, to);

@@ -22,7 +22,7 @@ export function* decompressZstd(bytes: Uint8Array, maxBytes: number): Steps<Uint
     throw tooLarge(maxBytes);
   }
   const most = frames.reduce((sum, frame) => sum + mostOf(frame), 0);
-  // What is too much is noticed after the block that brings it.
+  // The limit is checked after each block, so the output has room for one more.
   const output = new Uint8Array(Math.min(most, maxBytes + BLOCK_BYTES_MAX));
   let length = 0;
   for (const frame of frames) {

@@ -6,7 +6,7 @@ import { readUint16, readUint32 } from "./little-endian.js";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE_MAGIC = 0x184d2a50;
-/** What a block may give, and take. */
+/** The maximum size of a block, compressed or not. */
 export const BLOCK_BYTES_MAX = 128 * 1024;
 export const RUN = 1;
 const RESERVED = 3;
@@ -78,7 +78,7 @@ export interface BlockHeader {
   readonly isLast: boolean;
   /** 0: as it is; `RUN`; 2: compressed. */
   readonly kind: number;
-  /** Of a run what it gives, else what follows. */
+  /** The decompressed size of a run, or else the size of the block's content. */
   readonly size: number;
   /** Bytes behind the three of the header. */
   readonly takes: number;

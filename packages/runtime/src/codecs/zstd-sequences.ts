@@ -14,7 +14,7 @@ import {
 } from "./zstd-fse.js";
 import type { Literals } from "./zstd-literals.js";
 
-/** What a symbol stands for: a first value, and how many bits are added to it. */
+/** The meaning of each symbol: a base value, and the number of extra bits. */
 interface Alphabet {
   readonly firsts: readonly number[];
   readonly bits: readonly number[];
@@ -58,7 +58,7 @@ const usualDistances = createFseTable(5, [...ones(6), ...twos(3), ...ones(15), .
 const DISTANCES_LOG_MAX = 8;
 const DISTANCE_BITS_MAX = 30;
 
-/** What a frame's next block needs of the last one. */
+/** The tables that a frame's next block may repeat. */
 export interface SequenceTables {
   readonly literals: FseTable | undefined;
   readonly distances: FseTable | undefined;

@@ -1,4 +1,4 @@
-// What every Clock promises.
+// The contract of `Clock`.
 
 import type { Clock } from "../clock.js";
 import {

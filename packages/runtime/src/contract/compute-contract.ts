@@ -1,4 +1,5 @@
-// What every Compute promises: Castagnoli's CRC, and codecs that round-trip and never outgrow their bound.
+// The contract of `Compute`: Castagnoli's CRC, and codecs that round-trip and never outgrow their
+// bound.
 
 import { type Compute, ComputeError } from "../compute.js";
 import { createTextEncoder } from "../platform.js";

@@ -1,4 +1,5 @@
-// What every FileHandle promises: positional reads and writes with honest counts, sizes, syncs, closing.
+// The contract of `FileHandle`: positional reads and writes with exact counts, sizes, syncs,
+// closing.
 
 import type { FileSystem } from "../file-system.js";
 import { type FileHandle, joinPath } from "../file-system.js";

@@ -1,5 +1,5 @@
-// What every FileSystem promises while nothing crashes: names, positions, counts, errors, the lock. What a
-// crash may take away is the simulated disk's own subject; a full disk needs a small file system.
+// The contract of `FileSystem` without crashes: names, positions, counts, errors, the lock. The
+// simulated disk has its own tests for crashes; a full disk needs a small file system.
 
 import { type FileSystem, joinPath } from "../file-system.js";
 import { createTextDecoder, createTextEncoder } from "../platform.js";

@@ -1,6 +1,6 @@
-// What every contract suite is given: a test framework (vitest's functions fit, but nothing here depends on
-// them), a way to make a fresh subject, and a way to let time pass. Suites never assume real time: the
-// simulated world drives each case in virtual time through `drive`.
+// The harness of every contract suite: a test framework (vitest's functions fit, but nothing here
+// depends on them), a factory for subjects, and a way to let time pass. Suites never assume real
+// time: the simulated world drives each case in virtual time through `drive`.
 
 import type { AbortSignalLike } from "../platform.js";
 

@@ -1,5 +1,5 @@
-// What every listener promises about plain HTTP: bounded request bodies, and streamed responses
-// with backpressure and an end signal.
+// The contract for plain HTTP: bounded request bodies, and streamed responses with backpressure and
+// an end signal.
 
 import type { HttpRequest, HttpResponse } from "../http.js";
 import type { Listener, ListenOptions } from "../network.js";

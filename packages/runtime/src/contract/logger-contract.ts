@@ -1,4 +1,4 @@
-// What every logger and every diagnostics facility promises: above all, never to disturb the caller.
+// The contract of loggers and diagnostics: above all, they never disturb the caller.
 
 import type { Diagnostics } from "../diagnostics.js";
 import type { Logger, LogLevel } from "../logger.js";
@@ -77,7 +77,10 @@ export function loggerContract(
 
 export interface DiagnosticsSubject {
   readonly diagnostics: Diagnostics;
-  /** Subscribes as a tool would; returns the way to unsubscribe. Absent where nobody can listen. */
+  /**
+   * Subscribes as a tool would; returns the way to unsubscribe. Absent where the platform has no
+   * subscribers.
+   */
   subscribe?(name: string, listener: (message: unknown) => void): () => void;
 }
 

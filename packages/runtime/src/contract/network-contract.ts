@@ -1,4 +1,4 @@
-// What every Network promises about an open connection: whole messages in order, honest closing, drains and
+// The contract of an open connection: whole messages in order, correct close reasons, drains and
 // pauses. Dialing and listening have cases of their own in network-dial-contract.ts.
 
 import {
@@ -106,7 +106,9 @@ function closeCases(framework: TestFramework, harness: ContractHarness<NetworkSu
   const { expect } = framework;
   const test = caseRunner(framework, harness);
 
-  /** Waits until both ends are closed, then a while longer, and checks that each heard of it once. */
+  /**
+   * Waits until both ends are closed, then a while longer, and checks that each was notified once.
+   */
   const bothClosed = async (
     subject: NetworkSubject,
     ends: readonly RecordedConnection[],

@@ -1,4 +1,4 @@
-// What every Network promises about dialing and listening: outcomes of a dial, limits, refusals, shutting down.
+// The contract of dialing and listening: outcomes of a dial, limits, refusals, shutting down.
 
 import type { AcceptedConnection, CloseReason } from "../network.js";
 import {

@@ -1,4 +1,4 @@
-// What the network suites run against, and the recorder with which their cases watch a connection.
+// The subject of the network suites, and the recorder with which their cases watch a connection.
 
 import type { Clock } from "../clock.js";
 import type {
@@ -18,7 +18,7 @@ export interface NetworkSubject {
   /** Where the other end listens: the network under test itself where it can, else Node's. */
   readonly peer: ListeningNetwork;
   readonly clock: Clock;
-  /** What `peer` can listen on and `network` can reach. Default "127.0.0.1". */
+  /** A host that `peer` can listen on and `network` can reach. Default "127.0.0.1". */
   readonly host?: string;
   /** False where reading cannot be stopped (browsers). Default true. */
   readonly canPauseReading?: boolean;

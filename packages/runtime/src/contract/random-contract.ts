@@ -1,4 +1,4 @@
-// What every source of randomness promises. Statistics are loose: a correct source fails them never in practice.
+// The contract of `Random`. Statistics are loose: a correct source fails them never in practice.
 
 import { type Random, randomUuid } from "../random.js";
 import { type ContractHarness, caseRunner, type TestFramework } from "./harness.js";

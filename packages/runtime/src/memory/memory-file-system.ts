@@ -21,7 +21,9 @@ import { SpaceMeter } from "./space-meter.js";
 export interface MemoryFileSystemOptions {
   /** For modification times. */
   readonly clock: Pick<Clock, "nowMs">;
-  /** What fits, in bytes of file content; beyond it writes are short, then fail. Default 1 GiB. */
+  /**
+   * The capacity in bytes of file content; beyond it writes are short, then fail. Default 1 GiB.
+   */
   readonly capacityBytes?: number;
 }
 
@@ -41,8 +43,8 @@ export class MemoryFileSystem implements FileSystem {
   }
 
   /**
-   * What a power cut leaves: only what was synced, names included. Open handles are dead and locks are gone, as
-   * the process that had them is.
+   * Simulates a power cut: only synced data and names remain. Open handles are dead and locks are
+   * gone, as the process that had them is.
    */
   losePower(): void {
     for (const file of this.#open) {

@@ -1,4 +1,4 @@
-// What the environment of a process says about Millrace.
+// Reads Millrace's settings from the environment of a process.
 
 /**
  * Returns the default bootstrap addresses from the environment. `millrace dev -- PROGRAM` sets it

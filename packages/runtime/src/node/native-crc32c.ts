@@ -1,7 +1,6 @@
 // The CRC-32C of @node-rs/crc32, which uses the processor's instruction, if that optional
-// dependency of the server and the CLI is installed; otherwise the portable one. What was loaded is
-// believed only after it gave the right answers: a wrong checksum would be found by every reader,
-// but too late.
+// dependency of the server and the CLI is installed; otherwise the portable one. The loaded module
+// must first pass known test vectors: every reader would find a wrong checksum, but too late.
 
 import { createRequire } from "node:module";
 import { crc32c as portable } from "../crc32c.js";

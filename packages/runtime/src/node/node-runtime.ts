@@ -14,7 +14,7 @@ import type { TlsTrust } from "./tls/tls-trust.js";
 export interface NodeRuntimeOptions {
   /** Default: warnings and worse, as text on standard error. */
   readonly logger?: Logger;
-  /** Whom `wss:` connections trust. Default: the authorities that Node knows. */
+  /** The certificates that `wss:` connections trust. Default: the authorities that Node knows. */
   readonly tls?: TlsTrust | undefined;
 }
 

@@ -15,7 +15,7 @@ export interface QueuedOperation<Result> {
   readonly perform: () => Result;
   /** Does a random part of it: the process died meanwhile. Default: all or nothing. */
   readonly performPart?: (prng: Prng) => void;
-  /** What a failure leaves behind. */
+  /** Applies the effects of a failure. */
   readonly onFault?: () => void;
 }
 

@@ -1,7 +1,10 @@
 // The future: events ordered by virtual time, ties by the order in which they were scheduled. A binary heap
 // with lazy cancellation. It runs nothing.
 
-/** What an event belongs to: a process of a node. Dead owners' events are dropped, paused owners' are held. */
+/**
+ * The owner of an event: a process of a node. Dead owners' events are dropped, paused owners' are
+ * held.
+ */
 export interface EventOwner {
   /** For the trace. */
   readonly name: string;
@@ -17,12 +20,12 @@ export type EventPhase = "timer" | "io" | "deferred";
 export interface EventInput {
   /** Virtual milliseconds from now; rounded up to the clock's grain. */
   readonly delayMs: number;
-  /** What happens, for the trace: "timer", "disk.sync", "net.message". */
+  /** The event's kind, for the trace: "timer", "disk.sync", "net.message". */
   readonly kind: string;
   readonly run: () => void;
   readonly owner?: EventOwner | undefined;
   readonly phase?: EventPhase;
-  /** What it happens to, for the trace: a path, a peer. */
+  /** The event's object, for the trace: a path, a peer. */
   readonly label?: string;
   /** How much, for the trace: bytes. */
   readonly amount?: number;

@@ -52,7 +52,7 @@ export interface FaultModel {
   readonly node: NodeFaults;
 }
 
-/** What to change from `calmWeather`. */
+/** The changes from `calmWeather`. */
 export interface FaultOptions {
   readonly disk?: Partial<DiskFaults> | undefined;
   readonly network?: Partial<NetworkFaults> | undefined;

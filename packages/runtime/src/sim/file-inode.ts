@@ -7,7 +7,7 @@ import type { Prng } from "./prng.js";
 interface PendingWrite {
   readonly kind: "write";
   readonly sequence: number;
-  /** What was given: the sectors in `bytes` hold more. */
+  /** The range that was written; the sectors in `bytes` hold more. */
   readonly given: { readonly from: number; readonly to: number };
   readonly position: number;
   readonly bytes: Uint8Array;
@@ -45,7 +45,7 @@ export const powerLossModels: readonly [PowerLossModel, ...PowerLossModel[]] = [
   "sectors",
 ];
 
-/** What a power loss did to one file's unsynced operations; to be counted. */
+/** The effect of a power loss on one file's unsynced operations, for the tally. */
 export type PowerLossDamage = "lostWrite" | "tornWrite" | "reorderedWrites" | "lostTruncate";
 
 export interface PowerLossOptions {
@@ -96,7 +96,9 @@ export class FileInode {
     this.#pending.push({ kind: "truncate", sequence: this.#sequence++, size });
   }
 
-  /** What a sync that starts now covers; give it to `completeSync` or `failSync`. */
+  /**
+   * Returns the mark that a sync covers if it starts now; give it to `completeSync` or `failSync`.
+   */
   beginSync(): number {
     return this.#sequence;
   }
@@ -162,8 +164,8 @@ export class FileInode {
   }
 
   /**
-   * Changes cache and platter alike: damage that no program did. What was unsynced in the file is written back
-   * first, or a later sync would undo the damage.
+   * Changes cache and platter alike: damage that no program did. The file's unsynced data is
+   * written back first, or a later sync would undo the damage.
    */
   damage(position: number, bytes: Uint8Array): void {
     this.completeSync(this.beginSync());
@@ -187,7 +189,7 @@ export class FileInode {
     return copy;
   }
 
-  /** What the page cache holds of the sectors that hold these bytes: a copy. */
+  /** Returns a copy of the cached sectors that hold these bytes. */
   #cachedSectors(from: number, to: number): Pick<PendingWrite, "position" | "bytes"> {
     const position = Math.floor(from / sectorBytesMin) * sectorBytesMin;
     const end = Math.min(this.cached.size, Math.ceil(to / sectorBytesMin) * sectorBytesMin);

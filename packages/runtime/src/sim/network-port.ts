@@ -27,7 +27,7 @@ export interface NetworkPortContext {
   readonly world: World;
   readonly network: SimNetwork;
   readonly process: SimProcess;
-  /** What this process sends as `Origin`, when it plays a browser. */
+  /** The `Origin` that this process sends when it plays a browser. */
   readonly origin?: string | undefined;
 }
 

@@ -6,7 +6,7 @@ import type { EventOwner, SimEvent } from "./event-queue.js";
 import type { Topology } from "./topology.js";
 import { countFault, type World } from "./world.js";
 
-/** What travels. The first of a pipe answers the dial. */
+/** A unit in transit. The first of a pipe answers the dial. */
 export type Segment =
   | { readonly kind: "accepted" }
   | { readonly kind: "rejected"; readonly status: number; readonly reason: string }
@@ -28,7 +28,7 @@ type Outgoing =
 export interface PipeEnds {
   readonly fromMachine: string;
   readonly toMachine: string;
-  /** Whose memory the unsent bytes are in: nothing leaves while it is paused. */
+  /** The process that holds the unsent bytes: nothing leaves while it is paused. */
   readonly sender: EventOwner;
   receiver(): EventOwner | undefined;
   /** Called per segment, in the receiver's own event. */
@@ -39,7 +39,7 @@ export interface PipeEnds {
   onMishap(): void;
 }
 
-/** What both kernels hold of one direction before the sender has to wait. */
+/** The bytes that both kernels buffer in one direction before the sender has to wait. */
 const windowBytes = 256 * 1024;
 /** The next turn of the sender's loop hands the bytes to the kernel. */
 const leaveDelayMs = 0.01;
@@ -90,8 +90,8 @@ export class Pipe {
   }
 
   /**
-   * The sender is gone: what has not left never will; what is on the way still arrives, or (`losesTravelling`)
-   * does not. The receiver then hears of a reset; with `isSilent` it hears nothing.
+   * The sender is gone: what has not left never will; what is on the way still arrives, or
+   * (`losesTravelling`) does not. The receiver then sees a reset; with `isSilent` it sees nothing.
    */
   cut(options: { losesTravelling: boolean; isSilent: boolean }): void {
     if (this.#isCut) {

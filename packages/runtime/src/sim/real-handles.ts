@@ -16,7 +16,7 @@ interface BuiltinModules {
   readonly process: { getBuiltinModule(id: string): unknown };
 }
 
-/** What the language and the driver themselves create. */
+/** The handles that the language and the driver themselves create. */
 const harmless: ReadonlySet<string> = new Set(["PROMISE", "TickObject", "Microtask"]);
 /** Kinds remembered, for the message. */
 const maxRemembered = 10;

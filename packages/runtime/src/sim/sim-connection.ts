@@ -18,7 +18,7 @@ const lowMarkBytes = 64 * 1024;
 const closeTimeoutMs = 30_000;
 /** RFC 6455, section 5.5: a control frame holds 125 bytes, 2 of them the code. */
 const maxReasonBytes = 123;
-/** What a message is overwritten with that was given back. */
+/** The byte that overwrites a released message. */
 const SPOILED = 0xdb;
 
 /** Cut at a character's boundary. */
@@ -45,7 +45,7 @@ export interface SimConnectionOptions {
   readonly lends?: boolean | undefined;
 }
 
-/** What the dialing end waits for. */
+/** The callbacks for the outcome of a dial. */
 export interface DialOutcome {
   /** Returns the handlers; undefined when the connection is no longer wanted. */
   accepted(): ConnectionEvents | undefined;

@@ -31,7 +31,7 @@ export interface DiskOperation {
   readonly bytes: number;
 }
 
-/** What the process asked for and does not know the outcome of. */
+/** A disk operation whose outcome the process does not know yet. */
 export interface InFlight {
   /** The process died: the kernel may have done all of it, a part, or nothing. */
   abandon(prng: Prng): void;
@@ -165,7 +165,7 @@ export class SimDisk {
     return found.sort();
   }
 
-  /** What reads of this file show, at once and without an event. @throws FileError */
+  /** Returns the file's readable content, immediately and without an event. @throws FileError */
   peek(path: string): Uint8Array {
     const file = this.#volume.file(path);
     const bytes = new Uint8Array(file.cached.size);

@@ -14,7 +14,7 @@ import type { SimNetwork } from "./sim-network.js";
 import type { SimProcess } from "./sim-process.js";
 import type { World } from "./world.js";
 
-/** What a simulated client sends besides the address. */
+/** The parts of a simulated request besides the address. */
 export interface SimHttpOptions {
   /** Default GET. */
   readonly method?: string;

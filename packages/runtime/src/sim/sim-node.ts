@@ -24,18 +24,18 @@ export interface CrashOptions {
    * names are lost, kept or torn.
    */
   readonly powerLoss?: boolean;
-  /** What the power loss leaves of unsynced work; default: the seed decides, for each file. */
+  /** The unsynced work that survives the power loss; by default the seed decides for each file. */
   readonly model?: PowerLossModel;
   /**
-   * Peers hear nothing (a machine without power resets no connections) until the node is started again.
-   * Default false: they see a reset.
+   * Peers notice nothing (a machine without power resets no connections) until the node is started
+   * again. Default false: they see a reset.
    */
   readonly isSilent?: boolean;
 }
 
 export interface SimRuntimeOptions {
   readonly logger?: Logger;
-  /** What dials send as `Origin`: this process plays a browser. */
+  /** The `Origin` that dials send: this process plays a browser. */
   readonly origin?: string;
 }
 

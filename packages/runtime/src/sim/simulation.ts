@@ -16,7 +16,7 @@ import type { World } from "./world.js";
 export interface SimulationOptions {
   /** Any safe integer. The same seed, code and options give the same run, to the event. */
   readonly seed: number;
-  /** What goes wrong by itself; default nothing. See `swarmFaults`. */
+  /** The faults that occur at random; default none. See `swarmFaults`. */
   readonly faults?: FaultOptions;
   /** `run` gives up when virtual time has come so far. Default 24 hours. */
   readonly maxVirtualMs?: number;
@@ -93,7 +93,10 @@ export class Simulation {
     return this.#world.faultCounts;
   }
 
-  /** What handlers of connections threw (the first 100): each cost its connection only. A test may insist on none. */
+  /**
+   * The first 100 errors that connection handlers threw; each ended only its connection. A test may
+   * insist on none.
+   */
   get handlerErrors(): readonly unknown[] {
     return this.#world.handlerErrors;
   }
@@ -139,8 +142,8 @@ export class Simulation {
   }
 
   /**
-   * Calls `main` and lets virtual time pass until it settles; gives its outcome. What is still scheduled then
-   * waits for the next `run`.
+   * Calls `main` and lets virtual time pass until it settles; gives its outcome. Events that are
+   * still scheduled then wait for the next `run`.
    * @throws SimulationDeadlock, SimulationTimeout, and whatever a timer or an observer throws
    */
   async run<Result>(main: () => Promise<Result>): Promise<Result> {

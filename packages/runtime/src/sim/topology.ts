@@ -4,7 +4,7 @@
 import type { Prng } from "./prng.js";
 import { countFault, type World } from "./world.js";
 
-/** What differs from the fault model on the way from one machine to another. */
+/** The overrides of the fault model for the link from one machine to another. */
 export interface LinkOptions {
   readonly minLatencyMs?: number;
   readonly maxLatencyMs?: number;

@@ -193,7 +193,10 @@ export class Volume {
     return file;
   }
 
-  /** What a directory sync that starts now covers; give it to `completeDirectorySync`. */
+  /**
+   * Returns the mark that a directory sync covers if it starts now; give it to
+   * `completeDirectorySync`.
+   */
   beginDirectorySync(): number {
     return this.#sequence;
   }

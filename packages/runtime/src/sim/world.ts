@@ -1,4 +1,4 @@
-// What the parts of one simulation share: virtual time, the seed, the fault model, the tally of faults.
+// The shared state of one simulation: virtual time, the seed, the fault model, the tally of faults.
 
 import type { FaultModel } from "./fault-options.js";
 import type { Prng } from "./prng.js";

@@ -128,7 +128,7 @@ export async function storeEpochs(
 ): Promise<void> {
   const { epochs, services } = log;
   if (!epochs.hasOnlyGrown) {
-    // It may know epochs that were taken back.
+    // The journal may know epochs that were rolled back.
     await leaveJournal(log);
   }
   const isJournaled =

@@ -1,5 +1,5 @@
-// The waiters for flushed offsets. Completed from the front, since the mark only moves forward;
-// refused from the back, since what is taken back is the newest.
+// The waiters for flushed offsets. Waiters complete from the front, since the mark only moves
+// forward, and fail from the back, since a rollback removes the newest.
 
 /** Hears once what became of an offset, in the step in which it is known; must not throw. */
 export interface FlushWaiter {

@@ -31,7 +31,7 @@ export class LogWriter implements CommitTarget {
   readonly #parts: LogState;
   readonly #waiters = new FlushWaiters();
   readonly #listeners = new Set<() => void>();
-  /** Those of them that hear of writes, too. */
+  /** The listeners that are also notified of writes. */
   readonly #writeListeners = new Set<() => void>();
   readonly #syncTimer: SyncTimer;
   /** The end of the chain of operations that change files. */
@@ -83,7 +83,7 @@ export class LogWriter implements CommitTarget {
     };
   }
 
-  /** `waiter` hears what becomes of `offset`, perhaps before this returns. */
+  /** Notifies `waiter` of the outcome for `offset`, perhaps before this returns. */
   awaitFlush(offset: number, waiter: FlushWaiter): void {
     const { marks, services } = this.#parts;
     if (offset < marks.flushed) {
@@ -296,7 +296,8 @@ export class LogWriter implements CommitTarget {
   }
 
   #sync(extent: JournalExtent | undefined, isAlone: boolean): Promise<void> {
-    // Several senders are served sooner while the disk works; and who hears of writes sends them to replicas meanwhile.
+    // Several senders are served sooner while the disk works, and write listeners send the batches
+    // to replicas meanwhile.
     const isSingle = extent?.chunks.length === 1;
     const mayBlock = isAlone && isSingle && this.#wasSingle && this.#writeListeners.size === 0;
     this.#wasSingle = isSingle;

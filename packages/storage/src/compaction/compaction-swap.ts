@@ -63,7 +63,7 @@ export async function swapSegments(
   await cleaned.indexes.storeOrForget();
 }
 
-/** Tries a step again while file handles or space are short: half a swap cannot be taken back. */
+/** Retries a step while file handles or space are short: half a swap cannot be undone. */
 async function patiently(log: LogState, step: () => Promise<void>): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {

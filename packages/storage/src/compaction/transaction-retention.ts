@@ -18,7 +18,7 @@ export class TransactionRetention {
   readonly #unfinished = new Set<number>();
   readonly #expectHorizon: (horizonMs: number) => void;
 
-  /** @param expectHorizon hears when a marker that stays may go */
+  /** @param expectHorizon receives the time at which a retained marker may be removed */
   constructor(log: LogState, nowMs: number, expectHorizon: (horizonMs: number) => void) {
     this.#log = log;
     this.#nowMs = nowMs;

@@ -191,7 +191,7 @@ export async function startAgainAt(log: LogState, offset: number): Promise<void>
   log.damage = undefined;
 }
 
-/** The empty file of a segment that was begun in vain would lie beyond the new end. */
+/** The empty file of an abandoned segment would lie beyond the new end. */
 async function dropBegunSegment(log: LogState): Promise<void> {
   if (log.segments.isNextBegun) {
     const name = segmentFileName(log.segments.active.endOffset, LOG_SUFFIX);

@@ -216,7 +216,10 @@ export class Log {
     return new Promise((flushed, failed) => this.#writer.awaitFlush(offset, { flushed, failed }));
   }
 
-  /** As `whenFlushed`, without a promise for each of thousands: `waiter` hears it, perhaps before this returns. */
+  /**
+   * As `whenFlushed`, without a promise for each of thousands: `waiter` is notified, perhaps before
+   * this returns.
+   */
   awaitFlush(offset: number, waiter: FlushWaiter): void {
     this.#writer.awaitFlush(offset, waiter);
   }

@@ -1,5 +1,5 @@
 // A log's transaction state: which transactions are open, which were aborted, and where the last
-// committed record ends. Pure; each step can be taken back.
+// committed record ends. The code is pure, and each step can be undone.
 
 import type {
   BatchHeader,

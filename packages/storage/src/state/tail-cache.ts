@@ -30,7 +30,9 @@ export interface PendingBatch {
 }
 
 const COMPACT_AT = 1024;
-/** Of one tail. There may be thousands, so what they have dropped must not add up. */
+/**
+ * The threshold for one tail. There may be thousands, so what they have dropped must not add up.
+ */
 const TAIL_COMPACT_AT = 16;
 /** About what the bookkeeping of one batch takes, and as much again that waits for the collector. */
 const BATCH_OVERHEAD_BYTES = 512;

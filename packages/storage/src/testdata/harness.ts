@@ -1,4 +1,4 @@
-// What the tests of this package share: batches, opening a directory, reading a log from end to end.
+// The test harness of this package: batches, opening a directory, reading a log from end to end.
 
 import { batchHeaders, decodeRecords, isBatchCrcValid, RecordBatchBuilder } from "@millrace/protocol";
 import { crc32c, type FileHandle, type FileSystem } from "@millrace/runtime";

@@ -1,4 +1,5 @@
-// What the tests of compaction share: keyed batches of every shape, and a log's content as its readers see it.
+// Fixtures for the tests of compaction: keyed batches of every shape, and a log's content as its
+// readers see it.
 
 import {
   batchHeaders,
@@ -102,7 +103,7 @@ export async function recordsOf(log: Log, compute: Compute): Promise<SeenRecord[
   return records;
 }
 
-/** What a consumer that read everything knows: the newest value of each key. */
+/** Returns the newest value of each key, as a consumer of the whole log knows it. */
 export function tableOf(records: Iterable<SeenRecord>): Map<string, string> {
   const table = new Map<string, string>();
   for (const { key, value } of records) {

@@ -1,5 +1,5 @@
-// What the tests of transactions share: batches and markers of a few producers, and the plainest account of what of them readers
-// of committed records see.
+// Fixtures for the tests of transactions: batches and markers of a few producers, and a simple
+// model of the committed records.
 
 import { batchHeaders, decodeRecords, RecordBatchBuilder, transactionMarker } from "@millrace/protocol";
 import { crc32c } from "@millrace/runtime";
@@ -48,7 +48,7 @@ export function committedIn(entries: readonly Entry[], startOffset = 0): Map<num
 /** As older clients of Kafka do. */
 const KEEPS_ITS_EPOCH = 2;
 
-/** What a producer writes next, if it writes `value`, or ends its transaction. */
+/** Returns a producer's next entry: `value`, or the end of its transaction. */
 export function nextEntry(
   entries: readonly Entry[],
   producerId: number,

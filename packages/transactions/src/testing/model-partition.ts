@@ -24,7 +24,7 @@ export class ModelPartition {
   readonly #epochs = new Map<ProducerId, ProducerEpoch>();
   /** Records of transactions that have not ended here, in the order of the log. */
   #open: ModelRecord[] = [];
-  /** What readers of committed records see. */
+  /** The records that readers of committed records see. */
   readonly committed: string[] = [];
 
   constructor(number: number, bugs: PartitionBugs) {

@@ -25,11 +25,11 @@ const TIMEOUT_MS = 10_000;
 
 export interface Bugs extends PartitionBugs {
   readonly machine?: ((machine: TransactionMachine) => TransactionMachine) | undefined;
-  /** A partition that hears of no ending. */
+  /** Selects the partitions that get markers. */
   readonly marks?: (partition: number) => boolean;
 }
 
-/** What a client knows of one of its transactions. */
+/** A client's knowledge of one of its transactions. */
 interface Told {
   readonly values: readonly (readonly [partition: number, value: string])[];
   readonly outcome: "committed" | "rolled back" | "unknown";
@@ -42,7 +42,7 @@ export class ModelWorld {
   readonly #config: Partial<TransactionsConfig>;
   readonly #partitions: readonly ModelPartition[];
   readonly #told: Told[] = [];
-  /** Requests and answers on their way. */
+  /** Requests and responses in flight. */
   readonly #messages: (() => void)[] = [];
   #coordinator: TransactionCoordinator | undefined;
   #isCalm = false;

@@ -1,4 +1,4 @@
-// Access rules as people write them: `read topic:orders-*`. Pure.
+// ACLs as people write them: `read topic:orders-*`. Pure.
 
 import {
   type AclOperation,

@@ -1,4 +1,5 @@
-// What all measurements share: their options, their output, and the CPU time of this process.
+// The parts that all benchmarks share: their options, their output, and the CPU time of this
+// process.
 
 import { type Command, InvalidArgumentError } from "commander";
 import type { CommandContext } from "../../context.js";

@@ -1,4 +1,4 @@
-// What a measurement gives: one JSON object, and the same for people. Pure.
+// The result of a benchmark: one JSON object, and the same as text. Pure.
 
 import { bar, resample, sparkline } from "../../terminal/bar.js";
 import { formatBytes, formatCount, formatMs, roundTo } from "../../terminal/numbers.js";
@@ -13,7 +13,7 @@ const RATIO_DIGITS = 3;
 export interface DiskResult {
   /** One file, 1 MiB appends, each followed by fdatasync; 10^6 bytes per second. */
   readonly baselineMegabytesPerSecond: Spread;
-  /** What the partitions' logs grew by, batch headers included, per second of load. */
+  /** The growth of the partitions' logs, batch headers included, per second of load. */
   readonly storedMegabytesPerSecond: number;
   /** Each part of the load over the mean of the two slices around it. */
   readonly ratio: Spread;
@@ -33,7 +33,7 @@ export interface BenchResult {
   readonly bench: "produce" | "consume" | "latency";
   readonly records: number;
   readonly recordBytes: number;
-  /** Of load: pauses for the disk baseline are not in it. */
+  /** The duration of the load, without the pauses for the disk baseline. */
   readonly seconds: number;
   readonly recordsPerSecond: number;
   /** Payload; 10^6 bytes. */
@@ -108,7 +108,7 @@ function partRatio(part: DiskPart): number {
 
 export interface ReportExtras {
   readonly colors: Colors;
-  /** Of the terminal; undefined: no limit. */
+  /** The terminal's width; undefined: no limit. */
   readonly columns: number | undefined;
   /** Records per second, interval by interval. */
   readonly samples: readonly number[];
@@ -120,9 +120,9 @@ export interface ReportExtras {
 const SPARK_WIDTH = 60;
 const BAR_WIDTH_MAX = 40;
 const BAR_WIDTH_MIN = 10;
-/** What stands beside a note behind a bar and its rate. */
+/** The columns of other text in a line with a bar, its rate and a note. */
 const BESIDE_NOTE = 30;
-/** What stands beside a bar. */
+/** The columns of other text in a line with a bar. */
 const BESIDE_BAR = 38;
 
 /** Undefined: a file or a pipe, which has no width. */

@@ -11,14 +11,14 @@ import { exitCodes } from "../../exit-codes.js";
 import { DEFAULT_BOOTSTRAP } from "../../options.js";
 
 const START_TIMEOUT_MS = 30_000;
-/** What is kept of the broker's log, to explain why it did not start. */
+/** The lines of the broker's log that are kept to explain a failed start. */
 const LOG_TAIL_LINES = 20;
 
 export interface BenchTarget {
   readonly bootstrap: string;
   /** A directory on the broker's disk, for the baseline; undefined when there is none that we know of. */
   readonly directory: string | undefined;
-  /** Of the broker, so far; undefined when it is not ours. */
+  /** Returns the broker's CPU time so far; undefined for an external broker. */
   cpuSeconds(): Promise<number | undefined>;
 }
 

@@ -1,6 +1,7 @@
-// What the disk can do by itself, measured in slices between the load: one file in the broker's own directory,
-// appended and synced with plain calls. The load rests meanwhile, so that a slice sees the whole disk. The file grows
-// from slice to slice as a log does: cut back, it would get its warm pages of the page cache again, and the log not.
+// The raw disk baseline, measured in slices between the load: one file in the broker's own
+// directory, appended and synced with plain calls. The load rests meanwhile, so that a slice sees
+// the whole disk. The file grows from slice to slice as a log does: cut back, it would get its warm
+// pages of the page cache again, and the log not.
 
 import { closeSync, fdatasyncSync, ftruncateSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +9,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { LatencyRecorder } from "./latency-recorder.js";
 
 const MIB = 1024 * 1024;
-/** From this size on a slice starts the file anew, so that a fast disk is not filled. */
+/** At this size a slice restarts the file, so that a fast disk is not filled. */
 const FILE_BYTES_MAX = 8 * 1024 * MIB;
 
 export class DiskBaseline {
@@ -41,7 +42,7 @@ export class DiskBaseline {
       this.#append(block);
       written += MIB;
       elapsedMs = performance.now() - start;
-      // Connections stay alive, Ctrl-C is heard.
+      // The turn keeps connections alive, and lets Ctrl-C through.
       await nextTurn();
     } while (elapsedMs < sliceMs);
     return written / 1e6 / (elapsedMs / 1000);

@@ -14,12 +14,12 @@ export interface IntervalReportOptions {
   /** Records so far. */
   readonly records: () => number;
   readonly recordBytes: number;
-  /** What the latencies are of: "ackMs" or "endToEndMs". */
+  /** The name of the measured latency: "ackMs" or "endToEndMs". */
   readonly latencyName?: "ackMs" | "endToEndMs";
 }
 
 interface IntervalLine {
-  /** Of load since the beginning. */
+  /** The seconds of load since the start. */
   readonly atSeconds: number;
   readonly seconds: number;
   readonly records: number;

@@ -1,5 +1,5 @@
-// The produce load: as many records as asked through as many producers as asked, handed over in chunks, with a
-// bound on what is on its way, so that latencies mean something. Can rest and go on, for the disk's slices.
+// The produce load: the requested records through the requested producers, in chunks, with a bound
+// on records in flight so that latencies are meaningful. Can rest and go on, for the disk's slices.
 
 import { ClusterClient } from "@millrace/client-core";
 import { Producer, type ProducerRecord } from "@millrace/client-producer";

@@ -30,7 +30,7 @@ export class PacedLoad {
     this.#options = options;
   }
 
-  /** Sends for `seconds`, then waits for every answer. @returns records sent */
+  /** Sends for `seconds`, then waits for every response. @returns records sent */
   async run(seconds: number): Promise<number> {
     const { recordsPerSecond, signal } = this.#options;
     const total = Math.round(recordsPerSecond * seconds);

@@ -19,7 +19,7 @@ interface QuorumOptions extends ClientOptions, OutputOptions {
   readonly voters?: readonly number[];
 }
 
-/** Who votes, and how far each of them is behind the controller. */
+/** Returns a table of the voters, with each one's lag behind the controller. */
 export function quorumTable(
   { terminal }: CommandContext,
   { controllerId, endOffset, voters }: QuorumDescription,

@@ -1,4 +1,5 @@
-// `millrace cluster recover DIR`: a majority of the voters is lost for good, and one survivor goes on.
+// `millrace cluster recover DIR`: a majority of the voters is permanently lost, and one survivor
+// continues.
 
 import { type RecoveredQuorum, recoverQuorum } from "@millrace/controller";
 import { silentLogger } from "@millrace/runtime";

@@ -171,7 +171,10 @@ const tlsParameters = ({ paths: { certificate, key } }: OwnAuthority): readonly 
   ...["--tls-key", key],
 ];
 
-/** What a client of a secure cluster needs. The broker that made the first user has left its password in a file. */
+/**
+ * Returns the steps with which a client reaches a secure cluster. The broker that made the first
+ * user has left its password in a file.
+ */
 function accessSteps(
   nodes: readonly Listening[],
   { dataDir, fingerprint }: Announced,

@@ -1,5 +1,5 @@
-// What may stand at the last word of a command line: commands, options, values of options, topics. Works on the
-// command tree, so that it cannot say what there is not.
+// The completions for the last word of a command line: commands, options, values of options,
+// topics. Works on the command tree, so that it cannot say what there is not.
 
 import type { Argument, Command, Option } from "commander";
 

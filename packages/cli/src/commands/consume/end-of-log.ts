@@ -1,4 +1,4 @@
-// What `--until-end` waits for: the ends of the partitions as they were at the start. Pure.
+// The condition of `--until-end`: the partitions' end offsets at the start. Pure.
 
 export class EndOfLog {
   readonly #open: Map<number, number>;

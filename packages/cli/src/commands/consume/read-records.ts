@@ -53,7 +53,7 @@ class RecordQuota {
   }
 }
 
-/** What partitions that cannot be read wait for; many mostly wait for the same. */
+/** Returns the reason why partitions cannot be read; most often they share one. */
 function obstacleOf(consumer: Consumer): Obstacle | undefined {
   const { partitions, stalledMs } = consumer.health();
   const stalled = partitions.filter((entry) => entry.state === "stalled");

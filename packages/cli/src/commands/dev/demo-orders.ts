@@ -1,4 +1,4 @@
-// Orders that look like somebody's, a few each second: something to see before there is a program that sends.
+// Sample orders, a few each second, so that a new broker has records to show.
 
 import type { Admin } from "@millrace/client-admin";
 import type { Producer } from "@millrace/client-producer";

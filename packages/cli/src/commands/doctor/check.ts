@@ -6,14 +6,14 @@ export interface Check {
   /** One or two words: "dns", "tcp". Stable: programs read it. */
   readonly step: string;
   readonly verdict: Verdict;
-  /** What was found, in a sentence. */
+  /** The finding, in a sentence. */
   readonly message: string;
-  /** What to do about it. */
+  /** The remedy. */
   readonly next?: string | undefined;
   readonly ms?: number | undefined;
 }
 
-/** What stops the examination: later steps cannot succeed. */
+/** A finding that stops the examination: later steps cannot succeed. */
 export class Unhealthy extends Error {
   override readonly name = "Unhealthy";
   readonly next: string;

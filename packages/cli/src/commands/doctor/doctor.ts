@@ -142,7 +142,7 @@ async function examineBehind(
   }
 }
 
-/** Where clients are sent to after the first answer: the usual trap behind containers and proxies. */
+/** Where clients are sent to after the first response: the usual trap behind containers and proxies. */
 async function examineAdvertised(
   examination: Examination,
   cluster: ClusterDescription,

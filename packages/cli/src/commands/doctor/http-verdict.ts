@@ -1,4 +1,4 @@
-// What an answer to `GET /health` says about who listens there. Pure.
+// Identifies the server behind a port from its response to `GET /health`. Pure.
 
 import { printable } from "@millrace/runtime";
 import { counted, formatBytes } from "../../terminal/numbers.js";
@@ -15,7 +15,9 @@ export interface BrokerHealth {
   readonly quarantined: readonly string[];
   /** Compacted partitions that the log cleaner leaves alone. */
   readonly uncleanable: readonly string[];
-  /** What the log cleaner and the background verification did since the start; undefined: an older broker. */
+  /**
+   * The totals of the log cleaner and the background verification; undefined for an older broker.
+   */
   readonly upkeep: Upkeep | undefined;
   /** The broker's clock when it answered; undefined when it did not say. */
   readonly dateMs: number | undefined;
@@ -145,7 +147,7 @@ export function clockWarning(health: BrokerHealth): { message: string; warning?:
   };
 }
 
-/** What an operator should look after; undefined: nothing. */
+/** Returns the problems that an operator should look after; undefined without any. */
 export function describeHealth(health: BrokerHealth): string | undefined {
   const { isDiskFull, quarantined, uncleanable } = health;
   const words: string[] = [];
@@ -167,7 +169,7 @@ export function describeHealth(health: BrokerHealth): string | undefined {
   return words.length === 0 ? undefined : words.join(" ");
 }
 
-/** What the broker did for its logs in the background, since it started. */
+/** Describes the broker's background work on its logs since the start. */
 export function describeUpkeep({ cleanings, damages, scrubbedBytes }: Upkeep): string {
   const found = damages === 0 ? "no damage found" : `${counted(damages, "damaged place")} found`;
   return `${counted(cleanings, "cleaning")} of compacted logs, ${formatBytes(scrubbedBytes)} verified in the background: ${found}`;

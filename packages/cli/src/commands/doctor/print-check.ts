@@ -5,7 +5,7 @@ import { formatMs } from "../../terminal/numbers.js";
 import { escapeControls, wrapWords } from "../../terminal/text.js";
 import type { Check, Verdict } from "./check.js";
 
-/** What took less is not worth a number. */
+/** The duration of a faster step is not printed. */
 const SLOW_STEP_MS = 1;
 
 const marks: Readonly<Record<Verdict, string>> = {

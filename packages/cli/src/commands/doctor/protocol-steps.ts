@@ -160,7 +160,7 @@ const indispensable: ReadonlySet<string> = new Set([
 
 export interface Versions {
   readonly message: string;
-  /** What this command knows and the broker does not: an older one does not know what is new. */
+  /** Names the APIs that this command knows and an older broker lacks. */
   readonly warning?: string;
 }
 

@@ -120,7 +120,7 @@ export async function dumpProducers(
 
 interface JournalRow {
   readonly generation: number;
-  /** Of the commit, in the file. */
+  /** The position of the commit in the file. */
   readonly position: number;
   readonly sizeBytes: number;
   readonly entries: readonly DumpedJournalEntry[];

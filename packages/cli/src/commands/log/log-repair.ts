@@ -60,7 +60,7 @@ function printWithoutDamage({ terminal }: CommandContext, report: RepairReport):
   }
 }
 
-/** What is lost with records of the metadata log, and is not to be seen in the table of ranges. */
+/** Warns of the losses in the metadata log that the table of ranges does not show. */
 function warnOfMetadata({ terminal }: CommandContext, { topic, ranges }: RepairReport): void {
   if (topic === METADATA_TOPIC && ranges.length > 0) {
     terminal.note(

@@ -36,7 +36,7 @@ interface Verified {
   /** The first of them. */
   readonly findings: Finding[];
   damaged: number;
-  /** What the broker puts right by itself. */
+  /** The findings that the broker repairs automatically. */
   warnings: number;
 }
 

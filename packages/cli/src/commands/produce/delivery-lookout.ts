@@ -1,4 +1,5 @@
-// What `millrace produce` waits for: what the producer knows of failed attempts, else a broker that keeps silent.
+// Reports why `millrace produce` waits: the producer's failed attempts, or else a broker that does
+// not respond.
 
 import type { Producer } from "@millrace/client-producer";
 import type { Lookout } from "../../terminal/waiting.js";

@@ -1,4 +1,4 @@
-// What every input format of `produce` yields, and how it reports a line that it cannot read.
+// The result of every input format of `produce`, and the error for a line that cannot be read.
 
 import type { ProducerRecord } from "@millrace/client-producer";
 import { CliError } from "../../cli-error.js";

@@ -14,7 +14,7 @@ export interface LineRecordOptions {
   /** A value that is just this is a tombstone. */
   readonly nullValue?: string | undefined;
   readonly partition?: number | undefined;
-  /** Of every record. */
+  /** The headers of every record. */
   readonly headers?: readonly ParsedHeader[] | undefined;
 }
 

@@ -48,7 +48,7 @@ export class LineSender {
     return this.handedIn - this.acknowledged - this.failures.length;
   }
 
-  /** Sends a record, unless an earlier one has failed. Waits while too much is on its way. */
+  /** Sends a record, unless an earlier one has failed. Waits while too much is in flight. */
   async add(input: InputRecord): Promise<void> {
     if (this.failures.length > 0) {
       return;

@@ -13,7 +13,8 @@ export const MAX_LINE_BYTES = 64 * 1024 * 1024;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * What follows the last delimiter is a line if it is not empty. Lines are views into the chunks where they fit in one.
+ * The text behind the last delimiter is a line if it is not empty. Lines are views into the chunks
+ * where they fit in one.
  * @throws CliError when a line is longer than `maxLineBytes`
  */
 export async function* splitLines(

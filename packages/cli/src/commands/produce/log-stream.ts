@@ -1,5 +1,5 @@
-// `produce --stream`: a log line at an interval, until it is stopped, each told with its place. A broker that goes away
-// is waited for: the producer repeats, and what fails for good is told and counted.
+// `produce --stream`: a log line at an interval, until it is stopped, each told with its place. The
+// producer retries while a broker is away, and permanent failures are reported and counted.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Producer } from "@millrace/client-producer";

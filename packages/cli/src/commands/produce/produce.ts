@@ -196,7 +196,8 @@ async function produceFrom(
   const { acks, compression } = options;
   await using producer = new Producer({ client, acks, compression });
   waiting.watch(watchDelivery(producer));
-  // What is on its way is waited for, so that what is counted is what is stored; but not for as long as a full disk is full.
+  // Records in flight are awaited, so that the count matches the stored records. The wait is
+  // bounded, because a disk may stay full.
   const stop = (): void => void producer.close({ timeoutMs: STOP_TIMEOUT_MS });
   context.signal.addEventListener("abort", stop, { once: true });
   const startedMs = performance.now();

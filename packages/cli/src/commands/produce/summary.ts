@@ -1,4 +1,4 @@
-// What `produce` says when it is done.
+// The summary that `produce` prints at its end.
 
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";

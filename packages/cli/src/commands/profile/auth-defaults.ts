@@ -18,7 +18,10 @@ export interface AuthSources {
   readonly isProfileFirst: boolean;
 }
 
-/** Undefined: nobody. @throws CliError when the password is missing, or its file can be read by others */
+/**
+ * Undefined means anonymous. @throws CliError when the password is missing, or its file can be read
+ * by others
+ */
 export function authDefaults({ env, isProfileFirst, profile }: AuthSources): Auth | undefined {
   const token = env["MILLRACE_TOKEN"];
   if (token && !(isProfileFirst && profile?.user)) {

@@ -86,7 +86,8 @@ export function commandDefaults(argv: readonly string[], given: Environment): Co
       ? undefined
       : { url: variable, source: "MILLRACE_BOOTSTRAP", isDeliberate: true };
   const isProfileFirst = chosen?.isExplicit === true && fromProfile !== undefined;
-  // Who shows a certificate for this one command means its owner. With a password besides it is the password's.
+  // A certificate given for this one command selects its owner as the user. With a password besides
+  // it is the password's.
   const hasCertificate = earlyOption(argv, "--cert") !== undefined;
   return {
     bootstrap: isProfileFirst ? fromProfile : (fromEnvironment ?? fromProfile),

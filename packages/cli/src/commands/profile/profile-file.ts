@@ -11,13 +11,13 @@ import { exitCodes } from "../../exit-codes.js";
 export interface Profile {
   readonly bootstrap?: string;
   readonly output?: "text" | "json";
-  /** Of brokers that speak TLS: a path, and a fingerprint. */
+  /** The trust for brokers that speak TLS: a path, and a fingerprint. */
   readonly ca?: string;
   readonly fingerprint?: string;
   /** Paths of the client's own certificate and its key. */
   readonly cert?: string;
   readonly certKey?: string;
-  /** Who logs in. */
+  /** The user that logs in. */
   readonly user?: string;
   /** The path of a file that only its owner can read. */
   readonly passwordFile?: string;
@@ -31,7 +31,7 @@ export interface ProfileFile {
   readonly profiles: Readonly<Record<string, Profile>>;
 }
 
-/** What each key takes, for messages and help. */
+/** The value that each key takes, for messages and help. */
 export const profileKeys: Readonly<Record<ProfileKey, string>> = {
   bootstrap: "ws://HOST:PORT of a broker",
   output: "text or json",

@@ -1,4 +1,5 @@
-// Whom the command line trusts when a broker speaks TLS, and what it shows: options, else the environment, else the profile.
+// The command line's TLS trust and client certificate: from the options, else the environment, else
+// the profile.
 
 import type { TlsTrust } from "@millrace/runtime/node";
 import { readTextFileSync } from "@millrace/server/internal";
@@ -6,7 +7,7 @@ import { CliError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
 import type { Profile } from "./profile-file.js";
 
-/** Of one source: the first that names anything counts alone. */
+/** The values of one source. The first source that names anything is used alone. */
 interface Named {
   readonly ca: string | undefined;
   readonly fingerprint: string | undefined;

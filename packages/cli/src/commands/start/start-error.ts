@@ -42,7 +42,7 @@ async function runningBroker(settings: ServerSettings): Promise<string | undefin
   const { parseAddresses } = await import("../doctor/network-steps.js");
   const { askHealth } = await import("../doctor/health-request.js");
   const { judgeAnswer } = await import("../doctor/http-verdict.js");
-  // Who listens everywhere listens here, too.
+  // A broker on a wildcard address also listens on loopback.
   const url = `ws://${["0.0.0.0", "::"].includes(host) ? serverDefaults.host : host}:${port}`;
   try {
     for (const address of parseAddresses(url)) {

@@ -18,7 +18,10 @@ import { addExamples, addJsonOption, DEFAULT_BOOTSTRAP } from "../../options.js"
 import { jsonLine } from "../../terminal/json.js";
 import { startError } from "./start-error.js";
 
-/** What a client of a secure broker needs to know. The password is shown by the start that made it, and never again. */
+/**
+ * Returns the steps with which a client reaches a secure broker. The password is shown by the start
+ * that made it, and never again.
+ */
 function accessSteps({ fingerprint, firstUser }: RunningServer): (readonly [string, string])[] {
   const steps: (readonly [string, string])[] = [];
   if (fingerprint !== undefined) {

@@ -1,4 +1,4 @@
-// What `millrace top` shows, as lines of text. Readable at 80 columns and 24 rows. Pure.
+// The screen of `millrace top`, as lines of text. Readable at 80 columns and 24 rows. Pure.
 
 import type { ClusterTraffic } from "@millrace/client-admin";
 import { clusterFigures, recentValue, trafficProblems } from "@millrace/client-admin/internal";
@@ -24,7 +24,7 @@ export interface ScreenView extends ListView {
   /** The first row of the list that is shown. */
   readonly offset: number;
   readonly isHeld: boolean;
-  /** Somebody types a filter. */
+  /** The user is typing a filter. */
   readonly isTyping: boolean;
   readonly url: string;
   readonly time: string;

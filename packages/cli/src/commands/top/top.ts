@@ -27,7 +27,7 @@ const POINTS = 30;
 const WORK_INTERVAL_MS = 3_000;
 const include = ["topics", "groups", "clients"] as const;
 
-/** What somebody chose with the keys. */
+/** The user's selection. */
 interface Choice {
   name: ListName;
   sortIndex: number;
@@ -139,7 +139,7 @@ async function show(
   }
 }
 
-/** What a key does to the choice. */
+/** Returns the selection after a key press. */
 export function pressed(choice: Choice, key: string): "quit" | undefined {
   if (choice.isTyping) {
     typed(choice, key);

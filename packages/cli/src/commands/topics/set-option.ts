@@ -12,7 +12,7 @@ import { asArgument, collectKeyValue } from "../../parse.js";
 
 type Settings = Readonly<Record<string, string>>;
 
-/** What `addSetOption` leaves in a command's options. */
+/** The options that `addSetOption` adds to a command. */
 export interface SetOptions {
   readonly set?: Settings;
   readonly config?: Settings;

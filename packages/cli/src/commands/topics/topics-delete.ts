@@ -1,4 +1,5 @@
-// `millrace topics delete NAME...`: for good, so it asks on a terminal and wants `--yes` elsewhere.
+// `millrace topics delete NAME...`: the deletion is permanent, so it asks on a terminal and
+// requires `--yes` elsewhere.
 
 import { Admin } from "@millrace/client-admin";
 import { Argument, Command } from "commander";

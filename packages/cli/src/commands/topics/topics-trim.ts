@@ -1,4 +1,4 @@
-// `millrace topics trim NAME`: deletes the oldest records of a partition, or of all, for good.
+// `millrace topics trim NAME`: permanently deletes the oldest records of one partition, or of all.
 
 import { Admin, type RecordDeletion } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";
@@ -55,7 +55,7 @@ function parseTrimPosition(text: string): TrimPosition {
   return Number(text);
 }
 
-/** What trimming would delete, from the offsets as they are now. */
+/** Returns the ranges that trimming would delete at the current offsets. */
 async function planTrim(
   context: CommandContext,
   client: ClusterClient,

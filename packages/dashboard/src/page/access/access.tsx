@@ -1,4 +1,4 @@
-// Who may do what: users and their permissions, tokens, quotas, and what was changed.
+// The access view: users and their permissions, tokens, quotas, and the audit log.
 
 import type { JSX } from "preact";
 import { link } from "../data/router.js";

@@ -1,4 +1,4 @@
-// Who changed what, and who was refused: the newest events of the audit.
+// The newest events of the audit log.
 
 import { type AuditEvent, type ConsumerRecord, isMillraceError } from "millrace";
 import type { JSX } from "preact";

@@ -1,4 +1,4 @@
-// What the parts of this view share: a refusal as a sentence, and a question before something is taken away.
+// The shared parts of this view: an error as a sentence, and a confirmation before a deletion.
 
 import { isMillraceError } from "millrace";
 import type { ComponentChildren, JSX } from "preact";
@@ -53,7 +53,7 @@ export interface Removal {
   readonly title: string;
   readonly action: string;
   readonly command: string;
-  /** What else happens. */
+  /** The side effects of the action. */
   readonly effect: ComponentChildren;
   readonly run: () => Promise<void>;
 }

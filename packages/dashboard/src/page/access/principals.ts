@@ -5,7 +5,10 @@ import { admin } from "../data/cluster.js";
 
 export interface Principal {
   readonly name: string;
-  /** Without one it is everybody, nobody, or known to an identity provider or by a certificate. */
+  /**
+   * A principal without one is `*`, anonymous, or known to an identity provider or by a
+   * certificate.
+   */
   readonly hasPassword: boolean;
   readonly rules: readonly AclRule[];
 }

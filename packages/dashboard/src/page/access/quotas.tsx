@@ -89,7 +89,7 @@ export function QuotasTable(): JSX.Element {
   );
 }
 
-/** What is typed for each limit, and how much of it is one. */
+/** The input field of each limit, with its unit. */
 const fields = [
   ["producer_byte_rate", "Writes, MB/s", 1_000_000],
   ["consumer_byte_rate", "Reads, MB/s", 1_000_000],

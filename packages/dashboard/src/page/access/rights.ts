@@ -2,7 +2,7 @@
 
 import { type AclOperation, type AclResourceType, type AclRule, rightText } from "millrace";
 
-/** What can be done with each kind of thing, the most frequent first. The broker has the last word. */
+/** The operations on each resource type, the most frequent first. The broker has the last word. */
 export const operationsOn: Readonly<Record<AclResourceType, readonly AclOperation[]>> = {
   topic: [
     "read",
@@ -21,7 +21,7 @@ export const operationsOn: Readonly<Record<AclResourceType, readonly AclOperatio
   everything: ["all"],
 };
 
-/** What somebody chose and typed. */
+/** A permission as the user entered it. */
 export interface TypedRight {
   readonly operation: AclOperation;
   readonly resourceType: AclResourceType;

@@ -1,4 +1,4 @@
-// Who may log in, and what each may do.
+// The users, and the permissions of each.
 
 import { rightText } from "millrace";
 import type { JSX } from "preact";

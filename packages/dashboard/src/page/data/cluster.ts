@@ -94,7 +94,7 @@ export async function watched<T>(work: Promise<T>): Promise<T> {
   }
 }
 
-/** What went wrong, for people. */
+/** Returns an error's message for display. */
 export function reason(error: unknown): string {
   if (isMillraceError(error)) {
     return error.reason === "" ? error.code : error.reason;

@@ -1,16 +1,16 @@
-// Asks again and again while somebody looks: a hidden tab asks for nothing.
+// Polls while the page is visible: a hidden tab sends no requests.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { watched } from "./cluster.js";
 
 export interface Polled<T> {
   readonly data: T | undefined;
-  /** Of the last question; the data may be of an earlier one. */
+  /** The error of the last request; the data may be from an earlier one. */
   readonly error: unknown;
   reload(): void;
 }
 
-/** `load` is called at once, when `key` changes, and `everyMs` after each answer; 0: only when asked to. */
+/** `load` is called at once, when `key` changes, and `everyMs` after each response; 0: only when asked to. */
 export function usePolling<T>(
   load: () => Promise<T>,
   everyMs: number,

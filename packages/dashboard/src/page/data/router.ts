@@ -18,7 +18,7 @@ export function parseHash(hash: string): Route {
   };
 }
 
-/** Somebody may have typed it. */
+/** The address may be typed by hand. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);

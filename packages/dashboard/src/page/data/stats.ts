@@ -1,5 +1,5 @@
-// What the nodes say about themselves, for all views: one watch, so that rates are there at once when somebody goes from one to
-// another.
+// The nodes' statistics. All views share one watch, so that rates show immediately after a change
+// of view.
 
 import { ClusterWatch } from "millrace";
 import { admin } from "./cluster.js";

@@ -1,4 +1,5 @@
-// What bytes are, and how they read. Key and value are strangers' data: all that comes out is text.
+// Detects the format of bytes, and decodes them. Key and value are untrusted, so every result is
+// plain text.
 
 import { cborText, hex } from "./cbor-text.js";
 import { laidOut, type Token, tokensOf } from "./json-text.js";

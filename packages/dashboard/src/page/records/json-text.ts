@@ -1,5 +1,5 @@
-// JSON as it was sent, laid out for reading. The text is cut into tokens and indented anew; no number passes through the
-// parser's hands, which would round those above 2^53, and no key that stands there twice is lost.
+// JSON as it was sent, laid out for reading. The text is split into tokens and reindented. A parser
+// would round numbers above 2^53, and drop duplicate keys.
 
 export interface Token {
   readonly kind: "key" | "string" | "number" | "word" | "mark" | "space";

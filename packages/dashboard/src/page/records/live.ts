@@ -8,7 +8,7 @@ export interface LiveState {
   /** Newest first. */
   readonly found: readonly ConsumerRecord[];
   readonly perSecond: number;
-  /** New ones wait: somebody reads further down. */
+  /** New records wait, because the user has scrolled down. */
   readonly isHeld?: boolean;
   /** The partitions that cannot be read at the moment. */
   readonly failures: readonly ReadFailure[];

@@ -14,7 +14,7 @@ import { textOf } from "./decoding.js";
 const encodings = ["text", "hex", "null"] as const;
 type Encoding = (typeof encodings)[number];
 
-/** What somebody typed, and how it becomes bytes. */
+/** The user's input, and its encoding as bytes. */
 interface Typed {
   readonly text: string;
   readonly encoding: Encoding;
@@ -79,7 +79,7 @@ export function SendDialog({
       topic,
       key: bytesOf(key, "Key"),
       value: bytesOf(value, "Value"),
-      // Headers that nobody changed keep their bytes.
+      // Unchanged headers keep their bytes.
       headers:
         record !== undefined && headers === headerText(record)
           ? record.headers

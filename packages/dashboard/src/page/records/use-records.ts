@@ -10,7 +10,7 @@ import { RecordSearch, type SearchState } from "./record-search.js";
 import { keyMatcherOf, type Matcher, matcherOf } from "./search.js";
 import type { RecordQuery } from "./toolbar.js";
 
-/** So many are looked for at first, and more with each "Load more". */
+/** The records of the first page, and of each "Load more". */
 export const PAGE = 100;
 
 export interface Records {

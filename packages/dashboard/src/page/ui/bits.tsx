@@ -68,7 +68,7 @@ export function Problem({ error }: { readonly error: unknown }): JSX.Element | n
   );
 }
 
-/** What a view shows when there is nothing to show: what it is for, and how to get one. */
+/** An empty view: its purpose, and the step that fills it. */
 export function Empty({
   title,
   children,

@@ -1,5 +1,5 @@
-// A plot over time: lines, four marks on each axis, and the numbers under the pointer. y begins at 0. What it shows is also
-// there as text, for those who do not see it.
+// A plot over time: lines, four marks on each axis, and the numbers under the pointer. y begins at
+// 0. The chart's data is also present as text, for screen readers.
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";

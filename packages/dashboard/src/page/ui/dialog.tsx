@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Button, Problem } from "./bits.js";
 
-/** Where somebody begins to type; else the browser takes the button that closes. */
+/** The input that gets the focus; otherwise the browser picks the close button. */
 const FIRST_INPUT = ":is(input, textarea, select):not(:disabled)";
 
 export function Dialog({

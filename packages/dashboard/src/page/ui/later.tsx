@@ -21,7 +21,7 @@ export function later<Props extends object>(
             setState({});
           },
           (error: unknown) => {
-            // The broker may be back when somebody comes here again.
+            // The next visit retries, because the broker may be back.
             loading = undefined;
             setState({ error });
           },

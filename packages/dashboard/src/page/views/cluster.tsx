@@ -119,7 +119,7 @@ const rowsOf = ({ cluster, nodes }: ClusterTraffic): readonly NodeRow[] =>
     stats: nodes[index],
   }));
 
-/** What is wrong and what to do, in the cluster's own words. */
+/** The cluster's problems and their remedies, as the cluster reports them. */
 function Problems({
   problems,
 }: {

@@ -1,4 +1,4 @@
-// What a dialog is about to do, as the command line says it.
+// The CLI command that is equivalent to a dialog's action.
 
 import type { JSX } from "preact";
 import { CopyButton } from "../ui/bits.js";

@@ -1,4 +1,4 @@
-// Settings with their meaning, edited in place. What differs from the default comes first.
+// Settings with their meaning, edited in place. Values that differ from the default come first.
 
 import { type ConfigEntry, type ConfigResource, isMillraceError } from "millrace";
 import type { JSX } from "preact";

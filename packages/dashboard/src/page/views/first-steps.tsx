@@ -1,5 +1,5 @@
-// What an empty broker shows: where it is, and three ways to the first record. As soon as one comes from anywhere, the page
-// goes there and shows it live.
+// The view of an empty broker: its address, and three ways to the first record. As soon as one
+// comes from anywhere, the page goes there and shows it live.
 
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -50,7 +50,7 @@ async function sendDemo(): Promise<void> {
 
 export function FirstSteps(): JSX.Element {
   useEffect(() => {
-    // The first topic of somebody else: go and look at it.
+    // Another client may create the first topic; the page then opens it.
     const timer = setInterval(async () => {
       const topics = document.hidden ? [] : await admin.listTopics().catch(() => []);
       const [first] = topics;

@@ -1,4 +1,4 @@
-// What the overview says of groups, too: it is there before the list of them is loaded.
+// The group state, which the overview also shows before the list of groups is loaded.
 
 import type { JSX } from "preact";
 import type { GroupHealth } from "../data/shared.js";

@@ -1,4 +1,4 @@
-// Who is there? Asked when the broker serves users alone.
+// The login form. Asked when the broker serves users alone.
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

@@ -1,4 +1,4 @@
-// What a topic is made of.
+// The table of a topic's partitions.
 
 import type { PartitionDescription, TopicDescription } from "millrace";
 import type { JSX } from "preact";

@@ -1,4 +1,4 @@
-// Who reads a topic.
+// The groups that consume a topic.
 
 import type { JSX } from "preact";
 import { useWork } from "../data/use-work.js";

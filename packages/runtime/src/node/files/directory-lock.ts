@@ -20,7 +20,7 @@ import { probeSocket, withShortPath } from "./unix-socket.js";
 
 const BINDING_PREFIX = ".locking-";
 const LOCK_PREFIX = ".lock-";
-/** What the holder says to everyone who connects. */
+/** The holder sends this to every process that connects. */
 const HELD = "held";
 /** How long a contender may leave a probe without a response (a stopped process) before it counts as holder. */
 const ANSWER_TIMEOUT_MS = 2_000;

@@ -134,7 +134,9 @@ export class LengthPrefixedConnection implements AcceptedConnection {
     }
   }
 
-  /** What was sent before still leaves. Kafka's protocol has no word for the reason. */
+  /**
+   * Messages that were sent before are still written. Kafka's protocol has no word for the reason.
+   */
   close(code = NORMAL, reason = ""): void {
     if (this.isOpen) {
       this.#isOpen = false;

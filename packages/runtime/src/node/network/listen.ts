@@ -25,7 +25,7 @@ import { type WebSocket, WebSocketServer } from "../websocket/ws.js";
 import { sortByFirstByte } from "./first-byte.js";
 import { LengthPrefixedConnection } from "./length-prefixed-connection.js";
 import { bind } from "./listen-error.js";
-import { NEWCOMERS_MAX, PendingHandshakes } from "./pending-handshakes.js";
+import { PENDING_HANDSHAKES_MAX, PendingHandshakes } from "./pending-handshakes.js";
 
 const MAX_HEADER_BYTES = 8 * 1024;
 const KEEP_ALIVE_TIMEOUT_MS = 5_000;
@@ -49,7 +49,7 @@ interface Upgraded {
   readonly socket: Socket;
   readonly request: IncomingMessage;
   readonly direct: DirectSocket | undefined;
-  /** What came with the request. */
+  /** The bytes that arrived behind the upgrade request. */
   readonly head: Uint8Array;
 }
 
@@ -94,7 +94,7 @@ class NodeListener implements Listener {
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
     });
-    this.#server.maxConnections = maxConnections + NEWCOMERS_MAX + SPARE_SOCKETS;
+    this.#server.maxConnections = maxConnections + PENDING_HANDSHAKES_MAX + SPARE_SOCKETS;
     this.#webSockets = new WebSocketServer({
       ...webSocketOptions,
       noServer: true,

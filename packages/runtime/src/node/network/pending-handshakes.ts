@@ -1,10 +1,10 @@
 // Sockets that are no connections yet: they have said nothing, are in the middle of a handshake, or
-// ask by plain HTTP. There are seats for them besides those of connections. When the slots are
+// ask by plain HTTP. They have their own slots, besides those of connections. When the slots are
 // full, the oldest handshake is closed, so silent sockets cannot block new clients.
 
 import type { Socket } from "node:net";
 
-export const NEWCOMERS_MAX = 1_000;
+export const PENDING_HANDSHAKES_MAX = 1_000;
 
 /** Inside TLS it is another object, with the same peer. */
 const peerOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
@@ -16,7 +16,7 @@ export class PendingHandshakes {
   add(socket: Socket): void {
     const peer = peerOf(socket);
     const [oldest] = this.#sockets;
-    if (this.#sockets.size >= NEWCOMERS_MAX && oldest !== undefined) {
+    if (this.#sockets.size >= PENDING_HANDSHAKES_MAX && oldest !== undefined) {
       this.#sockets.delete(oldest[0]);
       oldest[1].destroy();
     }

@@ -15,13 +15,16 @@ export interface MessageAssemblyOptions {
   readonly sureShare?: number | undefined;
   /** Memory for a message; need not be cleared. */
   readonly allocate: (bytes: number) => Uint8Array;
-  /** For large messages instead. What lies there free is taken for all of a message at once: it costs nothing more. */
+  /**
+   * For large messages instead. A free buffer of this pool is taken for a whole message at once,
+   * because it costs no further memory.
+   */
   readonly pool?: Pick<BufferPool, "keeps" | "take" | "takeFree"> | undefined;
   /** A message is whole. With `release` its memory is the pool's: see `ConnectionEvents.onMessage`. */
   readonly onMessage: (message: Uint8Array, release: (() => void) | undefined) => void;
 }
 
-/** What a message is received into. */
+/** The memory into which a message is received. */
 interface MessageMemory {
   readonly bytes: Uint8Array;
   /** Undefined when it is not used again. */
@@ -44,7 +47,7 @@ export class MessageAssembly {
     return this.#message !== undefined;
   }
 
-  /** What has come of the unfinished message. */
+  /** The received bytes of the unfinished message. */
   get filledBytes(): number {
     return this.#message === undefined ? 0 : this.#filledBytes;
   }

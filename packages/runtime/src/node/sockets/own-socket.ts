@@ -11,7 +11,7 @@ const SCRATCH_BYTES = 64 * 1024;
 /** Shared by all sockets of a listener: what a read puts there is taken from there before the next read. */
 export const createScratch = (): Uint8Array => new Uint8Array(SCRATCH_BYTES);
 
-/** What Node keeps in a socket: private, but the same from Node 0.1 to 26. */
+/** Node's handle of a socket: private, but the same from Node 0.1 to 26. */
 interface WithHandle {
   _handle?: { readonly useUserBuffer?: unknown } | null;
 }

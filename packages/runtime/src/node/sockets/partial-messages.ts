@@ -1,21 +1,24 @@
-// What all connections of one listener together hold in unfinished messages. While all messages fit into the bound as
-// a whole, all are read. Otherwise some sockets are not read until other messages have ended:
+// Bounds the bytes that all connections of one listener hold in unfinished messages. While all
+// messages fit into the bound as a whole, all are read. Otherwise some sockets are not read until
+// other messages have ended:
 //
 //   new --there is room--> young (read) --it takes longer--> placed (read) --> done
 //    |                         | there is no place              | its turn was long
-//    +--> waiting (not read) <-+--------------------------------+
-//            +--there is a place for all of it--> placed
+//    +--> waiting (not read) <-+--------------------------------+ +--there is a place for all of
+// it--> placed
 //
-// So the messages of slow senders end one after the other, and fast senders do not wait behind them. Pure: time comes
-// in; connections to hold back and to cut go out.
+// So the messages of slow senders end one after the other, and fast senders do not wait behind
+// them. Pure: time comes in; connections to hold back and to cut go out.
 
 /** A message is young until it was read for this long; a fast sender's has ended by then. */
 const YOUNG_MS = 100;
-/** Of the bound, for whole messages. What is left holds the first bytes of those that come next. */
+/**
+ * The share of the bound for whole messages. The rest holds the first bytes of the next messages.
+ */
 const WHOLE_SHARE = 7 / 8;
-/** Of the bound, for whole messages without young ones. */
+/** The share of the bound for whole messages without young ones. */
 const PLACES_SHARE = 3 / 4;
-/** Of the bound, at most, for the first bytes of messages in line. */
+/** The largest share of the bound for the first bytes of queued messages. */
 const LINE_SHARE = 1 / 2;
 /** A message that was read for this long while others wait goes to the end of the line. */
 const TURN_MS = 60_000;
@@ -31,12 +34,12 @@ export interface PartialMessageEvents {
   holdBack(isHeldBack: boolean): void;
 }
 
-/** What is known of one connection. Only this file changes it. */
+/** The state of one connection's unfinished message. Only this file changes it. */
 export interface PartialMessage {
   readonly events: PartialMessageEvents;
-  /** What the unfinished message holds now; 0 between messages. */
+  /** The bytes that the unfinished message holds now; 0 between messages. */
   bytes: number;
-  /** What it will hold at its end. */
+  /** The bytes that the message will hold at its end. */
   totalBytes: number;
   messageCount: number;
   /** For how long it was read, up to `notedMs`. */
@@ -81,7 +84,7 @@ export class PartialMessages {
     this.#options = options;
   }
 
-  /** What all unfinished messages hold now. */
+  /** The bytes that all unfinished messages hold now. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -29,7 +29,7 @@ export interface CertificateOptions {
   readonly hosts?: readonly string[];
   /** It is for clients, not for servers. */
   readonly isClient?: boolean;
-  /** Who signs it. Default: itself; then it is an authority. */
+  /** The issuer that signs the certificate. Default: itself; then it is an authority. */
   readonly issuer?: CertificateAndKey;
   readonly days: number;
   /** Milliseconds since 1970. */

@@ -1,5 +1,5 @@
-// What a client's certificate says of its owner. Names are read from their parts, never from a text that joins them: there a comma
-// or a line feed in one name looks like another name.
+// Reads the identity from a client's certificate. Names are read from their parts, never from a
+// text that joins them: there a comma or a line feed in one name looks like another name.
 
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";

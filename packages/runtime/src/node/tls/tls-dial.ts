@@ -117,7 +117,10 @@ function pinProblem(
 /** Codes of OpenSSL's verdicts about a certificate, of which there are many, and of Node's about its name. */
 const verdicts = /CERT|SIGNATURE|ISSUER|CRL|CHAIN|_CA$|HOSTNAME_MISMATCH/;
 
-/** What is wrong with the other side's certificate; undefined when the error is about something else. */
+/**
+ * Returns the problem with the peer's certificate; undefined when the error is about something
+ * else.
+ */
 export function certificateProblem(error: Error): string | undefined {
   const isVerdict = error instanceof UntrustedError || verdicts.test(errnoOf(error) ?? "");
   return isVerdict ? error.message : undefined;

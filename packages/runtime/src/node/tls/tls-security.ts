@@ -1,4 +1,4 @@
-// What a socket says of its encryption.
+// Reads the TLS properties of a socket.
 
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";

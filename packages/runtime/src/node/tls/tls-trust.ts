@@ -1,6 +1,9 @@
-// What a client says of TLS. Types only, and none of Node: programs without those import them, too.
+// A client's TLS options. Types only, and none of Node: programs without those import them, too.
 
-/** Whom a client trusts besides the authorities that Node knows, and what it shows of itself. */
+/**
+ * The certificates that a client trusts besides Node's certificate authorities, and its own
+ * certificate.
+ */
 export interface TlsTrust {
   /** Certificates of authorities in PEM, instead of those that Node knows. */
   readonly ca?: string | readonly string[] | undefined;

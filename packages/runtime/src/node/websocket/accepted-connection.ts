@@ -15,7 +15,7 @@ import { dropUnfinishedMessage, setReceiverLimit } from "./websocket-options.js"
 export interface NodeAcceptedConnectionOptions {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
-  /** What `socket` belongs to, when it is one that reads straight into messages. */
+  /** The owner of `socket`, if it reads straight into messages. */
   readonly direct: DirectSocket | undefined;
   readonly request: IncomingMessage;
   readonly maxFrameBytes: number;

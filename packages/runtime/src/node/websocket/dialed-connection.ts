@@ -9,7 +9,7 @@ import { WebSocketConnection } from "./websocket-connection.js";
 export interface DialedConnectionOptions {
   readonly webSocket: WebSocket;
   readonly socket: Socket;
-  /** What `socket` belongs to, when it is one that splits messages itself. */
+  /** The owner of `socket`, if it splits messages itself. */
   readonly direct: DialedSocket | undefined;
 }
 

@@ -10,7 +10,7 @@ export interface DialedSocketOptions {
   readonly host: string;
   readonly port: number;
   readonly maxFrameBytes: number;
-  /** What is read lies here for the moment. Sockets of one thread may share it. */
+  /** The temporary buffer for reads. Sockets of one thread may share it. */
   readonly scratch: Uint8Array;
 }
 

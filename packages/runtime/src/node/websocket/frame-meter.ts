@@ -4,13 +4,13 @@
 import { payloadLength } from "./frame-header.js";
 
 const MAX_HEADER_BYTES = 14;
-/** What one piece of an unfinished message costs besides its bytes, in ws's list of them. */
+/** The overhead of one piece of an unfinished message in ws's list. */
 const PIECE_OVERHEAD_BYTES = 128;
 
 export class FrameMeter {
   /** Payload bytes allowed per message. */
   maxFrameBytes: number;
-  /** What the unfinished message holds in memory, roughly; 0 between messages. */
+  /** The approximate memory of the unfinished message; 0 between messages. */
   partialBytes = 0;
   /** Bytes of data frames so far, over the connection's life: progress, as control frames are not. */
   dataBytes = 0;
@@ -31,7 +31,10 @@ export class FrameMeter {
     this.maxFrameBytes = maxFrameBytes;
   }
 
-  /** What the unfinished message announced so far: all of it, unless it comes in fragments. */
+  /**
+   * The length that the unfinished message has announced: its whole length, unless it is
+   * fragmented.
+   */
   get announcedBytes(): number {
     return this.#announcedBytes;
   }

@@ -29,7 +29,7 @@ export class FrameSplitter {
   readonly #header = new Uint8Array(MAX_HEADER_BYTES);
   readonly #isMasked: boolean;
   #headerBytes = 0;
-  /** Of what is handed on. */
+  /** The remaining bytes of the frame that is passed on. */
   #otherLeft = 0;
   readonly #assembly: MessageAssembly;
   readonly #mask = new Uint8Array(MASK_BYTES);

@@ -59,7 +59,7 @@ function uncorkAll(): void {
   }
 }
 
-/** What is sent in one turn of the event loop leaves with one system call. */
+/** Joins the writes of one event loop turn into one system call. */
 export function joinWritesOfTurn(socket: Corkable): void {
   if (socket.writableCorked === 0) {
     socket.cork();

@@ -1,4 +1,4 @@
-// What both ends tell ws, and the few private fields of it that are touched.
+// The options that both ends give to ws, and the few private fields of it that are used.
 
 import type { WebSocket } from "ws";
 

@@ -44,14 +44,14 @@ const VISITORS_MAX = 100;
 const CLOSE_POLICY_VIOLATION = 1008;
 const IN_FLIGHT_MAX = 100;
 
-export interface LobbyOptions {
+export interface BootstrapListenerOptions {
   readonly runtime: Pick<ServerRuntime, "clock">;
   readonly secret: ClusterSecret;
   readonly softwareVersion: string;
 }
 
 /** The node has a cluster, and its broker is about to start. */
-export interface LobbyMember extends NodeServices {
+export interface BootstrapMember extends NodeServices {
   readonly clusterId: string;
   readonly controller: ClusterMetadata;
   /** Where nodes reach a node; undefined: not known. */
@@ -66,15 +66,15 @@ interface Visitor {
   isNode: boolean;
 }
 
-export class Lobby {
+export class BootstrapListener {
   /** This node founds the cluster, as soon as all others have said that they have none. */
   isFounding = false;
   /** Undefined while it has no cluster. */
-  member: LobbyMember | undefined;
-  readonly #options: LobbyOptions;
+  member: BootstrapMember | undefined;
+  readonly #options: BootstrapListenerOptions;
   readonly #visitors = new Set<Visitor>();
 
-  constructor(options: LobbyOptions) {
+  constructor(options: BootstrapListenerOptions) {
     this.#options = options;
   }
 
@@ -93,8 +93,8 @@ export class Lobby {
     }
     this.#visitors.add(visitor);
     return {
-      onMessage: (message, letGo) => {
-        void this.#answer(visitor, message).finally(() => letGo?.());
+      onMessage: (message, releaseRequest) => {
+        void this.#answer(visitor, message).finally(() => releaseRequest?.());
       },
       onClose: () => {
         visitor.timer.cancel();
@@ -148,7 +148,7 @@ export class Lobby {
     }
     const call: NodeCall = {
       records: frame.records,
-      letGo: () => undefined,
+      releaseRequest: () => undefined,
       caller: {
         whenClosed: (callback) => {
           visitor.closeCallbacks.add(callback);
@@ -203,21 +203,21 @@ export class Lobby {
   }
 }
 
-/** The pipeline needs a running broker. The lobby serves these to authenticated nodes only. */
+/** The pipeline needs a running broker. This listener serves these to authenticated nodes only. */
 const handlers = {
   raft: raft.handle,
   envelope: envelope.handle,
   brokerHeartbeat: brokerHeartbeat.handle,
   fetchSnapshot: fetchSnapshot.handle,
   fetch: fetchMetadata,
-  describeCluster: (member: LobbyMember): Answer<"describeCluster"> => ({
+  describeCluster: (member: BootstrapMember): Answer<"describeCluster"> => ({
     body: describe(member),
   }),
 };
 
 async function serve(
   api: ApiName,
-  member: LobbyMember,
+  member: BootstrapMember,
   request: {
     readonly body: CborItem;
     readonly call: NodeCall;
@@ -232,11 +232,11 @@ async function serve(
 
 async function run<N extends keyof typeof handlers>(
   api: N,
-  member: LobbyMember,
+  member: BootstrapMember,
   { body, call, correlationId }: Parameters<typeof serve>[2],
 ): Promise<readonly Uint8Array[]> {
   const handler = handlers[api] as (
-    member: LobbyMember,
+    member: BootstrapMember,
     request: RequestOf<N>,
     call: NodeCall,
   ) => Answer<N> | Promise<Answer<N>>;
@@ -255,7 +255,7 @@ const unknownBroker = {
 } as const;
 
 /** Enough to find the controller, and the newest metadata. */
-function describe(member: LobbyMember): ResponseOf<"describeCluster"> {
+function describe(member: BootstrapMember): ResponseOf<"describeCluster"> {
   const { clusterId, controller, nodeId } = member;
   const { controllerId, image, quorum } = controller;
   const known = new Set([controllerId, ...quorum.voters.map((voter) => voter.nodeId)]);

@@ -48,7 +48,7 @@ export const unknownProcess: ProcessFigures = {
 };
 
 /** Counts of one node since its start. */
-export class BrokerFigures {
+export class BrokerMetrics {
   readonly requests = Object.fromEntries(Object.keys(apis).map((api) => [api, 0])) as Record<
     ApiName,
     number
