@@ -23,7 +23,7 @@ import {
   violationError,
 } from "./connection-errors.js";
 import type { LoginSettings } from "./connection-login.js";
-import { ConnectionLogin, type LoginTimeout } from "./connection-login.js";
+import { ConnectionLogin, type LoginDeadline } from "./connection-login.js";
 import { InFlightTable } from "./correlation.js";
 import { nodeHello } from "./credits.js";
 import { PendingRequest, type RawAnswer, type RequestHolder } from "./pending-request.js";
@@ -273,7 +273,7 @@ export class BrokerConnection implements RequestHolder {
   async #ask<Name extends ApiName>(
     api: Name,
     body: RequestOf<Name>,
-    { deadlineMs, signal }: LoginTimeout,
+    { deadlineMs, signal }: LoginDeadline,
   ): Promise<ResponseOf<Name>> {
     const { clock } = this.#settings.runtime;
     const answer = await new Promise<RawAnswer>((resolve, reject) => {

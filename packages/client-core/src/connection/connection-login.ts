@@ -36,7 +36,7 @@ export interface UnknownPeer {
   readonly isPrivate: boolean;
 }
 
-export interface LoginTimeout {
+export interface LoginDeadline {
   readonly deadlineMs: number;
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -45,7 +45,7 @@ export interface ConnectionLoginOptions {
   readonly url: string;
   readonly peer: Omit<UnknownPeer, "isPrivate">;
   isOpen(): boolean;
-  ask(body: RequestOf<"authenticate">, patience: LoginTimeout): Promise<ResponseOf<"authenticate">>;
+  ask(body: RequestOf<"authenticate">, patience: LoginDeadline): Promise<ResponseOf<"authenticate">>;
 }
 
 export class ConnectionLogin {
@@ -60,7 +60,7 @@ export class ConnectionLogin {
   }
 
   /** @throws what `LoginSettings.authenticate` throws */
-  async run(patience: LoginTimeout): Promise<void> {
+  async run(patience: LoginDeadline): Promise<void> {
     const { ask, peer, url } = this.#options;
     const renewInMs = await this.#settings.authenticate?.(
       (mechanism, authBytes) => ask({ mechanism, authBytes }, patience),
