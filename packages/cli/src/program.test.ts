@@ -93,15 +93,15 @@ describe("the command tree", async () => {
     }
   });
 
-  it("has every option and command that the README names", () => {
+  it("has every option that the README names, and every command in the reference", () => {
     const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
     const all = new Set(leaves(program).flatMap((command) => [...optionNames(command)]));
     const named = readme.match(/(?<![\w-])--[a-z][a-z-]+/g) ?? [];
     const foreign = new Set(["--global", "--no-json", "--no-install", "--prefix"]);
     expect(named.filter((name) => !(all.has(name) || foreign.has(name)))).toEqual([]);
+    const reference = readFileSync(new URL("../../../docs/cli.md", import.meta.url), "utf8");
     for (const [name] of commands.filter(([path]) => path !== "complete")) {
-      const [group = "", verb] = name.split(" ");
-      expect(readme, name).toContain(verb ?? group);
+      expect(reference, name).toContain(`## ${name}\n`);
     }
   });
 

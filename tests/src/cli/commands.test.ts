@@ -50,7 +50,7 @@ describe("millrace acls", () => {
     const removed = await run(["acls", "remove", "billing", "read", "topic:orders-*"]);
     expect(removed.stdout).toContain("read");
     expect((await run(["acls", "remove", "billing", "--yes", "--json"])).stdout).toContain("write");
-    expect((await run(["acls", "list"])).stderr).toContain("There are no rules");
+    expect((await run(["acls", "list"])).stderr).toContain("There are no ACLs");
   });
 });
 
