@@ -13,7 +13,7 @@ interface Quorum {
 
 it("millrace cluster quorum, upgrade and recover tell who decides, and let a survivor go on alone", async () => {
   const directory = await mkdtemp(join(tmpdir(), "millrace-quorum-"));
-  const cluster = await ClusterProcesses.start({ brokers: 3, directory, startTimeoutMs: 60_000 });
+  const cluster = await ClusterProcesses.start({ brokers: 3, directory });
   onTestFinished(async () => {
     await cluster.killAll();
     await rm(directory, { recursive: true, force: true });

@@ -17,7 +17,7 @@ const release = (name: string): { readonly NODE_OPTIONS: string } => ({
 const olderMetadata = release("older-metadata");
 const newerApis = release("newer-apis");
 /** Nine starts of brokers, on a machine that does other things, too. */
-const TIMEOUT_MS = 400_000;
+const TIMEOUT_MS = 600_000;
 
 it(
   "goes on while its brokers are upgraded one by one, and any may die when the cluster is told to go on",

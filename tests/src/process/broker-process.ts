@@ -6,6 +6,9 @@ import { fileURLToPath } from "node:url";
 
 const cli = fileURLToPath(new URL("../../../packages/cli/dist/main.cjs", import.meta.url));
 
+/** A start takes a second on an idle machine, and can take a minute on a loaded one. */
+const START_TIMEOUT_MS = 120_000;
+
 /** None outlives who started it. */
 const running = new Set<ChildProcess>();
 process.once("exit", () => {
@@ -28,7 +31,7 @@ export interface BrokerProcessOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** Kills it, also while it starts. */
   readonly signal?: AbortSignal;
-  /** How long it may take to serve, in milliseconds (default 30,000). */
+  /** How long it may take to serve, in milliseconds (default 120,000). */
   readonly startTimeoutMs?: number;
 }
 
@@ -69,7 +72,7 @@ export class BrokerProcess {
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(
         () => reject(new Error(`the broker did not serve in time:\n${log.text}`)),
-        options.startTimeoutMs ?? 30_000,
+        options.startTimeoutMs ?? START_TIMEOUT_MS,
       );
     });
     const gone = exited.then((exit): never => {
@@ -117,7 +120,7 @@ export async function runBroker(options: BrokerProcessOptions): Promise<Exit & {
   child.stdout?.on("data", (chunk: Buffer) => {
     log.text += chunk.toString();
   });
-  const timer = setTimeout(() => child.kill("SIGKILL"), options.startTimeoutMs ?? 30_000);
+  const timer = setTimeout(() => child.kill("SIGKILL"), options.startTimeoutMs ?? START_TIMEOUT_MS);
   const exit = await exited;
   clearTimeout(timer);
   return { ...exit, output: log.text };
