@@ -126,10 +126,7 @@ describe.skipIf(mountProblem !== undefined)(`a full disk${mountProblem ?? ""}`, 
   it("lets a broker stop, and a start either serves or says that the disk is full", async () => {
     fill(filler);
     await broker.kill("SIGTERM");
-    const { code, output } = await scene.failedStart({
-      dataDirectory: data,
-      startTimeoutMs: 3_000,
-    });
+    const { code, output } = await scene.failedStart({ dataDirectory: data });
     expect(output).toMatch(/listening|full|ENOSPC/);
     expect([null, 73, 74]).toContain(code);
     rmSync(filler);

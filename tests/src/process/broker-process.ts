@@ -114,11 +114,12 @@ export class BrokerProcess {
   }
 }
 
-/** Starts it and waits for its end: for starts that must fail. */
+/** Starts it and waits for its end: for starts that must fail. A broker that serves is killed. */
 export async function runBroker(options: BrokerProcessOptions): Promise<Exit & { output: string }> {
   const { exited, log, child } = spawnBroker(options);
   child.stdout?.on("data", (chunk: Buffer) => {
     log.text += chunk.toString();
+    child.kill("SIGKILL");
   });
   const timer = setTimeout(() => child.kill("SIGKILL"), options.startTimeoutMs ?? START_TIMEOUT_MS);
   const exit = await exited;
