@@ -45,7 +45,10 @@ export interface ConnectionLoginOptions {
   readonly url: string;
   readonly peer: Omit<UnknownPeer, "isPrivate">;
   isOpen(): boolean;
-  ask(body: RequestOf<"authenticate">, patience: LoginDeadline): Promise<ResponseOf<"authenticate">>;
+  ask(
+    body: RequestOf<"authenticate">,
+    patience: LoginDeadline,
+  ): Promise<ResponseOf<"authenticate">>;
 }
 
 export class ConnectionLogin {
