@@ -157,9 +157,11 @@ export type { AbortSignalLike, ClientRuntime, CompressionCodec, Logger } from "@
 export { Millrace } from "./browser-millrace.js";
 export type { MillraceOptions, TlsOptions } from "./client.js";
 export type { ConsoleLike } from "./logger-option.js";
+// Topics with types
+export type { TableChange } from "./table/rows.js";
+export type { Table, TableOptions, TableWaitOptions } from "./table/table.js";
 // Tracing
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
-// Topics with types
 export { cbor } from "./typed/cbor-serde.js";
 export {
   bytes,

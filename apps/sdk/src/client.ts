@@ -38,6 +38,7 @@ import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
 import { createOutlet } from "./dead-letter-outlet.js";
 import { type ConsoleLike, loggerOf, loggerRule } from "./logger-option.js";
+import { Table, type TableOptions } from "./table/table.js";
 import {
   type TracedClient,
   TracedProducer,
@@ -237,6 +238,18 @@ export abstract class Client implements AsyncDisposable {
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
   ): Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     return new Topic(this, name, types);
+  }
+
+  /**
+   * Opens a table: the latest value of each key of a topic, in memory and kept current. Await its
+   * `ready()` before the first read. The call does not create the topic.
+   * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
+   */
+  table<ValueIn = unknown, ValueOut = ValueIn, KeyIn = string, KeyOut = KeyIn>(
+    name: string,
+    options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> = {},
+  ): Table<KeyIn, KeyOut, ValueIn, ValueOut> {
+    return this.#adopt(new Table(this, this.#open.runtime, name, options));
   }
 
   /**

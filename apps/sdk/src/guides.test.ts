@@ -36,6 +36,7 @@ const guides = [
   "retries",
   "transactions",
   "typed-topics",
+  "tables",
   "tracing",
   "administration",
   "coming-from-kafkajs",

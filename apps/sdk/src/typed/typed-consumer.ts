@@ -40,7 +40,7 @@ export interface TypedConsumerOptions extends Omit<ConsumerOptions, "topics" | "
   readonly onInvalid?: OnInvalid | undefined;
 }
 
-const onInvalidOption = withDefault(
+export const onInvalidOption = withDefault(
   rule<OnInvalid>(
     '"fail", "skip" or a function',
     (value) => value === "fail" || value === "skip" || typeof value === "function",

@@ -11,7 +11,7 @@ const refused = (status: number, reason: string): string =>
 describe("an upgrade that is refused", () => {
   it("is a matter of time with HTTP 503, and no question about origins", () => {
     expect(refused(503, "the broker is starting")).toBe(
-      "ws://b:1: takes no connections at the moment (ws://b:1 answered 503: the broker is starting)",
+      "ws://b:1: takes no connections at the moment (ws://b:1 responded with 503: the broker is starting)",
     );
   });
 

@@ -35,9 +35,9 @@ describe("a hold", () => {
     const { hold } = pooled();
     const other = hold.another();
     hold.release();
-    expect(() => hold.another()).toThrow("let go");
+    expect(() => hold.another()).toThrow("released");
     other.release();
-    expect(() => other.another()).toThrow("let go");
+    expect(() => other.another()).toThrow("released");
   });
 
   it("gives the buffer back exactly when a count of the open ones says so, whatever is done", () => {

@@ -21,9 +21,9 @@ describe("what people write of a right", () => {
 
   it.each([
     ["topic:orders", "say what may be done"],
-    ["read orders", "no resource"],
-    ["read topic:", "no resource"],
-    ["look topic:orders", "no operation"],
+    ["read orders", "not a resource"],
+    ["read topic:", "not a resource"],
+    ["look topic:orders", "not an operation"],
     ["read write topic:orders", "too many words"],
   ])("%s is refused", (text, problem) => {
     expect(() => parsed(text)).toThrow(problem);

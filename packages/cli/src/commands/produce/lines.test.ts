@@ -84,7 +84,7 @@ describe("a line as a record", () => {
 
   it("refuses what are no headers", () => {
     const toRecord = lineToRecord({ topic: "t", headerSeparator: "|" });
-    expect(() => toRecord(Buffer.from("=b|v"))).toThrow(/no headers/);
+    expect(() => toRecord(Buffer.from("=b|v"))).toThrow(/not a list of headers/);
   });
 });
 

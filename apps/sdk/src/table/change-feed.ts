@@ -1,0 +1,74 @@
+// The changes for one reader. A reader that falls behind gets only the latest change of each key,
+// so its backlog never outgrows the keys.
+
+import { onAbort } from "@millrace/client-core";
+import type { AbortSignalLike } from "@millrace/runtime";
+
+export class ChangeFeed<Change> implements AsyncIterableIterator<Change> {
+  readonly #pending = new Map<string, Change>();
+  /** A live iterator, because a new one would first skip all deleted entries. */
+  #cursor: Iterator<[string, Change]> | undefined;
+  readonly #wakers: (() => void)[] = [];
+  readonly #release: () => void;
+  #isEnded: boolean;
+  #error: Error | undefined;
+
+  constructor(signal: AbortSignalLike | undefined, onEnd: () => void) {
+    const stopListening = onAbort(signal, () => void this.return());
+    this.#isEnded = signal?.aborted === true;
+    this.#release = () => {
+      stopListening();
+      onEnd();
+    };
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
+  add(id: string, change: Change): void {
+    this.#pending.delete(id);
+    this.#pending.set(id, change);
+    this.#wake();
+  }
+
+  /** Ends the feed behind its pending changes; with an error, the loop throws it. */
+  end(error?: Error): void {
+    this.#isEnded = true;
+    this.#error = error;
+    this.#release();
+    this.#wake();
+  }
+
+  async next(): Promise<IteratorResult<Change>> {
+    while (this.#pending.size === 0 && !this.#isEnded) {
+      await new Promise<void>((resolve) => this.#wakers.push(resolve));
+    }
+    if (this.#pending.size > 0) {
+      this.#cursor ??= this.#pending.entries();
+      const [id, value] = this.#cursor.next().value as [string, Change];
+      this.#pending.delete(id);
+      return { done: false, value };
+    }
+    if (this.#error !== undefined) {
+      throw this.#error;
+    }
+    return { done: true, value: undefined };
+  }
+
+  return(): Promise<IteratorResult<Change>> {
+    this.#pending.clear();
+    this.end();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  #wake(): void {
+    for (const wake of this.#wakers.splice(0)) {
+      wake();
+    }
+  }
+}

@@ -1,0 +1,59 @@
+// The latest record of each key. Keys are equal when their bytes are.
+
+import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
+
+/** A change of one key of a table. */
+export interface TableChange<Key, Value> {
+  readonly key: Key;
+  /** The new value; undefined when the key was deleted. */
+  readonly value: Value | undefined;
+}
+
+export interface Row<Key, Value> extends TableChange<Key, Value> {
+  readonly partition: number;
+  readonly timestamp: number;
+  readonly isTombstone: boolean;
+}
+
+const decoder = createTextDecoder({ fatal: true });
+const encoder = createTextEncoder();
+
+/** Returns a map key for a serialized key. Text never contains the lone surrogate that marks bytes. */
+export function idOf(key: Uint8Array | string): string {
+  if (typeof key === "string") {
+    return /[\ud800-\udfff]/.test(key) ? idOf(encoder.encode(key)) : key;
+  }
+  try {
+    return decoder.decode(key);
+  } catch {
+    return `\ud800${key.join()}`;
+  }
+}
+
+/**
+ * Adds a row while a table loads. Partitions load in any order, and a key moves to another one when
+ * partitions are added, so the later timestamp wins between partitions. Tombstones therefore stay
+ * until `dropTombstones`.
+ */
+export function loadRow<Key, Value>(
+  rows: Map<string, Row<Key, Value>>,
+  id: string,
+  row: Row<Key, Value>,
+): void {
+  const known = rows.get(id);
+  if (
+    known === undefined ||
+    known.partition === row.partition ||
+    known.timestamp <= row.timestamp
+  ) {
+    rows.set(id, row);
+  }
+}
+
+export function dropTombstones(rows: Map<string, Row<unknown, unknown>>): void {
+  for (const [id, { isTombstone }] of rows) {
+    if (isTombstone) {
+      rows.delete(id);
+    }
+  }
+}

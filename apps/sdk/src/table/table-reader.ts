@@ -1,0 +1,99 @@
+// One pass over a table's topic: loads it from the first record to the end, then follows it.
+
+import { isMillraceError } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
+import type { TypedConsumer } from "../typed/typed-consumer.js";
+import { OffsetWaits } from "./offset-waits.js";
+import { dropTombstones, idOf, loadRow, type Row } from "./rows.js";
+
+const RETRY_MS = 200;
+
+export interface TableReaderEvents<Key, Value> {
+  /** The rows are complete; the reader keeps them current from now on. */
+  onLoaded(rows: ReadonlyMap<string, Row<Key, Value>>): void;
+  onChange(id: string, row: Row<Key, Value>): void;
+  /** The reader has missed or lost records, so its rows may be wrong. */
+  onGap(): void;
+  onError(error: unknown): void;
+}
+
+export class TableReader<Key, Value> {
+  /** Resolves after `onLoaded`, `onError` or `close`. */
+  readonly loaded: Promise<void>;
+  readonly waits: OffsetWaits;
+  readonly #consumer: TypedConsumer<Key, Value | null>;
+  readonly #clock: Clock;
+  readonly #events: TableReaderEvents<Key, Value>;
+  readonly #rows = new Map<string, Row<Key, Value>>();
+  #isLoaded = false;
+  #isClosed = false;
+
+  constructor(
+    consumer: TypedConsumer<Key, Value | null>,
+    clock: Clock,
+    events: TableReaderEvents<Key, Value>,
+  ) {
+    this.#consumer = consumer;
+    this.#clock = clock;
+    this.#events = events;
+    this.waits = new OffsetWaits(consumer.untyped, clock);
+    consumer.untyped.on("gap", () => this.#isClosed || events.onGap());
+    const fail = (error: unknown): void => void (this.#isClosed || events.onError(error));
+    this.#follow().catch(fail);
+    this.loaded = this.#load().catch(fail);
+  }
+
+  /** Resolves when all records that were committed before the call are applied, or after `close`. */
+  async catchUp(): Promise<void> {
+    while (!this.#isClosed) {
+      try {
+        const ends = await this.#consumer.untyped.endOffsets();
+        await Promise.all(ends.map(({ partition, offset }) => this.waits.until(partition, offset)));
+        return;
+      } catch (error) {
+        if (!(this.#isClosed || (isMillraceError(error) && error.retriable && !error.fatal))) {
+          throw error;
+        }
+        await this.#clock.sleep(this.#isClosed ? 0 : RETRY_MS);
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.waits.end();
+    return this.#consumer.close();
+  }
+
+  async #load(): Promise<void> {
+    await this.catchUp();
+    if (!this.#isClosed) {
+      dropTombstones(this.#rows);
+      this.#isLoaded = true;
+      this.#events.onLoaded(this.#rows);
+    }
+  }
+
+  async #follow(): Promise<void> {
+    for await (const { key, value, partition, offset, timestamp, untyped } of this.#consumer) {
+      if (this.#isClosed) {
+        return;
+      }
+      const isTombstone = untyped.value === null;
+      const row = { key, value: isTombstone ? undefined : (value as Value), partition, timestamp };
+      this.#apply(idOf(untyped.key ?? ""), { ...row, isTombstone });
+      this.waits.advance(partition, offset + 1);
+    }
+  }
+
+  #apply(id: string, row: Row<Key, Value>): void {
+    if (!this.#isLoaded) {
+      loadRow(this.#rows, id, row);
+    } else if (!row.isTombstone) {
+      this.#rows.set(id, row);
+      this.#events.onChange(id, row);
+    } else if (this.#rows.delete(id)) {
+      this.#events.onChange(id, row);
+    }
+  }
+}

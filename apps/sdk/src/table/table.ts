@@ -1,0 +1,302 @@
+// A topic as a map: `client.table("customers", { value: json<Customer>() })`.
+
+import {
+  abortSignal,
+  type OptionTable,
+  onAbort,
+  optional,
+  readOptions,
+} from "@millrace/client-core";
+import type { CloseOptions } from "@millrace/client-producer";
+import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import {
+  json,
+  present,
+  type Serde,
+  type SerdeLike,
+  serdeLike,
+  text,
+  toSerde,
+} from "../typed/serde.js";
+import { Topic, type TopicClient } from "../typed/topic.js";
+import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
+import type { TypedProducer } from "../typed/typed-producer.js";
+import type { TypedProducerRecord } from "../typed/typed-record.js";
+import { ChangeFeed } from "./change-feed.js";
+import { idOf, type Row, type TableChange } from "./rows.js";
+import { TableReader } from "./table-reader.js";
+
+/** The types of a table's keys and values, and its response to invalid records. */
+export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> {
+  /** Default: `text()`. */
+  readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
+  /** Default: `json()`. */
+  readonly value?: SerdeLike<ValueIn, ValueOut> | undefined;
+  /**
+   * The response to a record without a key, or one that does not fit the types. `"fail"` stops the
+   * table. `"skip"`, or a function, keeps the key's earlier value. Default `"fail"`.
+   */
+  readonly onInvalid?: OnInvalid | undefined;
+}
+
+/** The options of a table's calls that wait. */
+export interface TableWaitOptions {
+  /** Ends the wait: a promise rejects with `ABORTED`, and a loop over changes ends. */
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+const tableOptions = {
+  key: optional(serdeLike),
+  value: optional(serdeLike),
+  onInvalid: onInvalidOption,
+};
+const waitOptions = { signal: optional(abortSignal) } satisfies OptionTable<TableWaitOptions>;
+
+/**
+ * The latest value of each key of a topic, in memory and kept current. A record without a value (a
+ * tombstone) deletes its key.
+ */
+export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable {
+  /** The topic's name. */
+  readonly name: string;
+  readonly #runtime: ClientRuntime;
+  readonly #topic: Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>;
+  readonly #onInvalid: OnInvalid;
+  readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
+  #reader: TableReader<KeyOut, ValueOut>;
+  #rows: ReadonlyMap<string, Row<KeyOut, ValueOut>> | undefined;
+  #producer: TypedProducer<KeyIn, ValueIn | null> | undefined;
+  /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
+  #stoppedBy: MillraceError | undefined;
+
+  /** @internal */
+  constructor(
+    client: TopicClient,
+    runtime: ClientRuntime,
+    name: string,
+    options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
+  ) {
+    const given = readOptions(options, tableOptions) as typeof options & { onInvalid: OnInvalid };
+    const key = toSerde(given.key ?? (text() as unknown as Serde<KeyIn, KeyOut>));
+    const value = toSerde(given.value ?? (json() as Serde<ValueIn, ValueOut>));
+    // Fetched bytes are views of a whole response, which a stored key or value must not keep alive.
+    this.#topic = new Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>(client, name, {
+      key: {
+        serialize: (data) => key.serialize(data),
+        deserialize: (bytes) => key.deserialize(new Uint8Array(present(bytes))),
+      },
+      value: {
+        serialize: (data) => (data === null ? null : value.serialize(data)),
+        deserialize: (bytes) => bytes && value.deserialize(new Uint8Array(bytes)),
+      },
+    });
+    this.name = this.#topic.name;
+    this.#runtime = runtime;
+    this.#onInvalid = given.onInvalid;
+    this.#reader = this.#read();
+  }
+
+  /**
+   * Resolves when the table holds every record that was committed before the call.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `INVALID_RECORD`, `ABORTED`, `CLOSED`, ...
+   */
+  async ready(options: TableWaitOptions = {}): Promise<void> {
+    const { signal } = readOptions(options, waitOptions);
+    await this.#abortable(
+      this.#withReader((reader) => reader.catchUp()),
+      signal,
+    );
+    this.#current();
+  }
+
+  /** The number of keys. @throws MillraceError as `get` */
+  get size(): number {
+    return this.#current().size;
+  }
+
+  /**
+   * Returns the key's value, or undefined. The value is shared: do not change it.
+   * @throws MillraceError `INVALID_ARGUMENT` before `ready()` has resolved, `INVALID_RECORD` for a
+   *   key that does not fit, or the error that stopped the table
+   */
+  get(key: KeyIn): ValueOut | undefined {
+    return this.#current().get(this.#idOf(key))?.value;
+  }
+
+  /** Returns whether the key has a value. @throws MillraceError as `get` */
+  has(key: KeyIn): boolean {
+    return this.#current().has(this.#idOf(key));
+  }
+
+  /** Iterates over the keys and their values. @throws MillraceError as `get` */
+  *entries(): IterableIterator<[KeyOut, ValueOut]> {
+    for (const { key, value } of this.#current().values()) {
+      yield [key, value as ValueOut];
+    }
+  }
+
+  [Symbol.iterator](): IterableIterator<[KeyOut, ValueOut]> {
+    return this.entries();
+  }
+
+  /**
+   * Iterates over the changes from this call on; before the table is ready, over every entry first.
+   * A loop that falls behind gets only the latest change of each key. It ends when the table closes.
+   * @throws MillraceError the error that stopped the table
+   */
+  changes(options: TableWaitOptions = {}): AsyncIterableIterator<TableChange<KeyOut, ValueOut>> {
+    const { signal } = readOptions(options, waitOptions);
+    this.#assertRunning();
+    const feed = new ChangeFeed<TableChange<KeyOut, ValueOut>>(signal, () =>
+      this.#feeds.delete(feed),
+    );
+    if (!feed.isEnded) {
+      this.#feeds.add(feed);
+    }
+    return feed;
+  }
+
+  /**
+   * Stores a value. Resolves when the record is durable and `get` returns it, or a later one.
+   * @throws MillraceError `INVALID_RECORD`, `ABORTED`, and what `Producer.send` throws
+   */
+  async set(key: KeyIn, value: ValueIn, options: TableWaitOptions = {}): Promise<void> {
+    if (value === null || value === undefined) {
+      throw this.#invalid(`a value cannot be ${String(value)}; delete() removes a key`);
+    }
+    await this.#write(key, value, options);
+  }
+
+  /** Deletes a key by a tombstone, and resolves as `set` does. @throws MillraceError as `set` */
+  delete(key: KeyIn, options: TableWaitOptions = {}): Promise<void> {
+    return this.#write(key, null, options);
+  }
+
+  /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
+  async close(options: CloseOptions = {}): Promise<void> {
+    await Promise.all([
+      this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
+      this.#producer?.untyped.close(options),
+    ]);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #write(key: KeyIn, value: ValueIn | null, options: TableWaitOptions): Promise<void> {
+    const { signal } = readOptions(options, waitOptions);
+    this.#assertRunning();
+    this.#idOf(key);
+    this.#producer ??= this.#topic.producer();
+    const record = { key, value } as TypedProducerRecord<KeyIn, ValueIn | null>;
+    const sentWith = this.#reader;
+    const { partition, offset } = await this.#producer.send(record, { signal });
+    // After a reload the offset may belong to a topic or a log that no longer exists.
+    const applied = this.#withReader((reader) =>
+      reader === sentWith ? reader.waits.until(partition, offset + 1) : reader.catchUp(),
+    );
+    await this.#abortable(applied, signal);
+  }
+
+  /** Runs a wait on the loaded reader, and again if a reload replaces that reader meanwhile. */
+  async #withReader(wait: (reader: TableReader<KeyOut, ValueOut>) => Promise<void>): Promise<void> {
+    let reader: TableReader<KeyOut, ValueOut>;
+    do {
+      reader = this.#reader;
+      await reader.loaded;
+      await wait(reader);
+    } while (reader !== this.#reader);
+  }
+
+  #abortable(work: Promise<void>, signal: AbortSignalLike | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const abort = (): void =>
+        reject(new MillraceError("ABORTED", `the wait for the table ${this.name} was aborted`));
+      if (signal?.aborted === true) {
+        abort();
+      }
+      void work.then(resolve, reject).finally(onAbort(signal, abort));
+    });
+  }
+
+  #read(): TableReader<KeyOut, ValueOut> {
+    const consumer = this.#topic.consumer({
+      from: "earliest",
+      onOutOfRange: "earliest",
+      onInvalid: this.#onInvalid,
+    });
+    return new TableReader(consumer, this.#runtime.clock, {
+      onLoaded: (rows) => this.#replaceRows(rows),
+      onChange: (id, { key, value }) => this.#announce(id, key, value),
+      onGap: () => {
+        // The earlier rows stay readable until the new ones are complete.
+        void this.#reader.close();
+        this.#reader = this.#read();
+      },
+      onError: (cause) => {
+        const error = isMillraceError(cause)
+          ? cause
+          : new MillraceError("INVALID_RECORD", `${this.name}: ${reasonOf(cause)}`, { cause });
+        this.#runtime.logger.error({ table: this.name, reason: error.message }, "a table stopped");
+        void this.#stop(error);
+      },
+    });
+  }
+
+  #replaceRows(rows: ReadonlyMap<string, Row<KeyOut, ValueOut>>): void {
+    for (const [id, { key }] of this.#rows ?? []) {
+      if (!rows.has(id)) {
+        this.#announce(id, key, undefined);
+      }
+    }
+    for (const [id, { key, value }] of rows) {
+      this.#announce(id, key, value);
+    }
+    this.#rows = rows;
+  }
+
+  #announce(id: string, key: KeyOut, value: ValueOut | undefined): void {
+    for (const feed of this.#feeds) {
+      feed.add(id, { key, value });
+    }
+  }
+
+  #stop(reason: MillraceError): Promise<void> {
+    this.#stoppedBy ??= reason;
+    this.#rows = undefined;
+    for (const feed of this.#feeds) {
+      feed.end(reason.code === "CLOSED" ? undefined : reason);
+    }
+    return this.#reader.close();
+  }
+
+  #assertRunning(): void {
+    if (this.#stoppedBy !== undefined) {
+      throw this.#stoppedBy;
+    }
+  }
+
+  #current(): ReadonlyMap<string, Row<KeyOut, ValueOut>> {
+    this.#assertRunning();
+    if (this.#rows === undefined) {
+      const message = `the table ${this.name} is still loading: await table.ready() first`;
+      throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false });
+    }
+    return this.#rows;
+  }
+
+  #idOf(key: KeyIn): string {
+    const record = this.#topic.record({ key, value: null } as TypedProducerRecord<KeyIn, null>);
+    if (record.key === null || record.key === undefined) {
+      throw this.#invalid("a key cannot be null");
+    }
+    return idOf(record.key);
+  }
+
+  #invalid(problem: string): MillraceError {
+    const options = { fatal: false, retriable: false, details: { definite: true } };
+    return new MillraceError("INVALID_RECORD", `${this.name}: ${problem}`, options);
+  }
+}

@@ -1,0 +1,188 @@
+import { createTestBroker } from "@millrace/testing";
+import fc from "fast-check";
+import { bytes, Consumer, type Millrace, text } from "millrace";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { z } from "zod";
+
+let broker: Awaited<ReturnType<typeof createTestBroker>>;
+let client: Millrace;
+let count = 0;
+
+beforeAll(async () => {
+  broker = await createTestBroker();
+  client = broker.client();
+});
+afterAll(() => broker.close());
+
+async function newTopic(partitions = 3): Promise<string> {
+  const topic = `table-${count++}`;
+  await client.admin().createTopic(topic, { partitions });
+  return topic;
+}
+
+const sorted = (table: Iterable<[string, unknown]>) => Object.fromEntries(table);
+
+describe("a table", () => {
+  it("equals a Map after any writes: at once, in a second table, by its changes, and reloaded", () =>
+    fc.assert(
+      fc.asyncProperty(
+        fc.array(fc.tuple(fc.constantFrom("a", "b", "", "é😀"), fc.option(fc.nat()))),
+        async (writes) => {
+          const topic = await newTopic();
+          await using table = client.table(topic);
+          await using other = client.table(topic);
+          const changes = other.changes();
+          const model = new Map();
+          for (const [key, value] of writes) {
+            await (value === null ? table.delete(key) : table.set(key, value));
+            value === null ? model.delete(key) : model.set(key, value);
+            expect(table.get(key)).toBe(model.get(key));
+          }
+          await using reloaded = client.table(topic);
+          await Promise.all([other.ready(), reloaded.ready()]);
+          expect([sorted(other), sorted(reloaded)]).toEqual([sorted(model), sorted(model)]);
+          expect(reloaded.size).toBe(model.size);
+          await other.close();
+          const drawn = new Map();
+          for await (const { key, value } of changes) {
+            value === undefined ? drawn.delete(key) : drawn.set(key, value);
+          }
+          expect(sorted(drawn)).toEqual(sorted(model));
+        },
+      ),
+      { numRuns: 15 },
+    ));
+
+  it("keeps the order of writes that are not awaited, and gives a late loop the last one", async () => {
+    await using table = client.table(await newTopic());
+    await table.ready();
+    const changes = table.changes();
+    await Promise.all(Array.from({ length: 2000 }, (_, index) => table.set("k", index)));
+    expect(table.get("k")).toBe(1999);
+    expect((await changes.next()).value).toEqual({ key: "k", value: 1999 });
+    await table.set("l", 0);
+    expect((await changes.next()).value).toEqual({ key: "l", value: 0 });
+  });
+
+  it("becomes ready behind a transaction marker, and behind a trimmed log", async () => {
+    const topic = await newTopic(2);
+    await client.transaction((tx) => tx.send({ topic, partition: 0, key: "a", value: "1" }));
+    await client.producer().send({ topic, partition: 1, key: "b", value: "2" });
+    await client.admin().deleteRecords(topic, [{ partition: 1, beforeOffset: 1 }]);
+    await using table = client.table(topic);
+    await table.ready();
+    expect(sorted(table)).toEqual({ a: 1 });
+  });
+
+  it("lets the later timestamp win for a key in two partitions, also a tombstone's", async () => {
+    const topic = await newTopic(2);
+    const timestamp = Date.now();
+    await client.producer().send(
+      [0, 1].flatMap((late) => [
+        { topic, key: `set ${late}`, value: "1", partition: 1 - late, timestamp },
+        { topic, key: `set ${late}`, value: "2", partition: late, timestamp: timestamp + 1 },
+        { topic, key: `gone ${late}`, value: "1", partition: 1 - late, timestamp },
+        { topic, key: `gone ${late}`, value: null, partition: late, timestamp: timestamp + 1 },
+      ]),
+    );
+    await using table = client.table(topic);
+    await table.ready();
+    expect(sorted(table)).toEqual({ "set 0": 2, "set 1": 2 });
+  });
+
+  it("tells binary keys apart, and from text", async () => {
+    await using table = client.table(await newTopic(), { key: bytes(), value: text() });
+    const keys = [[0xff], [0xfe], [0x32, 0x35, 0x35], [0xef, 0xbf, 0xbd]];
+    await Promise.all(keys.map((key) => table.set(Uint8Array.from(key), key.join())));
+    expect(keys.map((key) => table.get(Uint8Array.from(key)))).toEqual(keys.map(String));
+  });
+
+  it("loads again after a gap, serves the earlier values meanwhile, and reports lost keys", async () => {
+    const on = vi.spyOn(Consumer.prototype, "on");
+    onTestFinished(() => on.mockRestore());
+    const topic = await newTopic(1);
+    await using table = client.table(topic);
+    await table.set("old", 1);
+    await table.set("new", 2);
+    const changes = table.changes();
+    await client.admin().deleteRecords(topic, [{ partition: 0, beforeOffset: 1 }]);
+    const written = table.set("later", 3);
+    on.mock.calls.find(([name]) => name === "gap")[1]({ reason: "deleted" });
+    expect(table.get("old")).toBe(1);
+    await written;
+    expect(sorted(table)).toEqual({ new: 2, later: 3 });
+    expect((await changes.next()).value).toEqual({ key: "old", value: undefined });
+  });
+});
+
+describe("a table's errors", () => {
+  const codeOf = (work: () => unknown) =>
+    Promise.resolve()
+      .then(work)
+      .catch(({ code }) => code);
+
+  it("name a missing topic, an early read, and a closed table", async () => {
+    const missing = client.table("missing");
+    expect(await codeOf(() => missing.size)).toBe("INVALID_ARGUMENT");
+    expect(await codeOf(() => missing.ready())).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+    const table = client.table(await newTopic());
+    const ready = codeOf(() => table.ready());
+    await table.close();
+    expect([await ready, await codeOf(() => table.set("a", 1))]).toEqual(["CLOSED", "CLOSED"]);
+  });
+
+  it("stop a table whose topic is deleted", async () => {
+    const topic = await newTopic();
+    await using table = client.table(topic);
+    await table.ready();
+    const next = codeOf(() => table.changes().next());
+    await client.admin().deleteTopic(topic);
+    expect([await next, await codeOf(() => table.size)]).toEqual([
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      "UNKNOWN_TOPIC_OR_PARTITION",
+    ]);
+  });
+
+  it("refuse a value or key that does not fit, and store nothing", async () => {
+    await using table = client.table(await newTopic(), { value: z.number() });
+    for (const [key, value] of [
+      ["a", "text"],
+      ["a", null],
+      [null, 1],
+    ]) {
+      expect(await codeOf(() => table.set(key, value))).toBe("INVALID_RECORD");
+    }
+    await table.ready();
+    expect(table.size).toBe(0);
+  });
+
+  it.each([
+    { key: "a", value: "{" },
+    { key: null, value: "1" },
+  ])("stop reads and loops at the record %j, unless it is skipped", async (invalid) => {
+    const topic = await newTopic(1);
+    await using strict = client.table(topic);
+    await using lenient = client.table(topic, { onInvalid: "skip" });
+    await strict.set("a", 1);
+    const next = codeOf(() => strict.changes().next());
+    await client.producer().send({ topic, ...invalid });
+    expect([await next, await codeOf(() => strict.get("a"))]).toEqual([
+      "INVALID_RECORD",
+      "INVALID_RECORD",
+    ]);
+    await lenient.ready();
+    expect(sorted(lenient)).toEqual({ a: 1 });
+  });
+
+  it("end a wait and a loop by their signal", async () => {
+    await using table = client.table(await newTopic());
+    const abort = new AbortController();
+    const { signal } = abort;
+    const waits = [
+      table.ready({ signal }).catch(({ code }) => code),
+      table.changes({ signal }).next(),
+    ];
+    abort.abort();
+    expect(await Promise.all(waits)).toEqual(["ABORTED", { done: true, value: undefined }]);
+  });
+});
