@@ -125,6 +125,24 @@ describe("the audit", () => {
       expect(all[0]).toMatchObject({ nodeId: 0, token: null, address: expect.stringMatching(/./) });
     }));
 
+  it("records a topic that a Kafka client creates by asking for its metadata", () =>
+    run(
+      async ({ events, world }) => {
+        const kafka = await KafkaClient.open(world.clientRuntime.network);
+        await logInByKafka(world, kafka, "admin");
+        const request = {
+          topics: [{ name: "orders", topicId: NO_ID }],
+          allowAutoTopicCreation: true,
+        };
+        await kafka.request("metadata", request);
+        await kafka.request("metadata", request);
+        expect(await events()).toMatchObject([
+          { principal: "admin", request: "createTopics", changes: ["topic:orders"], error: "NONE" },
+        ]);
+      },
+      { config: { "auto.create.topics.enable": "true" } },
+    ));
+
   it("takes a bounded number of refusals, and all that was changed", () =>
     run(async ({ admin, clientOf, events }) => {
       const billing = await clientOf("billing");

@@ -7,6 +7,7 @@ import { printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { createTopics } from "../handlers/create-topics.js";
 import type { CallConnection } from "../handlers/handler.js";
+import { topicText } from "../requests/audit-texts.js";
 import { brokerAddresses } from "./addresses.js";
 import { authorizedOperations } from "./authorized-operations.js";
 import { kafkaCode } from "./errors.js";
@@ -53,7 +54,13 @@ async function create(
     config: {},
   }));
   const request = { topics, validateOnly: false, timeoutMs: CREATION_TIMEOUT_MS };
-  const { body } = await createTopics.handle(broker, request, call);
+  // A metadata request has no audit entry of its own, so this change gets that of `createTopics`.
+  const { body } = await broker.audit.watch(() => createTopics.handle(broker, request, call), {
+    name: "createTopics",
+    asking: call.caller,
+    changes: () => names.map(topicText),
+    bodyOf: (response) => response.body,
+  });
   return new Map(body.topics.map((topic) => [topic.name, kafkaCode(topic.errorCode)]));
 }
 
