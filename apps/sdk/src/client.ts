@@ -249,7 +249,7 @@ export abstract class Client implements AsyncDisposable {
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> = {},
   ): Table<KeyIn, KeyOut, ValueIn, ValueOut> {
-    return this.#adopt(new Table(this, this.#open.runtime, name, options));
+    return this.#adopt(new Table(this, this.#open, name, options));
   }
 
   /**

@@ -90,6 +90,38 @@ describe("a table", () => {
     expect(sorted(table)).toEqual({ "set 0": 2, "set 1": 2 });
   });
 
+  it("holds the records of added partitions after ready(), and the later timestamp wins", async () => {
+    const topic = await newTopic(1);
+    await using table = client.table(topic);
+    await table.ready();
+    await using other = broker.client();
+    await other.admin().createPartitions(topic, 2);
+    const timestamp = Date.now();
+    await other.producer().send([
+      { topic, partition: 1, key: "new", value: "1", timestamp },
+      { topic, partition: 1, key: "moved", value: "1", timestamp },
+      { topic, partition: 0, key: "moved", value: "2", timestamp: timestamp + 1 },
+    ]);
+    await table.ready();
+    expect(sorted(table)).toEqual({ new: 1, moved: 2 });
+  });
+
+  it("reads back a write to an added partition, with the earlier records there", async () => {
+    const topic = await newTopic(1);
+    await using table = client.table(topic);
+    await table.ready();
+    await client.admin().createPartitions(topic, 2);
+    const timestamp = Date.now();
+    await client.producer().send([
+      { topic, partition: 1, key: "moved", value: "1", timestamp },
+      { topic, partition: 0, key: "moved", value: "2", timestamp: timestamp + 1 },
+    ]);
+    const keys = [..."abcdef"];
+    await Promise.all(keys.map((key) => table.set(key, key)));
+    expect(keys.map((key) => table.get(key))).toEqual(keys);
+    expect(table.get("moved")).toBe(2);
+  });
+
   it("tells binary keys apart, and from text", async () => {
     await using table = client.table(await newTopic(), { key: bytes(), value: text() });
     const keys = [[0xff], [0xfe], [0x32, 0x35, 0x35], [0xef, 0xbf, 0xbd]];

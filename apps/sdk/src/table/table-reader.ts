@@ -8,11 +8,13 @@ import { dropTombstones, idOf, loadRow, type Row } from "./rows.js";
 
 const RETRY_MS = 200;
 
-export interface TableReaderEvents<Key, Value> {
+export interface TableReaderHooks<Key, Value> {
+  /** Asks the cluster, because the consumer notices added partitions only periodically. */
+  countPartitions(): Promise<number>;
   /** The rows are complete; the reader keeps them current from now on. */
   onLoaded(rows: ReadonlyMap<string, Row<Key, Value>>): void;
   onChange(id: string, row: Row<Key, Value>): void;
-  /** The reader has missed or lost records, so its rows may be wrong. */
+  /** The reader has missed records or partitions, so its rows may be wrong. */
   onGap(): void;
   onError(error: unknown): void;
 }
@@ -20,25 +22,27 @@ export interface TableReaderEvents<Key, Value> {
 export class TableReader<Key, Value> {
   /** Resolves after `onLoaded`, `onError` or `close`. */
   readonly loaded: Promise<void>;
-  readonly waits: OffsetWaits;
+  readonly #waits: OffsetWaits;
   readonly #consumer: TypedConsumer<Key, Value | null>;
   readonly #clock: Clock;
-  readonly #events: TableReaderEvents<Key, Value>;
+  readonly #hooks: TableReaderHooks<Key, Value>;
   readonly #rows = new Map<string, Row<Key, Value>>();
+  /** The number of partitions that the load covers. */
+  #partitions = 0;
   #isLoaded = false;
   #isClosed = false;
 
   constructor(
     consumer: TypedConsumer<Key, Value | null>,
     clock: Clock,
-    events: TableReaderEvents<Key, Value>,
+    hooks: TableReaderHooks<Key, Value>,
   ) {
     this.#consumer = consumer;
     this.#clock = clock;
-    this.#events = events;
-    this.waits = new OffsetWaits(consumer.untyped, clock);
-    consumer.untyped.on("gap", () => this.#isClosed || events.onGap());
-    const fail = (error: unknown): void => void (this.#isClosed || events.onError(error));
+    this.#hooks = hooks;
+    this.#waits = new OffsetWaits(consumer.untyped, clock);
+    consumer.untyped.on("gap", () => this.#isClosed || hooks.onGap());
+    const fail = (error: unknown): void => void (this.#isClosed || hooks.onError(error));
     this.#follow().catch(fail);
     this.loaded = this.#load().catch(fail);
   }
@@ -48,7 +52,14 @@ export class TableReader<Key, Value> {
     while (!this.#isClosed) {
       try {
         const ends = await this.#consumer.untyped.endOffsets();
-        await Promise.all(ends.map(({ partition, offset }) => this.waits.until(partition, offset)));
+        if (this.#isLoaded) {
+          this.#reloadIfAdded((await this.#hooks.countPartitions()) - 1);
+        } else {
+          this.#partitions = ends.length;
+        }
+        await Promise.all(
+          ends.map(({ partition, offset }) => this.#waits.until(partition, offset)),
+        );
         return;
       } catch (error) {
         if (!(this.#isClosed || (isMillraceError(error) && error.retriable && !error.fatal))) {
@@ -59,10 +70,23 @@ export class TableReader<Key, Value> {
     }
   }
 
+  /** Resolves when the record at this offset is applied, or after `close`. */
+  readBack(partition: number, offset: number): Promise<void> {
+    this.#reloadIfAdded(partition);
+    return this.#waits.until(partition, offset + 1);
+  }
+
   close(): Promise<void> {
     this.#isClosed = true;
-    this.waits.end();
+    this.#waits.end();
     return this.#consumer.close();
+  }
+
+  /** Records of an added partition may be older than the rows, and only a load compares them. */
+  #reloadIfAdded(partition: number): void {
+    if (this.#isLoaded && !this.#isClosed && partition >= this.#partitions) {
+      this.#hooks.onGap();
+    }
   }
 
   async #load(): Promise<void> {
@@ -70,19 +94,20 @@ export class TableReader<Key, Value> {
     if (!this.#isClosed) {
       dropTombstones(this.#rows);
       this.#isLoaded = true;
-      this.#events.onLoaded(this.#rows);
+      this.#hooks.onLoaded(this.#rows);
     }
   }
 
   async #follow(): Promise<void> {
     for await (const { key, value, partition, offset, timestamp, untyped } of this.#consumer) {
+      this.#reloadIfAdded(partition);
       if (this.#isClosed) {
         return;
       }
       const isTombstone = untyped.value === null;
       const row = { key, value: isTombstone ? undefined : (value as Value), partition, timestamp };
       this.#apply(idOf(untyped.key ?? ""), { ...row, isTombstone });
-      this.waits.advance(partition, offset + 1);
+      this.#waits.advance(partition, offset + 1);
     }
   }
 
@@ -91,9 +116,9 @@ export class TableReader<Key, Value> {
       loadRow(this.#rows, id, row);
     } else if (!row.isTombstone) {
       this.#rows.set(id, row);
-      this.#events.onChange(id, row);
+      this.#hooks.onChange(id, row);
     } else if (this.#rows.delete(id)) {
-      this.#events.onChange(id, row);
+      this.#hooks.onChange(id, row);
     }
   }
 }

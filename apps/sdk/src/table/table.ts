@@ -2,6 +2,7 @@
 
 import {
   abortSignal,
+  type ClusterClient,
   type OptionTable,
   onAbort,
   optional,
@@ -61,6 +62,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   /** The topic's name. */
   readonly name: string;
   readonly #runtime: ClientRuntime;
+  readonly #metadata: ClusterClient["metadata"];
   readonly #topic: Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>;
   readonly #onInvalid: OnInvalid;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
@@ -73,7 +75,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   /** @internal */
   constructor(
     client: TopicClient,
-    runtime: ClientRuntime,
+    { metadata, runtime }: Pick<ClusterClient, "metadata" | "runtime">,
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ) {
@@ -93,6 +95,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     });
     this.name = this.#topic.name;
     this.#runtime = runtime;
+    this.#metadata = metadata;
     this.#onInvalid = given.onInvalid;
     this.#reader = this.#read();
   }
@@ -195,7 +198,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const { partition, offset } = await this.#producer.send(record, { signal });
     // After a reload the offset may belong to a topic or a log that no longer exists.
     const applied = this.#withReader((reader) =>
-      reader === sentWith ? reader.waits.until(partition, offset + 1) : reader.catchUp(),
+      reader === sentWith ? reader.readBack(partition, offset) : reader.catchUp(),
     );
     await this.#abortable(applied, signal);
   }
@@ -228,6 +231,10 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       onInvalid: this.#onInvalid,
     });
     return new TableReader(consumer, this.#runtime.clock, {
+      countPartitions: async () => {
+        await this.#metadata.refresh([this.name]);
+        return (await this.#metadata.topic(this.name)).partitions.length;
+      },
       onLoaded: (rows) => this.#replaceRows(rows),
       onChange: (id, { key, value }) => this.#announce(id, key, value),
       onGap: () => {
