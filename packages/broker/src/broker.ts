@@ -18,6 +18,7 @@ import { Housekeeping } from "./features/housekeeping.js";
 import { membershipFeature } from "./features/membership.js";
 import { monitoringFeature } from "./features/monitoring.js";
 import { partitionsFeature } from "./features/partitions.js";
+import { schemaRegistryFeature } from "./features/schema-registry.js";
 import { shardsFeature } from "./features/shards.js";
 import { storageFeature } from "./features/storage.js";
 import { KafkaConnection } from "./kafka/connection.js";
@@ -70,6 +71,7 @@ export class Broker {
     this.#features = [
       clientsFeature(context, this.#connections, listener),
       groupsFeature(context),
+      schemaRegistryFeature(context),
       shardsFeature(context),
       auditFeature(context),
       storageFeature(context),

@@ -45,7 +45,7 @@ export const callOptions = {
 /** An operation and what it is done with: of ACLs, and of tokens. */
 export const right = {
   operation: oneOf(...aclOperations),
-  resourceType: oneOf("topic", "group", "cluster", "transactionalId", "everything"),
+  resourceType: oneOf("topic", "group", "cluster", "transactionalId", "subject", "everything"),
   patternType: oneOf("literal", "prefixed"),
   name: textOf("the name of a resource"),
 };

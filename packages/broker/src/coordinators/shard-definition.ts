@@ -34,6 +34,8 @@ export interface ShardDefinition<Machines extends HostedMachines, Request, Respo
   readonly topic: string;
   /** The number of partitions. It can never change, because it determines where a key lives. */
   readonly partitions: number;
+  /** Topic settings that replace the defaults of the host. */
+  readonly config?: Readonly<Record<string, string>>;
   /** Adds the machines to the shard of a partition that this node has begun to lead. */
   machines(shard: Shard, leaderEpoch: LeaderEpoch): Machines;
   /** The last step of loading. A rejection stops the machines. */

@@ -209,7 +209,8 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
 
   async #create(): Promise<void> {
     const { partitions, topic: name } = this.#definition;
-    await createInternalTopic({ name, partitions, config: topicConfig }, this.#services);
+    const config = { ...topicConfig, ...this.#definition.config };
+    await createInternalTopic({ name, partitions, config }, this.#services);
     this.#leadAll();
   }
 

@@ -1,7 +1,7 @@
-// Logins over HTTP: Basic authentication (RFC 7617), over TLS or loopback only.
+// Logins over HTTP: Basic (RFC 7617) and Bearer (RFC 6750), over TLS or loopback only.
 
-import { fromBase64 } from "@millrace/client-core";
-import { MillraceError } from "@millrace/protocol";
+import { fromBase64, textBytes } from "@millrace/client-core";
+import { MillraceError, parseToken } from "@millrace/protocol";
 import type { HttpRequest } from "@millrace/runtime";
 import type { User } from "../security/login.js";
 import type { Logins } from "../security/logins.js";
@@ -17,7 +17,7 @@ export const loginRequired = (request: HttpRequest): MillraceError =>
   isConfidential(request)
     ? new MillraceError(
         "SASL_AUTHENTICATION_FAILED",
-        "this request requires a login: send a user name and a password by Basic authentication",
+        "this request requires a login: send a user name and a password by Basic authentication, or a Bearer token",
       )
     : new MillraceError(
         "CLUSTER_AUTHORIZATION_FAILED",
@@ -30,11 +30,19 @@ export const loginRequired = (request: HttpRequest): MillraceError =>
  */
 export async function authenticate(
   request: HttpRequest,
-  logins: Pick<Logins, "byPassword">,
+  logins: Pick<Logins, "byPassword" | "byProviderToken">,
 ): Promise<User | undefined> {
   const { authorization } = request.headers;
   if (authorization === undefined) {
     return undefined;
+  }
+  const visitor = { remoteAddress: `${request.remoteAddress}:0` };
+  const [, token] = /^Bearer +([\w.~+/-]+=*)$/i.exec(authorization) ?? [];
+  if (token !== undefined && isConfidential(request)) {
+    const own = parseToken(token);
+    return own === undefined
+      ? await logins.byProviderToken({ token, authorizationId: "" }, visitor)
+      : await logins.byPassword(textBytes(`\0${own.tokenId}\0${own.secret}`), visitor);
   }
   const credentials = decodeBasic(authorization);
   const colon = credentials?.indexOf(COLON) ?? -1;
@@ -44,7 +52,7 @@ export async function authenticate(
   // The message of SASL PLAIN: an empty identity, the name and the password, separated by NUL.
   const message = Uint8Array.of(0, ...credentials);
   message[1 + colon] = 0;
-  return await logins.byPassword(message, { remoteAddress: `${request.remoteAddress}:0` });
+  return await logins.byPassword(message, visitor);
 }
 
 function decodeBasic(authorization: string): Uint8Array | undefined {

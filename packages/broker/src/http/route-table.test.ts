@@ -60,7 +60,7 @@ const lineOf = ({ method, path }: Route) => `${method} ${path.replace(/:\w+|\*\*
 
 describe.each([true, false])("every route, with requiresLogin %s", (requiresLogin) => {
   it("is in this list of public routes, or refuses callers without login or permission", () =>
-    withRoutes(requiresLogin, async ({ routes, statusOf, running }) => {
+    withRoutes(requiresLogin, async ({ routes, statusOf, running, world }) => {
       expect(routes.filter(({ access }) => access === "public").map(lineOf)).toEqual([
         "GET /livez",
         "GET /readyz",
@@ -72,7 +72,17 @@ describe.each([true, false])("every route, with requiresLogin %s", (requiresLogi
       ]);
       const guarded = routes.filter(({ access }) => access !== "public").map(lineOf);
       expect(guarded).toContain("GET /metrics");
+      // These routes show a user only the subjects that the user may see.
+      const guestStatus = (line: string) => {
+        if (/^GET \/schemas\/(ids|guids)\//.test(line)) {
+          return 404;
+        }
+        return /^GET \/(schemas|schemas\/types|contexts|subjects)$/.test(line) ? 200 : 403;
+      };
       for (const line of guarded) {
+        // Wrong passwords would otherwise add up to a lockout.
+        await world.simulation.sleep(61_000);
+        const anonymous = requiresLogin || guestStatus(line) === 403 ? 401 : guestStatus(line);
         expect([
           line,
           await statusOf(line),
@@ -80,7 +90,7 @@ describe.each([true, false])("every route, with requiresLogin %s", (requiresLogi
           await statusOf(line, { headers: { authorization: "Basic =" } }),
           await statusOf(line, { headers: basic("guest") }),
           await statusOf(line, { headers: basic("admin"), remoteAddress: "10.0.0.1" }),
-        ]).toEqual([line, 401, 401, 401, 403, 403]);
+        ]).toEqual([line, anonymous, 401, 401, guestStatus(line), 403]);
       }
       expect(running.controller.image.topicsByName.has("x")).toBe(false);
     }));
@@ -92,7 +102,7 @@ describe("an unknown path or method", () => {
       const admin = { headers: basic("admin") };
       expect((await send("GET /subjects")).headers["www-authenticate"]).toMatch(/^Basic /);
       expect([await statusOf("GET /subjects"), await statusOf("PUT /health")]).toEqual([401, 401]);
-      expect(await statusOf("GET /subjects", admin)).toBe(404);
+      expect(await statusOf("GET /nothing", admin)).toBe(404);
       expect(await send("PUT /health", admin)).toMatchObject({
         status: 405,
         headers: { allow: "GET, HEAD" },

@@ -2,12 +2,12 @@
 // body, and converts errors. Only a route that is declared public is served without these steps.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import type { HttpRequest, HttpResponse } from "@millrace/runtime";
+import { HttpBodyError, type HttpRequest, type HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { createCaller } from "../requests/caller.js";
 import type { User } from "../security/login.js";
 import { authenticate, loginRequired } from "./login.js";
-import { errorResponse, json, notFound } from "./responses.js";
+import { errorResponse, failure, notFound } from "./responses.js";
 import type { OperationRoute, Route, RouteRequest, Site } from "./route.js";
 import { Router } from "./router.js";
 
@@ -41,6 +41,13 @@ export class RouteTable {
     } catch (error) {
       if (isMillraceError(error)) {
         return errorResponse(error);
+      }
+      if (error instanceof HttpBodyError) {
+        return failure(
+          error.status,
+          error.message,
+          error.status === 503 ? { "retry-after": "1" } : {},
+        );
       }
       throw error;
     }
@@ -76,7 +83,7 @@ export class RouteTable {
       await userOf(http, broker);
     }
     const allow = this.#router.methodsAt(path).join(", ").replace("GET", "GET, HEAD");
-    return allow === "" ? notFound : json(405, { error: "method not allowed" }, { allow });
+    return allow === "" ? notFound : failure(405, "method not allowed", { allow });
   }
 }
 

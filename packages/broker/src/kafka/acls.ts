@@ -1,7 +1,7 @@
 // ACLs for Kafka's own tools. Users who may do everything are no rules to them, as Kafka's super users are not: no tool
 // shows them, and none takes that from them. Rules for single hosts do not exist here.
 
-import { allAcls, isForEverything, type MetadataImage } from "@millrace/controller";
+import { allAcls, type MetadataImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
@@ -114,8 +114,12 @@ function matches(filter: Filter, rule: KafkaRule): boolean {
   );
 }
 
+/** Kafka has no resource type for superusers or for subjects. */
+const isKafkaRule = ({ resourceType }: AclRule): boolean =>
+  resourceTypes.some((type) => type === resourceType);
+
 export const found = (image: MetadataImage, filter: Filter): readonly AclRule[] =>
-  allAcls(image).filter((rule) => !isForEverything(rule) && matches(filter, kafkaRule(rule)));
+  allAcls(image).filter((rule) => isKafkaRule(rule) && matches(filter, kafkaRule(rule)));
 
 const noProblem = { errorCode: 0, errorMessage: null };
 

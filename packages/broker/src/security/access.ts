@@ -43,6 +43,8 @@ const errors: { readonly [T in ResourceType]: WireErrorName } = {
   group: "GROUP_AUTHORIZATION_FAILED",
   cluster: "CLUSTER_AUTHORIZATION_FAILED",
   transactionalId: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+  // Kafka has no error for subjects, and HTTP reports each of these as 403.
+  subject: "CLUSTER_AUTHORIZATION_FAILED",
 };
 
 export interface Subject {
@@ -150,7 +152,12 @@ export class Access {
 
   /** Whether the caller may know of it. */
   shows(type: ResourceType, name = ""): boolean {
-    return this.#caller.permissions?.may("describe", type, name) !== false;
+    return this.may("describe", type, name);
+  }
+
+  /** Returns whether the ACLs allow an operation, for filtering a response. */
+  may(operation: AclOperation, type: ResourceType, name: string): boolean {
+    return this.#caller.permissions?.may(operation, type, name) !== false;
   }
 
   /** The operations that the caller may do, as bits by Kafka's numbers. */

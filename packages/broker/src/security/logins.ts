@@ -8,8 +8,6 @@ import {
   fromBase64,
   isSame,
   SCRAM_MECHANISM,
-  type ScramKeys,
-  scramKeys,
   textBytes,
   toBase64,
 } from "@millrace/client-core";
@@ -30,12 +28,13 @@ import {
   printable,
   type ServerRuntime,
 } from "@millrace/runtime";
-import { readBearerMessage, type TokenChecker } from "./bearer.js";
+import { type BearerMessage, readBearerMessage, type TokenChecker } from "./bearer.js";
 import { certificateUser } from "./certificate-user.js";
 import { FailedLogins } from "./failed-logins.js";
 import { hostOf } from "./host.js";
 import { Login, PLAIN_MECHANISM, type User } from "./login.js";
 import { isLoopbackHost } from "./origin.js";
+import { PasswordKeys } from "./password-keys.js";
 import { ScramExchange, type Verifier } from "./scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM } from "./scram-hashes.js";
 import { credentialFor } from "./user-credentials.js";
@@ -101,8 +100,7 @@ export class Logins {
   readonly isRequired: boolean;
   readonly #options: LoginsOptions;
   readonly #failed = new FailedLogins();
-  /** Keys are derived on one thread at a time, however many try: the others sync records. */
-  #derivation: Promise<ScramKeys | undefined> = Promise.resolve(undefined);
+  readonly #passwordKeys: PasswordKeys;
   /** As long as the cluster has none. */
   readonly #ownSecret: string;
 
@@ -110,6 +108,7 @@ export class Logins {
     this.#options = options;
     this.isRequired = options.requiresLogin ?? false;
     this.#ownSecret = this.#nonce();
+    this.#passwordKeys = new PasswordKeys(options.runtime, textBytes(this.#ownSecret));
   }
 
   /** For the operator who turned logins on, and is not done with that. */
@@ -162,7 +161,8 @@ export class Logins {
           verifierOf: (name) => this.#verifierOf(name, mechanism),
         }),
       byPassword: (message) => this.byPassword(message, visitor),
-      byProvider: (message) => this.#byProvider(message, visitor),
+      byProvider: async (message) =>
+        await this.byProviderToken(readBearerMessage(message), visitor),
       assertMayTry: (name) => this.#assertMayTry(name, visitor),
       whenKnown: (name) => this.#whenKnown(name),
       finish: (name, isRight) => this.#finish(name, isRight, visitor),
@@ -222,28 +222,31 @@ export class Logins {
     }
     this.#assertMayTry(name, visitor);
     await this.#whenKnown(name);
-    const { iterations, salt } = this.#verifierOf(name);
-    const salting = { iterations, salt: fromBase64(salt) };
-    const derived = this.#derivation.then(() =>
-      scramKeys(this.#options.runtime.compute, password, salting),
-    );
-    this.#derivation = derived.catch(() => undefined);
-    const keys = await derived;
+    const derivedKey = await this.#passwordKeys.derive(password, this.#verifierOf(name));
     // Looked up again: the password may have changed meanwhile.
     const { storedKey } = this.#verifierOf(name);
-    return this.#finish(name, isSame(keys.storedKey, fromBase64(storedKey)), visitor);
+    return this.#finish(name, isSame(derivedKey, fromBase64(storedKey)), visitor);
   }
 
-  async #byProvider(message: Uint8Array, visitor: Visitor): Promise<User> {
+  /**
+   * Logs in with the token of an identity provider.
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED`, `BROKER_NOT_AVAILABLE`
+   */
+  async byProviderToken(
+    { authorizationId, token }: BearerMessage,
+    visitor: Visitor,
+  ): Promise<User> {
     const { identityProvider, runtime } = this.#options;
-    const { authorizationId, token } = readBearerMessage(message);
     // Failures count per token, as per user, because others behind the same address may have valid
     // ones.
     const guess = token.slice(-16);
     this.#assertMayTry(guess, visitor, true);
     try {
       const identity = await identityProvider?.check(token);
-      if (identity === undefined || (authorizationId || identity.name) !== identity.name) {
+      if (identity === undefined) {
+        throw failed("the token is none of this cluster's, and no identity provider is configured");
+      }
+      if ((authorizationId || identity.name) !== identity.name) {
         throw failed("a user cannot log in for another");
       }
       const { expiresAtMs, name } = identity;

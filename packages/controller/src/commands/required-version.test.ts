@@ -6,11 +6,13 @@ import { applyRecord } from "../image/apply.js";
 import { freezeImage, imageRecords } from "../image/image-records.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { firstReleaseBarrier, hasVoters, metadataVersion } from "../image/metadata-version.js";
+import { aclRecord, aclText } from "../security/acls.js";
+import { tokenRecord } from "../security/tokens.js";
 import { TestCluster } from "../test-support/cluster.js";
 import { withRequiredVersion } from "./required-version.js";
 
 const { policy } = new TestCluster({ defaultReplicationFactor: 1 });
-const registration = (nodeId: number, maxMetadataVersion = 4) => ({
+const registration = (nodeId: number, maxMetadataVersion = 5) => ({
   nodeId,
   incarnationId: `00000000-0000-4000-8000-00000000001${nodeId}`,
   directoryId: `00000000-0000-4000-8000-00000000002${nodeId}`,
@@ -49,6 +51,8 @@ describe("metadata.version rises with data that an older release would misread",
     [4, { config: { "compression.type": "lz4" } }],
     [4, { config: { "segment.jitter.ms": "0" } }],
     [4, { config: { "cleanup.policy": "" } }],
+    [1, { name: "_schemas" }],
+    [5, { name: "__millrace_schemas", isInternal: true }],
   ])("to %i for the topic %j", (version, topic) =>
     withController(async (controller) => {
       expect(await create(controller, topic)).toMatchObject([{ error: "NONE" }]);
@@ -63,6 +67,23 @@ describe("metadata.version rises with data that an older release would misread",
       firstReleaseBarrier,
       userRecord,
     ]);
+  });
+
+  it.each([
+    ["acls", "subject", 5],
+    ["acls", "topic", 2],
+    ["token", "subject", 5],
+    ["token", "topic", 2],
+  ])("for %s with a right on a %s, to %i", (holder, resourceType, level) => {
+    const right = { operation: "read", resourceType, patternType: "literal", name: "a" };
+    const verifier = { salt: "", iterations: 4096, storedKey: "", serverKey: "" };
+    const times = { createdAtMs: 0, expiresAtMs: 1 };
+    const rights = [{ ...right, keyPrefix: null }];
+    const record =
+      holder === "acls"
+        ? aclRecord("alice", "k", aclText({ ...right, effect: "allow" }))
+        : tokenRecord("t", { tokenId: "t", owner: "alice", verifier, rights, ...times });
+    expect(withRequiredVersion(TestCluster.of(1).image, [record])[0].body.level).toBe(level);
   });
 
   it("at the next start, when an earlier release stored such data", () => {

@@ -4,12 +4,15 @@
 
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { CONSUMER_OFFSETS_TOPIC } from "../image/metadata-topic.js";
+import { CONSUMER_OFFSETS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/metadata-version.js";
+import { storedAclType } from "../security/acls.js";
+import { storedTokenRights } from "../security/tokens.js";
 
 /** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
 const SECURITY_AND_TRANSACTIONS = 2;
 const KAFKA_TOPIC_SETTINGS = 4;
+const SCHEMA_REGISTRY = 5;
 
 const any = (): boolean => true;
 
@@ -45,7 +48,18 @@ interface Requirement {
   readonly subject: string;
 }
 
-function requirementOf({ kind, body }: MetadataRecord): Requirement | undefined {
+const namesSubject = (record: MetadataRecord): boolean =>
+  storedAclType(record) === "subject" ||
+  storedTokenRights(record).some(({ resourceType }) => resourceType === "subject");
+
+function requirementOf(record: MetadataRecord): Requirement | undefined {
+  const { kind, body } = record;
+  if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
+    return { level: SCHEMA_REGISTRY, subject: "the schema registry" };
+  }
+  if (namesSubject(record)) {
+    return { level: SCHEMA_REGISTRY, subject: "a right on a subject" };
+  }
   if (kind === "topic" && body.isInternal && body.name === CONSUMER_OFFSETS_TOPIC) {
     return { level: SECURITY_AND_TRANSACTIONS, subject: "a group or a transaction" };
   }

@@ -9,3 +9,6 @@ export const METADATA_TOPIC = "__cluster_metadata";
 export const CONSUMER_OFFSETS_TOPIC = "__consumer_offsets";
 /** Kafka's fixed id of the metadata topic. */
 export const METADATA_TOPIC_ID = "00000000-0000-0000-0000-000000000001";
+
+/** The schema registry's topic. The name `_schemas` stays free for a Confluent registry. */
+export const SCHEMAS_TOPIC = "__millrace_schemas";

@@ -4,3 +4,4 @@
  */
 
 export { readBarrier } from "../commands/read-barrier.js";
+export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";

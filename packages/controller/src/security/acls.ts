@@ -27,6 +27,7 @@ export const operationsOn: { readonly [T in AclResourceType]: readonly AclOperat
   group: ["read", "delete", "describe", ...configs],
   cluster: ["create", "alter", "describe", "clusterAction", "idempotentWrite", ...configs],
   transactionalId: ["write", "describe"],
+  subject: ["read", "write", "delete", "describe", ...configs],
   everything: [],
 };
 
@@ -83,6 +84,15 @@ const parse = (principal: string, text: string): AclRule => ({
   principal,
   ...parseEntry(ruleSchema, text, `an ACL of ${principal}`),
 });
+
+/** Returns the resource type of the ACL that a record stores, if it stores one. */
+export const storedAclType = ({ kind, body }: MetadataRecord): AclResourceType | undefined =>
+  kind === "config" &&
+  body.value !== null &&
+  body.resourceType === "cluster" &&
+  body.resourceName.startsWith(PREFIX)
+    ? parse(body.resourceName.slice(PREFIX.length), body.value).resourceType
+    : undefined;
 
 /** `text` null: the rule goes. */
 export const aclRecord = (principal: string, key: string, text: string | null): MetadataRecord => ({

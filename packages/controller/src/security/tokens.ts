@@ -92,3 +92,12 @@ export const tokenRecord = (tokenId: string, token: Token | null): MetadataRecor
     value: token && JSON.stringify(token),
   },
 });
+
+/** Returns the rights of the token that a record stores; none for another record. */
+export const storedTokenRights = ({ kind, body }: MetadataRecord): readonly TokenRight[] =>
+  kind === "config" &&
+  body.value !== null &&
+  body.resourceType === RESOURCE_TYPE &&
+  body.resourceName.startsWith(NAME_PREFIX)
+    ? (parseEntry(tokenSchema, body.value, "a token").rights ?? [])
+    : [];

@@ -4,5 +4,6 @@
  */
 
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
+export { tokenRight } from "../messages/tokens.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export { variant } from "../schema.js";

@@ -23,7 +23,14 @@ export const aclOperations = [
 export const aclOperation = oneOf(...aclOperations);
 
 /** "everything": every operation on all there is. Nothing takes that back but deleting the rule. */
-export const aclResourceType = oneOf("topic", "group", "cluster", "transactionalId", "everything");
+export const aclResourceType = oneOf(
+  "topic",
+  "group",
+  "cluster",
+  "transactionalId",
+  "everything",
+  "subject",
+);
 
 const principal = text(PRINCIPAL_LENGTH_MAX);
 

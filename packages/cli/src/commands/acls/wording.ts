@@ -10,8 +10,8 @@ import { usageError } from "../../cli-error.js";
 
 type Resource = Pick<AclRule, "resourceType" | "patternType" | "name">;
 
-const types = ["topic", "group", "transactionalId"] as const;
-const forms = "topic:NAME, group:NAME, cluster or everything; a name may end with *";
+const types = ["topic", "group", "transactionalId", "subject"] as const;
+const forms = "topic:NAME, group:NAME, subject:NAME, cluster or everything; a name may end with *";
 
 /** @throws CliError */
 export function parseResource(text: string): Resource {

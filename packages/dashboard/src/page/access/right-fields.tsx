@@ -9,6 +9,7 @@ const things: Readonly<Record<AclResourceType, string>> = {
   topic: "topic",
   group: "group",
   transactionalId: "transactional id",
+  subject: "subject",
   cluster: "cluster",
   everything: "everything there is",
 };

@@ -17,6 +17,7 @@ export const operationsOn: Readonly<Record<AclResourceType, readonly AclOperatio
   ],
   group: ["read", "describe", "delete", "all"],
   transactionalId: ["write", "describe", "all"],
+  subject: ["read", "write", "describe", "delete", "alterConfigs", "all"],
   cluster: ["describe", "alter", "create", "describeConfigs", "alterConfigs", "all"],
   everything: ["all"],
 };

@@ -1,0 +1,140 @@
+// Brings each request of the schema registry to the leader of its topic, from any node.
+
+import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
+import {
+  array,
+  type Infer,
+  integer,
+  isMillraceError,
+  map,
+  nullable,
+  oneOf,
+  text,
+  tuple,
+} from "@millrace/protocol";
+import { tokenRight } from "@millrace/protocol/internal";
+import {
+  answerWithoutLog,
+  operationNames,
+  Registry,
+  RegistryError,
+  type RegistryRequest,
+  type RegistryResponse,
+} from "@millrace/schema-registry";
+import type { BrokerServices } from "../broker-services.js";
+import type { ShardHost } from "../coordinators/shard-host.js";
+import { takenByUser } from "../partitions/internal-topic.js";
+import type { Caller } from "../requests/caller.js";
+
+/** How long a request waits for a new leader. Several clients do not retry by themselves. */
+const FAILOVER_WAIT_MS = 10_000;
+const RETRY_MS = 50;
+/** Holds a schema of 1 MiB with its JSON escapes, or with its descriptor. */
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+
+const anyText = text(0x7fffffff);
+
+const command = map({
+  operation: oneOf(...operationNames),
+  subject: anyText,
+  parameters: array(tuple({ name: anyText, value: anyText })),
+  body: anyText,
+  /** The leader applies the user's ACLs to subjects that the path does not name. */
+  user: nullable(map({ name: anyText, rights: nullable(array(tokenRight)) })),
+});
+type Command = Infer<typeof command>;
+
+const response = map({ errorCode: integer(), text: anyText });
+
+export type SchemaRequest = Omit<RegistryRequest, "may">;
+
+export class RegistryHost {
+  readonly #broker: BrokerServices;
+  readonly #host: ShardHost<{ readonly registry: Registry }, Command, RegistryResponse>;
+
+  constructor(broker: BrokerServices) {
+    this.#broker = broker;
+    this.#host = broker.shards.add({
+      subject: "schemas",
+      topic: SCHEMAS_TOPIC,
+      partitions: 1,
+      config: { "max.message.bytes": String(BATCH_BYTES_MAX) },
+      machines: (shard) => ({ registry: new Registry(shard, broker.runtime) }),
+      commands: {
+        request: command,
+        response: () => response,
+        partitionOf: () => 0,
+        execute: ({ registry }, given) => registry.execute(this.#requestOf(given)),
+      },
+    });
+  }
+
+  /**
+   * Returns the response body.
+   * @throws RegistryError the registry's refusal
+   * @throws MillraceError a retriable error while the topic has no leader
+   */
+  async execute(request: SchemaRequest, caller: Caller): Promise<string> {
+    const { user } = caller.credentials;
+    const { errorCode, text: body } = await this.#answer(caller, {
+      ...request,
+      parameters: Array.from(request.parameters, ([name, value]) => ({ name, value })),
+      user:
+        user === undefined ? null : ({ name: user.name, rights: user.rights } as Command["user"]),
+    });
+    if (errorCode !== 0) {
+      throw new RegistryError(errorCode, body);
+    }
+    return body;
+  }
+
+  async #answer(caller: Caller, given: Command): Promise<RegistryResponse> {
+    const { controller, freshMetadata, runtime } = this.#broker;
+    const topic = () => controller.image.topicsByName.get(SCHEMAS_TOPIC);
+    if (topic() === undefined) {
+      await freshMetadata.whenCurrent();
+    }
+    if (topic()?.isInternal === false) {
+      throw takenByUser(SCHEMAS_TOPIC);
+    }
+    // Only a write creates the topic, because that raises `metadata.version` permanently.
+    const answer = topic() ? undefined : await answerWithoutLog(this.#requestOf(given), runtime);
+    if (answer !== undefined) {
+      return answer;
+    }
+    if (!given.operation.startsWith("delete")) {
+      return await this.#submitPatiently(caller, given);
+    }
+    // A repeated deletion could remove a second "latest" version, so only a read is repeated.
+    await this.#submitPatiently(caller, { ...given, operation: "listTypes" });
+    return await this.#host.submit(given);
+  }
+
+  async #submitPatiently(caller: Caller, given: Command): Promise<RegistryResponse> {
+    const { clock } = this.#broker.runtime;
+    const deadlineMs = clock.monotonicMs() + FAILOVER_WAIT_MS;
+    for (;;) {
+      try {
+        return await this.#host.submit(given);
+      } catch (error) {
+        const isRetriable = isMillraceError(error) && error.retriable;
+        if (!isRetriable || !caller.isOpen || clock.monotonicMs() >= deadlineMs) {
+          throw error;
+        }
+        await clock.sleep(RETRY_MS);
+      }
+    }
+  }
+
+  #requestOf({ body, operation, parameters, subject, user }: Command): RegistryRequest {
+    const identity = { isNode: false, credentials: { user: user ?? undefined } };
+    const access = this.#broker.callers.access(identity, {});
+    return {
+      operation,
+      subject,
+      body,
+      parameters: new Map(parameters.map(({ name, value }) => [name, value])),
+      may: (wanted, name) => access.may(wanted, "subject", name),
+    };
+  }
+}

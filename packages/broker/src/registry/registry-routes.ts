@@ -1,0 +1,119 @@
+// Confluent's REST API. Each route is an operation of the request pipeline.
+
+import { type AclOperation, MillraceError } from "@millrace/protocol";
+import { createTextDecoder } from "@millrace/runtime";
+import { isChange, type OperationName, subjectName } from "@millrace/schema-registry";
+import { text } from "../http/responses.js";
+import { operationRoute, type Route, type RouteRequest } from "../http/route.js";
+import { type Authorization, onCluster } from "../requests/authorization.js";
+import type { RegistryHost, SchemaRequest } from "./registry-host.js";
+
+/** A schema of 1 MiB grows when JSON escapes it. */
+const BODY_BYTES_MAX = 3 * 1024 * 1024;
+const headers = { "content-type": "application/vnd.schemaregistry.v1+json" };
+const decoder = createTextDecoder({ fatal: true });
+
+type Rule = Authorization<SchemaRequest>;
+
+const onSubject = (operation: AclOperation): Rule => ({
+  subject: operation,
+  whole: ({ subject }) => [{ type: "subject", name: subject }],
+});
+
+/** The registry checks each subject that the response would show. */
+const filtered: Rule = {};
+
+/** Import mode lets a writer choose ids, which all subjects share. */
+const changingModes = onCluster("alterConfigs");
+
+const table: readonly (readonly [Route["method"], string, OperationName, Rule])[] = [
+  ["GET", "/schemas", "listSchemas", filtered],
+  ["GET", "/schemas/types", "listTypes", filtered],
+  ["GET", "/schemas/guids/:guid", "getSchema", filtered],
+  ["GET", "/schemas/ids/:id", "getSchema", filtered],
+  ["GET", "/schemas/ids/:id/schema", "getSchemaText", filtered],
+  ["GET", "/schemas/ids/:id/subjects", "listSchemaSubjects", filtered],
+  ["GET", "/schemas/ids/:id/versions", "listSchemaVersions", filtered],
+  ["GET", "/contexts", "listContexts", filtered],
+  ["GET", "/subjects", "listSubjects", filtered],
+  ["POST", "/subjects/:subject", "lookUp", onSubject("read")],
+  ["DELETE", "/subjects/:subject", "deleteSubject", onSubject("delete")],
+  ["GET", "/subjects/:subject/versions", "listVersions", onSubject("describe")],
+  ["POST", "/subjects/:subject/versions", "register", onSubject("write")],
+  ["GET", "/subjects/:subject/versions/:version", "getVersion", onSubject("read")],
+  ["DELETE", "/subjects/:subject/versions/:version", "deleteVersion", onSubject("delete")],
+  ["GET", "/subjects/:subject/versions/:version/schema", "getVersionText", onSubject("read")],
+  ["GET", "/subjects/:subject/versions/:version/referencedby", "listReferrers", onSubject("read")],
+  ["POST", "/compatibility/subjects/:subject/versions", "checkCompatibility", onSubject("read")],
+  [
+    "POST",
+    "/compatibility/subjects/:subject/versions/:version",
+    "checkCompatibility",
+    onSubject("read"),
+  ],
+  ["GET", "/config", "getConfig", onCluster("describeConfigs")],
+  ["PUT", "/config", "setConfig", onCluster("alterConfigs")],
+  ["DELETE", "/config", "deleteConfig", onCluster("alterConfigs")],
+  ["GET", "/config/:subject", "getConfig", onSubject("describeConfigs")],
+  ["PUT", "/config/:subject", "setConfig", onSubject("alterConfigs")],
+  ["DELETE", "/config/:subject", "deleteConfig", onSubject("alterConfigs")],
+  ["GET", "/mode", "getMode", onCluster("describeConfigs")],
+  ["PUT", "/mode", "setMode", changingModes],
+  ["DELETE", "/mode", "deleteMode", changingModes],
+  ["GET", "/mode/:subject", "getMode", onSubject("describeConfigs")],
+  ["PUT", "/mode/:subject", "setMode", changingModes],
+  ["DELETE", "/mode/:subject", "deleteMode", changingModes],
+];
+
+function decode(operation: OperationName, route: RouteRequest, bytes: Uint8Array): SchemaRequest {
+  const { subject, ...params } = route.params;
+  // A query must not stand in for a part of the path.
+  const query = [...route.query].filter(([name]) => !["guid", "id", "version"].includes(name));
+  // With this header, Confluent's newer clients ask for the guid and the version beside the id.
+  if (operation === "register" && "confluent-accept-unknown-properties" in route.http.headers) {
+    query.push(["verbose", "true"]);
+  }
+  let body: string;
+  try {
+    body = decoder.decode(bytes);
+  } catch {
+    throw new MillraceError("INVALID_REQUEST", "the request body is not valid UTF-8");
+  }
+  return {
+    operation,
+    subject: subject === undefined ? "" : subjectName(subject),
+    parameters: new Map([...query, ...Object.entries(params)]),
+    body,
+  };
+}
+
+/** Names the subject, and the version or the new setting. A schema's text is left out. */
+function changesOf({ body, operation, parameters, subject }: SchemaRequest): string[] {
+  const version = parameters.get("version")?.slice(0, 20);
+  const [, key, value] = /"(compatibility|mode)"\s*:\s*"(\w{1,20})"/.exec(body) ?? [];
+  const words = [
+    subject === "" ? "schema registry" : `subject:${subject}`,
+    version !== undefined && `version ${version}`,
+    parameters.get("permanent")?.toLowerCase() === "true" && "permanent",
+    operation.startsWith("set") && key !== undefined && `${key}=${value}`,
+  ];
+  return [words.filter(Boolean).join(" ")];
+}
+
+export const registryRoutes = (host: RegistryHost): Route[] =>
+  table.map(([method, path, name, authorize]) =>
+    operationRoute<SchemaRequest, string>({
+      method,
+      path,
+      name: `schemas.${name}`,
+      ...((method === "POST" || method === "PUT") && { maxBodyBytes: BODY_BYTES_MAX }),
+      operation: {
+        authorize,
+        audit: isChange(name) ? changesOf : "none",
+        quota: "time",
+        handle: (_, request, { caller }) => host.execute(request, caller),
+      },
+      decode: (route, body) => decode(name, route, body),
+      encode: (body) => text(200, body, headers),
+    }),
+  );

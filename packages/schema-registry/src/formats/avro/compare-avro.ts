@@ -1,0 +1,118 @@
+// Avro's schema resolution, applied to every value that the writer's schema allows.
+
+import type { Budget, Incompatibility } from "../format.js";
+import { isValueOf } from "./avro-defaults.js";
+import { type AvroType, type EnumType, type RecordType, typeName } from "./avro-type.js";
+
+/** The types that can read a written type, besides itself. */
+const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
+  int: ["long", "float", "double"],
+  long: ["float", "double"],
+  float: ["double"],
+  string: ["bytes"],
+  bytes: ["string"],
+};
+
+const isSameType = (reader: AvroType, writer: AvroType): boolean =>
+  reader.kind === writer.kind && typeName(reader) === typeName(writer);
+
+function matches(reader: AvroType, writer: AvroType): boolean {
+  if (reader.kind !== writer.kind) {
+    return promotions[writer.kind]?.includes(reader.kind) === true;
+  }
+  return "name" in reader && "name" in writer
+    ? reader.shortName === writer.shortName || reader.aliases.has(writer.shortName)
+    : true;
+}
+
+export class AvroComparison {
+  readonly found: Incompatibility[] = [];
+  readonly #budget: Budget;
+  /** The writer's records that each record of the reader has met. Recursive types end here. */
+  readonly #visited = new Map<RecordType, Set<RecordType>>();
+
+  constructor(budget: Budget) {
+    this.#budget = budget;
+  }
+
+  compare(reader: AvroType, writer: AvroType, path: string): void {
+    this.#budget.descend(() => {
+      if (writer.kind === "union") {
+        for (const branch of writer.branches) {
+          this.compare(reader, branch, path);
+        }
+      } else if (reader.kind === "union") {
+        this.#intoUnion(reader.branches, writer, path);
+      } else if (matches(reader, writer)) {
+        this.#matched(reader, writer, path);
+      } else {
+        const hint = reader.kind === writer.kind ? "; a renamed type needs an alias" : "";
+        this.#report(path, `${typeName(writer)} cannot be read as ${typeName(reader)}${hint}`);
+      }
+    });
+  }
+
+  #intoUnion(branches: readonly AvroType[], writer: AvroType, path: string): void {
+    this.#budget.spend(branches.length >> 3);
+    const branch =
+      branches.find((each) => isSameType(each, writer)) ??
+      branches.find((each) => matches(each, writer));
+    if (branch === undefined) {
+      this.#report(path, `the reader's union has no branch for ${typeName(writer)}`);
+    } else {
+      this.#matched(branch, writer, path);
+    }
+  }
+
+  #matched(reader: AvroType, writer: AvroType, path: string): void {
+    if (reader.logical && writer.logical && reader.logical !== writer.logical) {
+      this.#report(path, `${writer.logical} would be misread as ${reader.logical}`);
+    }
+    if (reader.kind === "record" && writer.kind === "record") {
+      this.#records(reader, writer, path);
+    } else if (reader.kind === "enum" && writer.kind === "enum") {
+      this.#enums(reader, writer, path);
+    } else if (reader.kind === "fixed" && writer.kind === "fixed" && reader.size !== writer.size) {
+      this.#report(path, `${writer.size} fixed bytes cannot be read as ${reader.size}`);
+    } else if ("element" in reader && "element" in writer) {
+      this.compare(reader.element, writer.element, `${path}/*`);
+    }
+  }
+
+  #records(reader: RecordType, writer: RecordType, outer: string): void {
+    const met = this.#visited.get(reader) ?? new Set();
+    if (met.has(writer)) {
+      return;
+    }
+    this.#visited.set(reader, met.add(writer));
+    for (const field of reader.fields.values()) {
+      this.#budget.spend(1 + field.aliases.length);
+      const path = `${outer}/${field.name}`;
+      const sources = new Set([field.name, ...field.aliases].filter((n) => writer.fields.has(n)));
+      const [source = ""] = sources;
+      const written = writer.fields.get(source);
+      if (sources.size > 1) {
+        this.#report(path, `the field's aliases match several fields: ${[...sources].join(", ")}`);
+      } else if (written !== undefined) {
+        this.compare(field.type, written.type, path);
+      } else if (field.default === undefined) {
+        this.#report(path, "the writer lacks this field, and the reader has no default for it");
+      } else if (!isValueOf(field.type, field.default, this.#budget)) {
+        const rule = "a value of its type (for a union, of the first branch)";
+        this.#report(path, `the writer lacks this field, and the reader's default is not ${rule}`);
+      }
+    }
+  }
+
+  #enums(reader: EnumType, writer: EnumType, path: string): void {
+    this.#budget.spend(writer.symbols.size >> 1);
+    const missing = [...writer.symbols].filter((symbol) => !reader.symbols.has(symbol));
+    if (missing.length > 0 && !reader.hasDefault) {
+      this.#report(path, `the reader's enum has no default, and lacks ${missing.join(", ")}`);
+    }
+  }
+
+  #report(path: string, reason: string): void {
+    this.found.push({ path: path || "/", reason });
+  }
+}

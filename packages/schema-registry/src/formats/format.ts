@@ -1,0 +1,85 @@
+// What the registry needs from a schema format.
+
+import { abridged } from "../registry-error.js";
+
+export const schemaTypes = ["AVRO", "JSON", "PROTOBUF"] as const;
+export type SchemaType = (typeof schemaTypes)[number];
+
+export interface ParsedSchema {
+  /** The text without insignificant differences, such as white space. */
+  readonly canonical: string;
+  /** The base64 file descriptor, if a Protobuf schema was given as one. */
+  readonly descriptor?: string | undefined;
+  /** Returns the canonical text, also without insignificant differences in order. */
+  normalized(): string;
+  /** Returns a Protobuf schema as a base64 file descriptor. */
+  serialized?(): string;
+}
+
+/** A place where the reader's schema cannot read the writer's data. */
+export interface Incompatibility {
+  readonly path: string;
+  readonly reason: string;
+}
+
+export interface Format<Parsed extends ParsedSchema = ParsedSchema> {
+  /**
+   * @param references the referenced schemas, by the name under which the text uses them
+   * @throws RegistryError `invalidSchema`
+   */
+  parse(text: string, references: ReadonlyMap<string, Parsed>): Parsed;
+  /** @throws TooComplex */
+  compare(reader: Parsed, writer: Parsed, budget: Budget): readonly Incompatibility[];
+}
+
+/** Counted steps give every node the same verdict under any load, which a clock would not. */
+const STEPS_MAX = 100_000;
+/** Named types can form chains that are far deeper than the text is nested. */
+const RECURSION_MAX = 300;
+export const INCOMPATIBILITIES_MAX = 10;
+
+class TooComplex extends Error {}
+
+/** Limits the work of one comparison. */
+export class Budget {
+  #steps = 0;
+  #depth = 0;
+
+  spend(steps = 1): void {
+    this.#steps += steps;
+    if (this.#steps > STEPS_MAX) {
+      throw new TooComplex(`the comparison takes more than ${STEPS_MAX} steps`);
+    }
+  }
+
+  /** Runs one level of a recursion. */
+  descend<T>(work: () => T): T {
+    this.spend();
+    if (++this.#depth > RECURSION_MAX) {
+      throw new TooComplex(`the comparison descends more than ${RECURSION_MAX} levels`);
+    }
+    const result = work();
+    this.#depth--;
+    return result;
+  }
+}
+
+/** Returns why the reader cannot read all of the writer's data; nothing if it provably can. */
+export function incompatibilities<Parsed extends ParsedSchema>(
+  format: Format<Parsed>,
+  reader: Parsed,
+  writer: Parsed,
+): readonly Incompatibility[] {
+  try {
+    return format
+      .compare(reader, writer, new Budget())
+      .slice(0, INCOMPATIBILITIES_MAX)
+      .map(({ path, reason }) => ({ path: abridged(path), reason: abridged(reason, 500) }));
+  } catch (error) {
+    if (error instanceof TooComplex) {
+      const remedy = "simplify the schema, or set the subject's compatibility to NONE";
+      return [{ path: "/", reason: `the schemas cannot be compared: ${error.message}; ${remedy}` }];
+    }
+    throw error;
+  }
+}

@@ -1,0 +1,256 @@
+// Proves that the reader's schema accepts every value that the writer's accepts. The proof is
+// incomplete: some compatible pairs are refused, and no incompatible pair passes.
+
+import { type Budget, INCOMPATIBILITIES_MAX, type Incompatibility } from "../format.js";
+import { brokenBound } from "./bounds.js";
+import { type Combination, type Constraint, nothing, type Rules } from "./constraint.js";
+import {
+  type Conjunction,
+  flatten,
+  isDisjoint,
+  isEmpty,
+  isRequired,
+  itemOf,
+  propertyOf,
+  type Shape,
+  shapesOf,
+} from "./shape.js";
+
+type Found = readonly Incompatibility[];
+
+const none: Found = [];
+const problem = (path: string, reason: string): Found => [{ path: path || "/", reason }];
+
+/** Runs a check for each item, until enough incompatibilities are known. */
+function each<T>(
+  items: Iterable<T>,
+  check: (item: T) => Found,
+  most = INCOMPATIBILITIES_MAX,
+): Found {
+  let found = none;
+  for (const item of items) {
+    const more = check(item);
+    found = more.length === 0 ? found : [...found, ...more];
+    if (found.length >= most) {
+      break;
+    }
+  }
+  return found;
+}
+
+function describe({ constant, kind }: Shape): string {
+  if (constant !== undefined) {
+    return `the value ${constant.key}`;
+  }
+  return kind === "fraction" ? "numbers with a fraction" : `the type ${kind}`;
+}
+
+export class JsonComparison {
+  readonly #budget: Budget;
+  /** A pair counts as compatible while it is being compared, which ends recursive schemas. */
+  readonly #results = new Map<string, Found>();
+  /** The compatible pairs in order. A failure withdraws those that may have assumed its success. */
+  readonly #trail: string[] = [];
+
+  constructor(budget: Budget) {
+    this.#budget = budget;
+  }
+
+  /** @param writer constraints that all hold for the written value */
+  compare(reader: Constraint, writer: readonly Constraint[], path: string): Found {
+    const key = `${reader.id}:${[...new Set(writer)].map(({ id }) => id).join()}`;
+    const known = this.#results.get(key);
+    if (known !== undefined) {
+      this.#budget.spend();
+      return known;
+    }
+    const mark = this.#trail.push(key) - 1;
+    this.#results.set(key, none);
+    const found = this.#conjunction(reader, flatten(writer, this.#budget), path);
+    if (found.length === 0 || writer.some((one) => this.#isSame(reader, one))) {
+      return none;
+    }
+    for (const assumed of this.#trail.splice(mark)) {
+      this.#results.delete(assumed);
+    }
+    this.#results.set(key, found);
+    return found;
+  }
+
+  #conjunction(reader: Constraint, writer: Conjunction, path: string): Found {
+    return this.#budget.descend(() => {
+      if (isEmpty(writer)) {
+        return none;
+      }
+      const [union, ...unions] = writer.unions;
+      if (union === undefined) {
+        const parts = flatten([reader], this.#budget);
+        return each(shapesOf(writer, this.#budget), (one) => this.#shape(parts, one, path), 1);
+      }
+      const rest = [...writer.rules, ...writer.opaque, ...unions];
+      return each(union.children, (branch) =>
+        this.#conjunction(reader, flatten([...rest, branch], this.#budget), path),
+      );
+    });
+  }
+
+  #shape(reader: Conjunction, shape: Shape, path: string): Found {
+    const changed = reader.opaque.find(
+      (one) => !shape.of.opaque.some((other) => this.#isSame(one, other)),
+    );
+    if (changed !== undefined) {
+      return problem(
+        path,
+        `the reader adds or changes "${changed.keyword}", which cannot be compared`,
+      );
+    }
+    const found = each(reader.rules, (rules) => this.#rules(rules, shape, path));
+    return found.length > 0 ? found : each(reader.unions, (one) => this.#union(one, shape, path));
+  }
+
+  #union({ children, type }: Combination, shape: Shape, path: string): Found {
+    if (children.length === 0) {
+      return problem(path, "the writer allows a value here, and the reader allows none");
+    }
+    const candidates = children.filter((branch) => !isDisjoint(shape, branch, this.#budget));
+    if (type === "oneOf" && candidates.length > 1) {
+      const reason = `several branches of the reader's oneOf may match ${describe(shape)}`;
+      return problem(path, `${reason}; use anyOf, or a required property with a const`);
+    }
+    let found = problem(path, `no branch of the reader's ${type} accepts ${describe(shape)}`);
+    for (const branch of candidates) {
+      found = this.#budget.descend(() => this.#shape(flatten([branch], this.#budget), shape, path));
+      if (found.length === 0) {
+        break;
+      }
+    }
+    return found;
+  }
+
+  #rules(reader: Rules, shape: Shape, path: string): Found {
+    this.#budget.spend(1 + (shape.of.rules.length >> 1));
+    const { constant, kind } = shape;
+    if (!reader.kinds.includes(kind) || reader.values?.has(constant?.key ?? "") === false) {
+      return problem(
+        path,
+        `the writer allows ${describe(shape)}, which the reader does not accept`,
+      );
+    }
+    const bound = brokenBound(shape, reader);
+    if (bound !== undefined) {
+      return problem(path, `the reader demands ${bound}, which the writer does not guarantee`);
+    }
+    if (kind === "object") {
+      return this.#object(reader, shape.of, path);
+    }
+    return kind === "array" ? this.#array(reader, shape.of, path) : none;
+  }
+
+  #array(reader: Rules, writer: Conjunction, path: string): Found {
+    const length = [reader, ...writer.rules].reduce(
+      (most, { prefixItems }) => Math.max(most, prefixItems.length),
+      0,
+    );
+    this.#budget.spend(length * writer.rules.length);
+    const isReachable = (index: number): boolean =>
+      writer.rules.every(({ numbers }) => index < (numbers.get("maxItems") ?? Infinity));
+    // The last index stands for all further items.
+    return each(Array(length + 1).keys(), (index) => {
+      const item = reader.prefixItems[index] ?? reader.items;
+      return item === undefined || !isReachable(index)
+        ? none
+        : this.compare(item, itemOf(writer, index), `${path}/${index < length ? index : "*"}`);
+    });
+  }
+
+  #object(reader: Rules, writer: Conjunction, path: string): Found {
+    this.#budget.spend(reader.required.size * Math.max(1, writer.rules.length));
+    const { propertyNames } = reader;
+    const writtenNames = writer.rules.flatMap((rules) => rules.propertyNames ?? []);
+    return [
+      ...each(reader.required, (name) =>
+        isRequired(writer, name)
+          ? none
+          : problem(
+              `${path}/${name}`,
+              "the reader requires this property, and the writer does not",
+            ),
+      ),
+      ...each(reader.properties, ([name, property]) =>
+        this.#property(property, propertyOf(writer, name), `${path}/${name}`),
+      ),
+      ...this.#otherProperties(reader, writer, path),
+      ...(propertyNames ? this.compare(propertyNames, writtenNames, `${path}/(names)`) : none),
+    ];
+  }
+
+  #property(reader: Constraint, writer: readonly Constraint[], path: string): Found {
+    const found = this.compare(reader, writer, path);
+    if (found.length === 0 || writer.length > 0) {
+      return found;
+    }
+    const cause = "the writer's object is open, so its data may hold any value under this name";
+    const remedy = 'properties can be added to an object with "additionalProperties": false';
+    return problem(path, `the reader restricts this property, but ${cause}; ${remedy}`);
+  }
+
+  /** Compares the properties that the reader describes by pattern or as additional ones. */
+  #otherProperties(reader: Rules, writer: Conjunction, path: string): Found {
+    const { additionalProperties: additional, patternProperties: patterns } = reader;
+    if (additional === undefined && patterns.size === 0) {
+      return none;
+    }
+    const names = new Set(writer.rules.flatMap(({ properties }) => [...properties.keys()]));
+    this.#budget.spend((names.size + patterns.size) * writer.rules.length);
+    const unnamed = writer.rules.flatMap((rules) =>
+      rules.patternProperties.size === 0 ? (rules.additionalProperties ?? []) : [],
+    );
+    // Patterns are never run, so a new or changed one must accept every property of the writer.
+    const byPattern = each(patterns, ([pattern, property]) => {
+      const same = writer.rules.flatMap((rules) => rules.patternProperties.get(pattern) ?? []);
+      const sources =
+        same.length > 0 ? [same] : [unnamed, ...[...names].map((n) => propertyOf(writer, n))];
+      return each(sources, (source) => this.compare(property, source, `${path}/(${pattern})`), 1);
+    });
+    if (additional === undefined) {
+      return byPattern;
+    }
+    const removed = [...names].filter((name) => !reader.properties.has(name));
+    const rest = writer.rules.flatMap((rules) =>
+      [...rules.patternProperties.keys()].every((pattern) => patterns.has(pattern))
+        ? (rules.additionalProperties ?? [])
+        : [],
+    );
+    const others = this.compare(additional, rest, `${path}/*`);
+    return [
+      ...byPattern,
+      ...each(removed, (name) =>
+        this.compare(additional, propertyOf(writer, name), `${path}/${name}`),
+      ),
+      ...(others.length > 0 && additional === nothing
+        ? problem(path, "the writer allows additional properties, and the reader does not")
+        : others),
+    ];
+  }
+
+  /** Returns whether two constraints are equal, including all that they refer to. */
+  #isSame(first: Constraint, second: Constraint): boolean {
+    const seen = new Set<string>();
+    const pairs = [[first, second] as const];
+    for (const [one, other] of pairs) {
+      this.#budget.spend(1 + (one.label.length >> 12));
+      const key = `${one.id}:${other.id}`;
+      if (one.label !== other.label || one.children.length !== other.children.length) {
+        return false;
+      }
+      if (!seen.has(key)) {
+        seen.add(key);
+        this.#budget.spend(one.children.length >> 3);
+        one.children.forEach((child, at) => {
+          pairs.push([child, other.children[at] as Constraint]);
+        });
+      }
+    }
+    return true;
+  }
+}

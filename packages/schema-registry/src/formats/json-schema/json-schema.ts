@@ -1,0 +1,31 @@
+// The JSON Schema format: drafts 4, 6, 7, 2019-09 and 2020-12.
+
+import { DEPTH_MAX } from "../../limits.js";
+import type { Format, ParsedSchema } from "../format.js";
+import { alphabetically, parseJson, printJson } from "../json-text.js";
+import { JsonComparison } from "./compare-json.js";
+import { JsonDocument } from "./json-document.js";
+import { assertValidSchema, resolveUri } from "./meta-schemas.js";
+
+interface JsonSchema extends ParsedSchema {
+  readonly document: JsonDocument;
+}
+
+/** A nested object takes two levels of JSON: the schema and its `properties`. */
+const JSON_DEPTH_MAX = 2 * DEPTH_MAX + 2;
+
+export const jsonSchema: Format<JsonSchema> = {
+  parse(text, references) {
+    const json = parseJson(text, JSON_DEPTH_MAX);
+    assertValidSchema(text, json instanceof Map ? json.get("$schema") : undefined);
+    const documents = new Map([...references].map(([name, { document }]) => [name, document]));
+    return {
+      document: new JsonDocument(json, documents, resolveUri),
+      canonical: printJson(json),
+      normalized: () => printJson(json, alphabetically),
+    };
+  },
+
+  compare: (reader, writer, budget) =>
+    new JsonComparison(budget).compare(reader.document.root, [writer.document.root], ""),
+};

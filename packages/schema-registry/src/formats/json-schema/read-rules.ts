@@ -1,0 +1,149 @@
+// Reads the keywords of a schema object that has passed its meta-schema.
+
+import { type Json, JsonNumber, type JsonObject, printJson } from "../json-text.js";
+import {
+  type Constraint,
+  type Kind,
+  kinds,
+  nextId,
+  type Opaque,
+  type Rules,
+  valueKey,
+} from "./constraint.js";
+
+export type Compile = (schema: Json) => Constraint;
+
+const numberKeywords = [
+  ...["minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf"],
+  ...["minLength", "maxLength", "minItems", "maxItems", "minProperties", "maxProperties"],
+];
+const exactKeywords = ["pattern", "format", "uniqueItems"];
+
+const noEntries: ReadonlyMap<string, never> = new Map<string, never>();
+const listOf = (value: Json | undefined): Json[] => (Array.isArray(value) ? value : []);
+const membersOf = (value: Json | undefined): ReadonlyMap<string, Json> =>
+  value instanceof Map ? value : noEntries;
+
+function kindsIn(schema: JsonObject): readonly Kind[] {
+  const type = schema.get("type");
+  // `nullable` comes from OpenAPI, and Ajv honours it.
+  const names = [type, schema.get("nullable") === true ? "null" : []].flat();
+  const isNumeric = (kind: Kind): boolean => kind === "integer" || kind === "fraction";
+  return type === undefined
+    ? kinds
+    : kinds.filter((kind) => names.includes(kind) || (isNumeric(kind) && names.includes("number")));
+}
+
+function valuesIn(schema: JsonObject): Rules["values"] {
+  const constant = schema.get("const");
+  const values = constant === undefined ? schema.get("enum") : [constant];
+  if (!Array.isArray(values)) {
+    return undefined;
+  }
+  const listed = schema.has("enum") && constant !== undefined && listOf(schema.get("enum"));
+  return listed && !listed.map(valueKey).includes(valueKey(constant))
+    ? noEntries
+    : new Map(values.map((value) => [valueKey(value), value]));
+}
+
+function numbersIn(schema: JsonObject): Rules["numbers"] {
+  const numbers = new Map<string, number>();
+  for (const keyword of numberKeywords) {
+    const value = schema.get(keyword);
+    // Draft 4 writes `minimum: 0, exclusiveMinimum: true`.
+    const bound = value === true ? schema.get(keyword.replace("exclusiveM", "m")) : value;
+    if (bound instanceof JsonNumber) {
+      numbers.set(keyword, bound.value);
+    }
+  }
+  return numbers;
+}
+
+export function readRules(schema: JsonObject, compile: Compile): Rules {
+  const optional = (value: Json | undefined): Constraint | undefined =>
+    value === undefined ? undefined : compile(value);
+  const byName = (keyword: string): ReadonlyMap<string, Constraint> =>
+    schema.has(keyword)
+      ? new Map([...membersOf(schema.get(keyword))].map(([key, each]) => [key, compile(each)]))
+      : noEntries;
+  const items = schema.get("items");
+  const isTuple = Array.isArray(items);
+  const own = {
+    kinds: kindsIn(schema),
+    values: valuesIn(schema),
+    numbers: numbersIn(schema),
+    exact: new Map(
+      exactKeywords
+        .filter((keyword) => (schema.get(keyword) ?? false) !== false)
+        .map((keyword) => [keyword, printJson(schema.get(keyword) as Json)]),
+    ),
+    required: new Set(listOf(schema.get("required")) as string[]),
+    properties: byName("properties"),
+    patternProperties: byName("patternProperties"),
+    additionalProperties: optional(schema.get("additionalProperties")),
+    propertyNames: optional(schema.get("propertyNames")),
+    prefixItems: listOf(isTuple ? items : schema.get("prefixItems")).map(compile),
+    items: optional(isTuple ? schema.get("additionalItems") : items),
+  };
+  const single = [own.additionalProperties, own.propertyNames, own.items];
+  const children = [
+    ...own.properties.values(),
+    ...own.patternProperties.values(),
+    ...own.prefixItems,
+    ...single.filter((each) => each !== undefined),
+  ];
+  const label = JSON.stringify([
+    own.kinds,
+    own.values && [...own.values.keys()],
+    [...own.numbers, ...own.exact],
+    [...own.required],
+    [...own.properties.keys()],
+    [...own.patternProperties.keys()],
+    single.map((each) => each !== undefined),
+  ]);
+  return { type: "rules", id: nextId(), label, children, ...own };
+}
+
+const opaque = (keyword: string, detail: unknown, children: Constraint[]): Opaque => ({
+  type: "opaque",
+  id: nextId(),
+  keyword,
+  label: JSON.stringify([keyword, detail]),
+  children,
+});
+
+/** @param siblings the other constraints of the schema object, on which `unevaluated*` depends */
+export function readOpaque(
+  schema: JsonObject,
+  siblings: readonly Constraint[],
+  compile: Compile,
+): Opaque[] {
+  const sub = (keyword: string): Constraint => compile(schema.get(keyword) ?? true);
+  const text = (keyword: string): string => printJson(schema.get(keyword) ?? null);
+  const found: Opaque[] = [];
+  const add = (keyword: string, read: () => [detail: unknown, children: Constraint[]]): void => {
+    if (schema.has(keyword)) {
+      found.push(opaque(keyword, ...read()));
+    }
+  };
+  add("not", () => [null, [sub("not")]]);
+  add("if", () => [null, ["if", "then", "else"].map(sub)]);
+  add("contains", () => [["minContains", "maxContains"].map(text), [sub("contains")]]);
+  for (const keyword of ["dependencies", "dependentRequired", "dependentSchemas"]) {
+    add(keyword, () => {
+      const members = [...membersOf(schema.get(keyword))];
+      return [
+        members.map(([name, each]) => [name, Array.isArray(each) && printJson(each)]),
+        members.flatMap(([, each]) => (Array.isArray(each) ? [] : [compile(each)])),
+      ];
+    });
+  }
+  for (const keyword of ["$dynamicRef", "$recursiveRef"]) {
+    // The target depends on the path of evaluation, so no two of these are known to be equal.
+    add(keyword, () => [nextId(), []]);
+  }
+  for (const keyword of ["unevaluatedProperties", "unevaluatedItems"]) {
+    add(keyword, () => [null, [sub(keyword), ...siblings, ...found]]);
+  }
+  return found;
+}

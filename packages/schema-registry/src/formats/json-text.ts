@@ -1,0 +1,151 @@
+// JSON that survives a round trip. `JSON.parse` rounds 64-bit defaults and bounds, moves keys that
+// look like integers, and has no limit on nesting.
+
+import { invalidSchema } from "../registry-error.js";
+
+export class JsonNumber {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+
+  get value(): number {
+    return Number(this.text);
+  }
+}
+
+export type JsonObject = Map<string, Json>;
+export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject;
+
+const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const literals = [true, false, null] as const;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const SPACE = 0x20;
+
+class JsonReader {
+  readonly #text: string;
+  readonly #depthMax: number;
+  #at = 0;
+
+  constructor(text: string, depthMax: number) {
+    this.#text = text;
+    this.#depthMax = depthMax;
+  }
+
+  document(): Json {
+    const value = this.#value(1);
+    return this.#peek() === undefined ? value : this.#fail("the end of the text");
+  }
+
+  #value(depth: number): Json {
+    const first = this.#peek();
+    if (first !== "{" && first !== "[") {
+      return first === '"' ? this.#string() : this.#scalar();
+    }
+    if (depth > this.#depthMax) {
+      throw invalidSchema(`the JSON text is nested deeper than ${this.#depthMax} levels`);
+    }
+    this.#at++;
+    return first === "{" ? this.#object(depth) : this.#array(depth);
+  }
+
+  #object(depth: number): JsonObject {
+    const object: JsonObject = new Map();
+    if (this.#accept("}")) {
+      return object;
+    }
+    do {
+      const key = this.#peek() === '"' ? this.#string() : this.#fail("a key in double quotes");
+      object.set(key, this.#accept(":") ? this.#value(depth + 1) : this.#fail("a colon"));
+    } while (this.#accept(","));
+    return this.#accept("}") ? object : this.#fail("a comma or }");
+  }
+
+  #array(depth: number): Json[] {
+    const items: Json[] = [];
+    if (this.#accept("]")) {
+      return items;
+    }
+    do {
+      items.push(this.#value(depth + 1));
+    } while (this.#accept(","));
+    return this.#accept("]") ? items : this.#fail("a comma or ]");
+  }
+
+  #string(): string {
+    const text = this.#text;
+    let end = this.#at + 1;
+    let isPlain = true;
+    for (; end < text.length && text.charCodeAt(end) !== QUOTE; end++) {
+      const code = text.charCodeAt(end);
+      isPlain &&= code !== BACKSLASH && code >= SPACE;
+      end += code === BACKSLASH ? 1 : 0;
+    }
+    try {
+      const value: string =
+        isPlain && end < text.length
+          ? text.slice(this.#at + 1, end)
+          : JSON.parse(text.slice(this.#at, end + 1));
+      this.#at = end + 1;
+      return value;
+    } catch {
+      return this.#fail("a closed string with valid escapes");
+    }
+  }
+
+  #scalar(): Json {
+    NUMBER.lastIndex = this.#at;
+    const [number] = NUMBER.exec(this.#text) ?? [];
+    if (number !== undefined) {
+      this.#at += number.length;
+      return new JsonNumber(number);
+    }
+    const literal = literals.find((each) => this.#text.startsWith(String(each), this.#at));
+    if (literal === undefined) {
+      return this.#fail("a value");
+    }
+    this.#at += String(literal).length;
+    return literal;
+  }
+
+  #peek(): string | undefined {
+    let next = this.#text[this.#at];
+    while (next === " " || next === "\n" || next === "\t" || next === "\r") {
+      next = this.#text[++this.#at];
+    }
+    return next;
+  }
+
+  #accept(symbol: string): boolean {
+    const isThere = this.#peek() === symbol;
+    this.#at += isThere ? 1 : 0;
+    return isThere;
+  }
+
+  #fail(expected: string): never {
+    throw invalidSchema(`the text is not JSON: expected ${expected} at position ${this.#at}`);
+  }
+}
+
+/** @throws RegistryError `invalidSchema` */
+export const parseJson = (text: string, depthMax: number): Json =>
+  new JsonReader(text, depthMax).document();
+
+export const alphabetically = (one: string, other: string): number =>
+  one < other ? -1 : Number(one > other);
+
+/** Returns compact JSON. Keys keep their order unless `order` is given. */
+export function printJson(value: Json, order?: (one: string, other: string) => number): string {
+  if (value instanceof Map) {
+    const keys = order === undefined ? [...value.keys()] : [...value.keys()].sort(order);
+    const member = (key: string): string =>
+      `${JSON.stringify(key)}:${printJson(value.get(key) as Json, order)}`;
+    return `{${keys.map(member).join(",")}}`;
+  }
+  if (Array.isArray(value)) {
+    return `[${value.map((item) => printJson(item, order)).join(",")}]`;
+  }
+  return value instanceof JsonNumber ? value.text : JSON.stringify(value);
+}

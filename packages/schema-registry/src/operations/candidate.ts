@@ -1,0 +1,124 @@
+// The schema in a request's body, and the search for it among a subject's versions.
+
+import { createTextEncoder } from "@millrace/runtime";
+import type { ParsedSchema } from "../formats/format.js";
+import { alphabetically } from "../formats/json-text.js";
+import { SCHEMA_BYTES_MAX } from "../limits.js";
+import { invalidSchema, RegistryError, refusal } from "../registry-error.js";
+import { contentOf } from "../state/fields.js";
+import { fingerprintOf, stableJson } from "../state/fingerprint.js";
+import type { Content, Fields, Reference, Version } from "../state/records.js";
+import { referencedSubject } from "../state/subject-names.js";
+import { type Call, flag } from "./call.js";
+import { SchemaLoader } from "./schema-loader.js";
+
+export interface Candidate {
+  /** The content as it would be stored. */
+  readonly content: Content;
+  readonly parsed: ParsedSchema;
+  readonly isNormalized: boolean;
+  readonly loader: SchemaLoader;
+}
+
+const encoder = createTextEncoder();
+
+function assertSize(text: string, what: string): void {
+  if (text.length > SCHEMA_BYTES_MAX || encoder.encode(text).length > SCHEMA_BYTES_MAX) {
+    const remedy = "split it into schemas that reference each other";
+    throw invalidSchema(`${what} exceeds the limit of ${SCHEMA_BYTES_MAX} bytes; ${remedy}`);
+  }
+}
+
+/** Checks a reference of a new schema, and replaces the version -1 with the latest. */
+function pinned(call: Call, reference: Reference, includesDeleted: boolean): Reference {
+  const subject = referencedSubject(reference.subject, call.subject);
+  if (!call.may("read", subject)) {
+    const reason = `The reference "${reference.name}" needs the right "read" on the subject ${subject}`;
+    throw refusal("forbidden", reason);
+  }
+  const target =
+    reference.version === -1
+      ? call.state.versionsOf(subject).at(-1)
+      : call.state.version(subject, reference.version);
+  if (target === undefined || (target.deleted && !includesDeleted)) {
+    const which = `"${reference.name}" (${subject}, version ${reference.version})`;
+    throw invalidSchema(`the reference ${which} does not exist; register that schema first`);
+  }
+  return { ...reference, version: target.version };
+}
+
+function inStoredForm(content: Content, parsed: ParsedSchema, isNormalized: boolean): Content {
+  if (!isNormalized) {
+    return { ...content, schema: parsed.canonical };
+  }
+  const references = content.references.toSorted((a, b) => alphabetically(a.name, b.name));
+  return { ...content, schema: parsed.normalized(), references };
+}
+
+/** @throws RegistryError `invalidSchema`, `forbidden` */
+export async function readCandidate(call: Call, body: Fields): Promise<Candidate> {
+  const given = contentOf(body);
+  assertSize(given.schema, "the schema");
+  const references = given.references.map((each) => pinned(call, each, flag(call, "deleted")));
+  const loader = new SchemaLoader(call);
+  const parsed = await loader.parse({ ...given, references }, call.subject);
+  await call.pause();
+  const isNormalized =
+    flag(call, "normalize") || call.state.configOf(call.subject).normalize === true;
+  const content = inStoredForm({ ...given, references }, parsed, isNormalized);
+  return { content, parsed, isNormalized, loader };
+}
+
+/** Fingerprints without metadata and rules, so that each version is parsed once for searches. */
+const canonicalKeys = new WeakMap<Version, string>();
+const normalizedKeys = new WeakMap<Version, string>();
+
+const keyOf = (call: Call, content: Content): string =>
+  fingerprintOf(
+    { ...content, metadata: undefined, ruleSet: undefined },
+    call.subject,
+    call.hashing,
+  );
+
+/** Imported versions are not in canonical form, and older ones may not be normalized. */
+async function storedKeyOf(call: Call, stored: Version, candidate: Candidate): Promise<string> {
+  const { isNormalized, loader } = candidate;
+  const keys = isNormalized ? normalizedKeys : canonicalKeys;
+  let key = keys.get(stored);
+  if (key === undefined) {
+    try {
+      const parsed = await loader.parse(stored, stored.subject);
+      key = keyOf(call, inStoredForm(stored, parsed, isNormalized));
+      keys.set(stored, key);
+    } catch (error) {
+      // An imported schema that this registry cannot parse equals none that it can.
+      if (!(error instanceof RegistryError)) {
+        throw error;
+      }
+    }
+  }
+  return key ?? "";
+}
+
+/** Returns the newest version with the candidate's schema, and its metadata and rules if given. */
+export async function findVersion(
+  call: Call,
+  candidate: Candidate,
+  versions: readonly Version[],
+): Promise<Version | undefined> {
+  const { content } = candidate;
+  const key = keyOf(call, content);
+  const agrees = (stored: Version, part: "metadata" | "ruleSet"): boolean =>
+    content[part] === undefined || stableJson(content[part]) === stableJson(stored[part]);
+  for (const stored of versions.toReversed()) {
+    if (
+      stored.schemaType === content.schemaType &&
+      agrees(stored, "metadata") &&
+      agrees(stored, "ruleSet") &&
+      (stored.guid === key || (await storedKeyOf(call, stored, candidate)) === key)
+    ) {
+      return stored;
+    }
+  }
+  return undefined;
+}

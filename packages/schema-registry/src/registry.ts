@@ -1,0 +1,137 @@
+// Serves requests on the leader of the registry's log: plans each one against the state, lets the
+// state machine commit the plan, and answers once all that the plan has read is committed.
+
+import { type Coordinator, type Shard, Store } from "@millrace/coordinator";
+import type { Clock } from "@millrace/runtime";
+import { type Call, PlainText } from "./operations/call.js";
+import { isChange, type OperationName, operations } from "./operations/operations.js";
+import { RegistryError } from "./registry-error.js";
+import type { Hashing } from "./state/fingerprint.js";
+import type { RegistryRecord } from "./state/records.js";
+import { type Commit, registryMachine } from "./state/registry-machine.js";
+import { RegistryState } from "./state/registry-state.js";
+
+/** A request yields to other work between its steps, after this long. */
+const SLICE_MS = 5;
+
+/** What the registry needs from the platform. */
+export interface RegistryRuntime {
+  /** Divides long requests into slices. */
+  readonly clock: Pick<Clock, "defer" | "monotonicMs">;
+  /** Hashes schemas. */
+  readonly compute: Hashing;
+}
+
+/** A request of the REST API, without its transport. */
+export interface RegistryRequest {
+  /** The operation that the route names. */
+  readonly operation: OperationName;
+  /** The result of `subjectName` for the path's subject; empty if the path has none. */
+  readonly subject: string;
+  /** The other parameters of the path, and those of the query. */
+  readonly parameters: ReadonlyMap<string, string>;
+  /** The request body; empty if there is none. */
+  readonly body: string;
+  /** Decides about subjects that the path does not name: in lists, behind ids, in references. */
+  readonly may: (operation: "describe" | "read", subject: string) => boolean;
+}
+
+/** The outcome of a request. */
+export interface RegistryResponse {
+  /** 0, or Confluent's `error_code`. */
+  readonly errorCode: number;
+  /** The response body, or the error's message. */
+  readonly text: string;
+}
+
+interface Outcome {
+  readonly response: RegistryResponse;
+  readonly records: readonly RegistryRecord[];
+}
+
+async function plan(
+  state: RegistryState,
+  request: RegistryRequest,
+  { clock, compute }: RegistryRuntime,
+): Promise<Outcome> {
+  let sinceMs = clock.monotonicMs();
+  const yieldTurn = async (): Promise<void> => {
+    await new Promise<void>((resolve) => clock.defer(resolve));
+    sinceMs = clock.monotonicMs();
+  };
+  const pause: Call["pause"] = () =>
+    clock.monotonicMs() - sinceMs >= SLICE_MS ? yieldTurn() : undefined;
+  const { body, may, operation, parameters, subject } = request;
+  try {
+    const call = { state, hashing: compute, subject, parameters, body, may, pause };
+    const { answer, records = [] } = await operations[operation](call);
+    const text = answer instanceof PlainText ? answer.text : JSON.stringify(answer);
+    return { response: { errorCode: 0, text }, records };
+  } catch (error) {
+    if (error instanceof RegistryError) {
+      return { response: { errorCode: error.registryCode, text: error.reason }, records: [] };
+    }
+    throw error;
+  }
+}
+
+/** Returns an empty registry's response, or undefined if the request would write and needs a log. */
+export async function answerWithoutLog(
+  request: RegistryRequest,
+  runtime: RegistryRuntime,
+): Promise<RegistryResponse | undefined> {
+  const empty = new RegistryState(new Store(), runtime.compute);
+  const { records, response } = await plan(empty, request, runtime);
+  return records.length === 0 ? response : undefined;
+}
+
+/** The schema registry on one shard. */
+export class Registry {
+  readonly #runtime: RegistryRuntime;
+  readonly #machine: Coordinator<RegistryState, Commit, boolean>;
+  #isLoaded = false;
+  /** Settles when the last queued change has been applied to the state. */
+  #lastChange: Promise<unknown> = Promise.resolve();
+
+  /** Adds the registry's state machine to a shard that has not loaded yet. */
+  constructor(shard: Pick<Shard, "host">, runtime: RegistryRuntime) {
+    this.#runtime = runtime;
+    this.#machine = shard.host(registryMachine(runtime.compute));
+  }
+
+  /**
+   * Serves a request. A refusal is a response.
+   * @throws MillraceError as `Coordinator.submit`, such as `NOT_COORDINATOR`
+   */
+  async execute(request: RegistryRequest): Promise<RegistryResponse> {
+    if (!this.#isLoaded) {
+      // The shard refuses this while it loads, so no plan begins on a partial state.
+      await this.#machine.submit({ rollbacks: 0, records: [] });
+      this.#isLoaded = true;
+    }
+    for (;;) {
+      const { committed, response } = await (isChange(request.operation)
+        ? this.#inTurn(() => this.#submit(request))
+        : this.#submit(request));
+      if (await committed) {
+        return response;
+      }
+    }
+  }
+
+  /** Resolves once the plan is applied, so that the next change need not wait for the commit. */
+  async #submit(
+    request: RegistryRequest,
+  ): Promise<{ readonly response: RegistryResponse; readonly committed: Promise<boolean> }> {
+    const { state } = this.#machine;
+    const { rollbacks } = state;
+    const { records, response } = await plan(state, request, this.#runtime);
+    return { response, committed: this.#machine.submit({ rollbacks, records }) };
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const result = this.#lastChange.then(change);
+    this.#lastChange = result.catch(() => undefined);
+    return result;
+  }
+}
