@@ -11,6 +11,7 @@ import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
 import * as quotas from "./messages/quotas.js";
 import * as replicas from "./messages/replicas.js";
+import * as registry from "./messages/schema-registry.js";
 import * as stats from "./messages/stats.js";
 import * as tokens from "./messages/tokens.js";
 import * as topics from "./messages/topics.js";
@@ -149,6 +150,7 @@ export const apis = {
   describeTopics: forClients(75, topics.describeTopicsRequest, topics.describeTopicsResponse),
   /** Millrace's own: Kafka has no such API. */
   describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
+  schemaRegistry: forClients(1030, registry.schemaRegistryRequest, registry.schemaRegistryResponse),
   drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
   replicaProgress: forNodes(
     1001,

@@ -27,6 +27,7 @@ import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
 import * as quotas from "./messages/quotas.js";
 import * as replicas from "./messages/replicas.js";
+import * as schemaRegistry from "./messages/schema-registry.js";
 import * as stats from "./messages/stats.js";
 import * as tokens from "./messages/tokens.js";
 import * as topics from "./messages/topics.js";
@@ -90,6 +91,7 @@ function modules(): MessageModule[] {
     cluster,
     replicas,
     stats,
+    "schema-registry": schemaRegistry,
     users,
     tokens,
     acls,

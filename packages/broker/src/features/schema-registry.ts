@@ -1,11 +1,14 @@
 // The schema registry. It creates its topic with the first write.
 
+import { registryEndpoints } from "../handlers/schema-registry.js";
 import { importRoute } from "../registry/import-route.js";
+import { nativeEndpoint } from "../registry/native-endpoint.js";
 import { RegistryHost } from "../registry/registry-host.js";
 import { registryRoutes } from "../registry/registry-routes.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 export function schemaRegistryFeature(broker: FeatureContext): Feature {
   const host = new RegistryHost(broker);
+  registryEndpoints.set(broker.shards, nativeEndpoint(broker, host));
   return { routes: [...registryRoutes(host), importRoute(host)] };
 }

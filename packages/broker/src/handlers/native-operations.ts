@@ -26,6 +26,7 @@ import * as produce from "./produce.js";
 import * as quorum from "./quorum.js";
 import * as quotas from "./quotas.js";
 import * as replicas from "./replicas.js";
+import * as schemaRegistry from "./schema-registry.js";
 import * as stalls from "./stalls.js";
 import * as tokens from "./tokens.js";
 import * as transactions from "./transactions.js";
@@ -57,6 +58,7 @@ const exported: Operations = {
   ...quorum,
   ...quotas,
   ...replicas,
+  ...schemaRegistry,
   ...stalls,
   ...tokens,
   ...transactions,

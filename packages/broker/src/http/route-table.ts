@@ -125,15 +125,15 @@ async function userOf(http: HttpRequest, { logins }: BrokerServices): Promise<Us
   return user;
 }
 
-function splitAt(text: string, separator: string): [before: string, after: string] {
+export function splitAt(text: string, separator: string): [before: string, after: string] {
   const at = text.indexOf(separator);
   return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + 1)];
 }
 
-const decodeParams = (params: Readonly<Record<string, string>>): Record<string, string> =>
+export const decodeParams = (params: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.entries(params).map(([name, value]) => [name, percentDecode(value)]));
 
-function parseQuery(query: string): Map<string, string> {
+export function parseQuery(query: string): Map<string, string> {
   const pairs = query.replaceAll("+", " ").split("&").filter(Boolean);
   return new Map(
     pairs.map((pair) => {

@@ -4,7 +4,12 @@ import { type AclOperation, MillraceError } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { isChange, type OperationName, subjectName } from "@millrace/schema-registry";
 import { text } from "../http/responses.js";
-import { operationRoute, type Route, type RouteRequest } from "../http/route.js";
+import {
+  type OperationAdapter,
+  operationRoute,
+  type Route,
+  type RouteRequest,
+} from "../http/route.js";
 import { type Authorization, onCluster } from "../requests/authorization.js";
 import type { RegistryHost, SchemaRequest } from "./registry-host.js";
 
@@ -12,6 +17,15 @@ import type { RegistryHost, SchemaRequest } from "./registry-host.js";
 const BODY_BYTES_MAX = 3 * 1024 * 1024;
 const headers = { "content-type": "application/vnd.schemaregistry.v1+json" };
 const decoder = createTextDecoder({ fatal: true });
+
+/** The parts of an HTTP request that the native API `schemaRegistry` also has. */
+type RestRequest = Pick<RouteRequest, "params" | "query"> & {
+  readonly http: Pick<RouteRequest["http"], "headers">;
+};
+
+interface RegistryAdapter extends OperationAdapter<SchemaRequest, string> {
+  readonly decode: (route: RestRequest, body: Uint8Array) => SchemaRequest;
+}
 
 type Rule = Authorization<SchemaRequest>;
 
@@ -65,7 +79,7 @@ const table: readonly (readonly [Route["method"], string, OperationName, Rule])[
   ["DELETE", "/mode/:subject", "deleteMode", changingModes],
 ];
 
-function decode(operation: OperationName, route: RouteRequest, bytes: Uint8Array): SchemaRequest {
+function decode(operation: OperationName, route: RestRequest, bytes: Uint8Array): SchemaRequest {
   const { subject, ...params } = route.params;
   // A query must not stand in for a part of the path.
   const query = [...route.query].filter(([name]) => !["guid", "id", "version"].includes(name));
@@ -100,20 +114,21 @@ function changesOf({ body, operation, parameters, subject }: SchemaRequest): str
   return [words.filter(Boolean).join(" ")];
 }
 
+export const registryAdapters = (host: RegistryHost): RegistryAdapter[] =>
+  table.map(([method, path, name, authorize]) => ({
+    method,
+    path,
+    name: `schemas.${name}`,
+    ...((method === "POST" || method === "PUT") && { maxBodyBytes: BODY_BYTES_MAX }),
+    operation: {
+      authorize,
+      audit: isChange(name) ? changesOf : "none",
+      quota: "time",
+      handle: (_, request, { caller }) => host.execute(request, caller),
+    },
+    decode: (route, body) => decode(name, route, body),
+    encode: (body) => text(200, body, headers),
+  }));
+
 export const registryRoutes = (host: RegistryHost): Route[] =>
-  table.map(([method, path, name, authorize]) =>
-    operationRoute<SchemaRequest, string>({
-      method,
-      path,
-      name: `schemas.${name}`,
-      ...((method === "POST" || method === "PUT") && { maxBodyBytes: BODY_BYTES_MAX }),
-      operation: {
-        authorize,
-        audit: isChange(name) ? changesOf : "none",
-        quota: "time",
-        handle: (_, request, { caller }) => host.execute(request, caller),
-      },
-      decode: (route, body) => decode(name, route, body),
-      encode: (body) => text(200, body, headers),
-    }),
-  );
+  registryAdapters(host).map(operationRoute);

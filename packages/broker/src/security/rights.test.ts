@@ -194,6 +194,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   upgradeCluster: () => ({ validateOnly: true, timeoutMs }),
   describeQuorum: () => ({}),
   describeCluster: () => ({}),
+  schemaRegistry: () => ({ method: "GET", path: "/subjects", body: null }),
   describeStats: () => ({
     points: 0,
     intervalSeconds: 1,
@@ -595,7 +596,8 @@ describe("the declarations of the operations", () => {
       Object.entries(operations)
         .filter(([, { authorize }]) => !authorize.callers && operationsOf(authorize).length === 0)
         .map(([name]) => name);
-    expect(unguarded(nativeOperations)).toEqual([]);
+    // The request that `schemaRegistry` carries runs an operation with its own permission.
+    expect(unguarded(nativeOperations)).toEqual(["schemaRegistry"]);
     expect(unguarded(kafkaOperations)).toEqual(["describeCluster"]);
   });
 
