@@ -10,7 +10,7 @@ const sections = [
   ...["Millrace", "MillraceOptions", "TlsOptions"],
   ...["Producer", "ProducerOptions", "ProducerRecord", "Transaction", "TransactionOptions"],
   ...["Consumer", "ConsumerOptions", "RunOptions", "RetryOptions", "ConsumerRecord"],
-  ...["Admin", "Tracing"],
+  ...["Admin", "SchemaRegistry", "Tracing"],
 ];
 
 /** Properties of `Admin` that hold further methods. */

@@ -73,7 +73,8 @@ export function importProblem(rules, owner, specifier, { mayUseNode, isRuntimeNo
     return `${owner} (floor ${rules.floors[owner]}) imports ${target} (floor ${floor}); imports only point to a lower floor`;
   }
   const subPath = specifier.slice(target.length);
-  if (subPath !== "" && subPath !== "/internal" && target !== "@millrace/runtime") {
+  const hasMoreEntries = target === "@millrace/runtime" || target === "@millrace/client-schemas";
+  if (subPath !== "" && subPath !== "/internal" && !hasMoreEntries) {
     return `${specifier}: packages meet only through their public entry`;
   }
   return undefined;

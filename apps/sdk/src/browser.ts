@@ -135,6 +135,20 @@ export {
   type Transaction,
   type TransactionOptions,
 } from "@millrace/client-producer";
+// Schema registry
+export {
+  type CompatibilityLevel,
+  type CompatibilityResult,
+  type IdPlace,
+  type ReferencedSchema,
+  type RegistryCallOptions,
+  type Schema,
+  type SchemaReference,
+  SchemaRegistry,
+  type SchemaSerde,
+  type SchemaType,
+  type SchemaVersion,
+} from "@millrace/client-schemas";
 // ACLs and the audit
 // Errors and records
 export {

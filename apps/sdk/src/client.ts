@@ -34,10 +34,12 @@ import {
   type Transaction,
   type TransactionOptions,
 } from "@millrace/client-producer";
+import { SchemaRegistry } from "@millrace/client-schemas";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
 import { createOutlet } from "./dead-letter-outlet.js";
 import { type ConsoleLike, loggerOf, loggerRule } from "./logger-option.js";
+import { PendingWork } from "./pending-work.js";
 import { Table, type TableOptions } from "./table/table.js";
 import {
   type TracedClient,
@@ -119,7 +121,10 @@ interface Child {
 }
 
 export abstract class Client implements AsyncDisposable {
+  /** The cluster's schema registry. */
+  readonly schemas: SchemaRegistry;
   readonly #cluster: ClusterClient;
+  readonly #lookUps: PendingWork;
   readonly #children = new Children();
   #closed: Promise<void> | undefined;
   readonly #tracing: { readonly by: Tracing; readonly about: TracedClient } | undefined;
@@ -164,6 +169,8 @@ export abstract class Client implements AsyncDisposable {
       ...rest,
       runtime: logger === undefined ? platform : { ...platform, logger },
     });
+    this.schemas = new SchemaRegistry(this.#cluster);
+    this.#lookUps = new PendingWork(platform.clock);
     warnings.forEach(warnerOf(this.#cluster.runtime.logger));
     this.#tracing = tracing && {
       by: tracing,
@@ -237,7 +244,7 @@ export abstract class Client implements AsyncDisposable {
     name: string,
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
   ): Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
-    return new Topic(this, name, types);
+    return new Topic(this, name, types, this.#lookUps);
   }
 
   /**
@@ -323,7 +330,8 @@ export abstract class Client implements AsyncDisposable {
 
   async #close(options: CloseOptions): Promise<void> {
     try {
-      await this.#children.close(options);
+      const lookUps = this.#lookUps;
+      await this.#children.close(lookUps.isIdle ? options : await lookUps.beforeClose(options));
     } finally {
       await this.#cluster.close();
     }

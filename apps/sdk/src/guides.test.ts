@@ -9,8 +9,10 @@ import * as sdkTraceNode from "@opentelemetry/sdk-trace-node";
 import ts from "typescript";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 import * as zod from "zod";
+import * as avro from "./avro.js";
 import * as millrace from "./index.js";
 import * as opentelemetry from "./opentelemetry.js";
+import * as protobuf from "./protobuf.js";
 
 interface Example {
   readonly section: string;
@@ -36,6 +38,7 @@ const guides = [
   "retries",
   "transactions",
   "typed-topics",
+  "schema-registry",
   "tables",
   "tracing",
   "administration",
@@ -45,6 +48,8 @@ const pages = ["../README.md", ...guides.map((name) => `../../../docs/${name}.md
 const examples = pages.flatMap(examplesIn);
 
 const modules: Record<string, unknown> = {
+  "millrace/avro": avro,
+  "millrace/protobuf": protobuf,
   "millrace/opentelemetry": opentelemetry,
   "@opentelemetry/sdk-trace-node": sdkTraceNode,
   zod,

@@ -7,10 +7,12 @@ import {
   onAbort,
   optional,
   readOptions,
+  refusal,
 } from "@millrace/client-core";
 import type { CloseOptions } from "@millrace/client-producer";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { PendingWork } from "../pending-work.js";
 import {
   json,
   present,
@@ -80,19 +82,27 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ) {
     const given = readOptions(options, tableOptions) as typeof options & { onInvalid: OnInvalid };
+    if ([given.key, given.value].some((like) => like !== undefined && "~codec" in like)) {
+      throw refusal("a table cannot use avro() or protobuf(); read the topic with client.topic()");
+    }
     const key = toSerde(given.key ?? (text() as unknown as Serde<KeyIn, KeyOut>));
     const value = toSerde(given.value ?? (json() as Serde<ValueIn, ValueOut>));
     // Fetched bytes are views of a whole response, which a stored key or value must not keep alive.
-    this.#topic = new Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>(client, name, {
-      key: {
-        serialize: (data) => key.serialize(data),
-        deserialize: (bytes) => key.deserialize(new Uint8Array(present(bytes))),
+    this.#topic = new Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>(
+      client,
+      name,
+      {
+        key: {
+          serialize: (data) => key.serialize(data),
+          deserialize: (bytes) => key.deserialize(new Uint8Array(present(bytes))),
+        },
+        value: {
+          serialize: (data) => (data === null ? null : value.serialize(data)),
+          deserialize: (bytes) => bytes && value.deserialize(new Uint8Array(bytes)),
+        },
       },
-      value: {
-        serialize: (data) => (data === null ? null : value.serialize(data)),
-        deserialize: (bytes) => bytes && value.deserialize(new Uint8Array(bytes)),
-      },
-    });
+      new PendingWork(runtime.clock),
+    );
     this.name = this.#topic.name;
     this.#runtime = runtime;
     this.#metadata = metadata;

@@ -2,6 +2,7 @@
 // the order of their `send` calls.
 
 import { isBytes, kindOf, rule } from "@millrace/client-core";
+import type { SchemaSerde } from "@millrace/client-schemas";
 import { createTextDecoder } from "@millrace/runtime";
 import type { Issue, StandardSchema } from "./standard-schema.js";
 
@@ -25,7 +26,10 @@ export interface Serde<In, Out = In> {
 }
 
 /** The codec of a topic's key or value: a serde, or a Standard Schema validator for JSON. */
-export type SerdeLike<In, Out = In> = Serde<In, Out> | StandardSchema<In, Out>;
+export type SerdeLike<In, Out = In> =
+  | Serde<In, Out>
+  | StandardSchema<In, Out>
+  | SchemaSerde<In, Out>;
 
 // Bytes that are not UTF-8 are refused: U+FFFD in their place would be a different text.
 const decoder = createTextDecoder({ fatal: true });
@@ -80,18 +84,28 @@ export const json = <T>(): Serde<T> => ({
 /** Also takes null: a record without a key, or a tombstone. */
 export function nullable<In, Out>(inner: SerdeLike<In, Out>): Serde<In | null, Out | null> {
   const serde = toSerde(inner);
-  return {
+  const outer: Serde<In | null, Out | null> = {
     serialize: (data) => (data === null ? null : serde.serialize(data)),
     deserialize: (content) => (content === null ? null : serde.deserialize(content)),
   };
+  nullables.set(outer, inner);
+  return outer;
 }
+
+const nullables = new WeakMap<object, unknown>();
+
+/** Returns the argument of `nullable`, so that a topic finds its schema; else undefined. */
+export const innerOfNullable = <In, Out>(
+  like: SerdeLike<In, Out>,
+): SerdeLike<In, Out> | undefined => nullables.get(like) as SerdeLike<In, Out> | undefined;
 
 /** For the check of what a topic is made with. */
 export const serdeLike = rule<SerdeLike<never, unknown>>(
   "a serde such as json() or text(), or a Standard Schema validator",
   (value) => {
-    const { serialize, deserialize, "~standard": standard } = Object(value);
+    const { serialize, deserialize, "~standard": standard, "~codec": codec } = Object(value);
     return (
+      codec !== undefined ||
       typeof standard?.validate === "function" ||
       (typeof serialize === "function" && typeof deserialize === "function")
     );
@@ -100,7 +114,14 @@ export const serdeLike = rule<SerdeLike<never, unknown>>(
 
 /** A validator becomes a serde for JSON that checks what is sent and what is read. */
 export function toSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {
+  if ("~codec" in like) {
+    return { serialize: refuseWithoutTopic, deserialize: refuseWithoutTopic };
+  }
   return "~standard" in like ? checkedJson(like) : like;
+}
+
+function refuseWithoutTopic(): never {
+  throw new TypeError("avro() and protobuf() need the registry; pass them to client.topic()");
 }
 
 function checkedJson<In, Out>(schema: StandardSchema<In, Out>): Serde<In, Out> {

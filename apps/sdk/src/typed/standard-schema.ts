@@ -9,6 +9,10 @@ export interface StandardSchema<Input = unknown, Output = Input> {
     readonly validate: (
       value: unknown,
     ) => StandardResult<Output> | PromiseLike<StandardResult<Output>>;
+    /** Standard JSON Schema, which `register: true` needs. */
+    readonly jsonSchema?:
+      | { readonly input: (options: { readonly target: "draft-07" }) => unknown }
+      | undefined;
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };
 }

@@ -1,7 +1,16 @@
 // A topic with types: `client.topic("orders", { key: text(), value: json<Order>() })`.
 
 import type { Consumer, ConsumerOptions } from "@millrace/client-consumer";
-import { optional, readArgument, readOptions, rule, textOf } from "@millrace/client-core";
+import {
+  oneOf,
+  optional,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+  textOf,
+  trueOrFalse,
+} from "@millrace/client-core";
 import type {
   Producer,
   ProducerOptions,
@@ -10,7 +19,11 @@ import type {
   SendOptions,
   SentRecords,
 } from "@millrace/client-producer";
-import { bytes, nullable, type Serde, type SerdeLike, serdeLike, toSerde } from "./serde.js";
+import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
+import type { PendingWork } from "../pending-work.js";
+import { topicPart } from "./registered-serde.js";
+import { SchemaIds } from "./schema-ids.js";
+import { bytes, nullable, type Serde, type SerdeLike, serdeLike } from "./serde.js";
 import {
   readTypedConsumerOptions,
   TypedConsumer,
@@ -21,6 +34,7 @@ import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-r
 
 /** The client that creates a typed topic's producers and consumers. */
 export interface TopicClient {
+  readonly schemas: SchemaRegistry;
   producer(options?: ProducerOptions): Producer;
   consumer(options: ConsumerOptions): Consumer;
 }
@@ -30,19 +44,33 @@ export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> {
   /** Default: `nullable(bytes())`. */
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   readonly value: SerdeLike<ValueIn, ValueOut>;
+  /**
+   * Registers the schemas of validators, `avro()` and `protobuf()` under `TOPIC-key` and
+   * `TOPIC-value` before the first send. Default false: a validator does not use the registry, and
+   * an Avro or Protobuf schema must be registered already.
+   */
+  readonly register?: boolean | undefined;
+  /** Where records carry the schema's id. Default: `"header"` for JSON, else `"prefix"`. */
+  readonly idIn?: IdPlace | undefined;
 }
 
 const typesRule = rule<object>(
   "the types of keys and values, such as { value: json() }",
   (types) => typeof types === "object" && types !== null,
 );
-const topicTypes = { key: optional(serdeLike), value: serdeLike };
+const topicTypes = {
+  key: optional(serdeLike),
+  value: serdeLike,
+  register: optional(trueOrFalse),
+  idIn: optional(oneOf("header", "prefix")),
+};
 
 /** A topic whose records have types. Makes typed producers and consumers, and sends through a producer of its own. */
 export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly name: string;
   readonly #client: TopicClient;
   readonly #serdes: TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut>;
+  readonly #ids: SchemaIds;
   #producer: TypedProducer<KeyIn, ValueIn> | undefined;
 
   /** @internal */
@@ -50,17 +78,41 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     client: TopicClient,
     name: string,
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
+    lookUps: PendingWork,
   ) {
     this.name = readArgument(name, "name", textOf("a topic's name"));
     this.#client = client;
-    const { key, value } = readOptions(typesRule(types, "types"), topicTypes) as TopicTypes<
+    const {
+      key,
+      value,
+      register = false,
+      idIn,
+    } = readOptions(typesRule(types, "types"), topicTypes) as TopicTypes<
       KeyIn,
       KeyOut,
       ValueIn,
       ValueOut
     >;
-    const keys = key === undefined ? anyKey<KeyIn, KeyOut>() : toSerde(key);
-    this.#serdes = { key: keys, value: toSerde(value) };
+    const registry = client.schemas;
+    const keys = topicPart(key ?? anyKey<KeyIn, KeyOut>(), { part: "key", register, registry });
+    const values = topicPart(value, { part: "value", register, registry });
+    const schemas = [keys.schema, values.schema].filter((schema) => schema !== undefined);
+    if (schemas.length === 0 && (register || idIn !== undefined)) {
+      throw refusal(
+        `${register ? "register" : "idIn"}: the topic has no schema; use avro(), protobuf(), or a validator with register: true`,
+      );
+    }
+    this.#serdes = { key: keys.serde, value: values.serde };
+    this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
+  }
+
+  /**
+   * Looks up or registers the topic's schemas. `send` does that by itself; `record` needs it first.
+   * @throws MillraceError `POLICY_VIOLATION` for an incompatible schema, `RESOURCE_NOT_FOUND` for
+   *   one that is not registered
+   */
+  ready(): Promise<void> {
+    return this.#ids.whenKnown(() => Promise.resolve());
   }
 
   /**
@@ -85,12 +137,12 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * @throws MillraceError `INVALID_RECORD` when it does not fit
    */
   record(record: TypedProducerRecord<KeyIn, ValueIn>): ProducerRecord {
-    return serialize(this.name, this.#serdes, record);
+    return this.#ids.stamp(serialize(this.name, this.#serdes, record));
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
   producer(options: ProducerOptions = {}): TypedProducer<KeyIn, ValueIn> {
-    return new TypedProducer(this.name, this.#serdes, this.#client.producer(options));
+    return new TypedProducer(this.name, this.#serdes, this.#client.producer(options), this.#ids);
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */

@@ -19,8 +19,15 @@ import {
   rule,
   withDefault,
 } from "@millrace/client-core";
+import { SchemaNeeded } from "./registered-serde.js";
 import type { Issue } from "./standard-schema.js";
-import { deserialize, issuesOf, type TopicSerdes, type TypedRecord } from "./typed-record.js";
+import {
+  asMisfit,
+  deserialize,
+  issuesOf,
+  type TopicSerdes,
+  type TypedRecord,
+} from "./typed-record.js";
 
 /**
  * For a record whose key or value does not fit. `"fail"`: the loop ends with `INVALID_RECORD`, and the record is not
@@ -145,10 +152,21 @@ export class TypedConsumer<Key, Value>
   }
 
   /** undefined: it does not fit, and was dealt with. */
-  async #read(record: ConsumerRecord): Promise<TypedRecord<Key, Value> | undefined> {
+  async #read(
+    record: ConsumerRecord,
+    needed?: SchemaNeeded,
+  ): Promise<TypedRecord<Key, Value> | undefined> {
     try {
+      if (needed !== undefined) {
+        await needed.load().catch((error: unknown) => {
+          throw asMisfit(record, needed.part, error);
+        });
+      }
       return deserialize(this.#serdes, record);
     } catch (error) {
+      if (error instanceof SchemaNeeded) {
+        return this.#read(record, error);
+      }
       const issues = issuesOf(error);
       if (issues === undefined || this.#onInvalid === "fail") {
         throw error;

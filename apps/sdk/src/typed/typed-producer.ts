@@ -8,6 +8,7 @@ import type {
   SendOptions,
   SentRecords,
 } from "@millrace/client-producer";
+import type { SchemaIds } from "./schema-ids.js";
 import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-record.js";
 
 /** Sends what fits the topic's types. */
@@ -16,16 +17,19 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
   readonly untyped: Producer;
   readonly #topic: string;
   readonly #serdes: TopicSerdes<Key, unknown, Value, unknown>;
+  readonly #ids: SchemaIds;
 
   /** @internal */
   constructor(
     topic: string,
     serdes: TopicSerdes<Key, unknown, Value, unknown>,
     producer: Producer,
+    ids: SchemaIds,
   ) {
     this.#topic = topic;
     this.#serdes = serdes;
     this.untyped = producer;
+    this.#ids = ids;
   }
 
   /**
@@ -45,15 +49,26 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
     input: TypedProducerRecord<Key, Value> | readonly TypedProducerRecord<Key, Value>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
+    // Records are encoded at once, so a later change of a value does not reach them.
+    const ids = this.#ids;
     if (isList(input)) {
       const records = input.map((record) => serialize(this.#topic, this.#serdes, record));
-      return this.untyped.send(records, options);
+      const sendAll = () =>
+        this.untyped.send(
+          records.map((each) => ids.stamp(each)),
+          options,
+        );
+      return ids.whenKnown(sendAll, options?.signal);
     }
-    return this.untyped.send(serialize(this.#topic, this.#serdes, input), options);
+    const record = serialize(this.#topic, this.#serdes, input);
+    return ids.whenKnown(() => this.untyped.send(ids.stamp(record), options), options?.signal);
   }
 
   /** As `Producer.flush`. */
-  flush(): Promise<void> {
+  async flush(): Promise<void> {
+    if (!this.#ids.areKnown) {
+      await this.#ids.lookUps.ended();
+    }
     return this.untyped.flush();
   }
 
@@ -63,8 +78,9 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
   }
 
   /** As `Producer.close`. */
-  close(options?: CloseOptions): Promise<void> {
-    return this.untyped.close(options);
+  async close(options: CloseOptions = {}): Promise<void> {
+    const { areKnown, lookUps } = this.#ids;
+    return this.untyped.close(areKnown ? options : await lookUps.beforeClose(options));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

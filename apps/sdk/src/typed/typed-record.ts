@@ -15,10 +15,15 @@ import {
 import { InvalidDataError, type Serde } from "./serde.js";
 import type { Issue } from "./standard-schema.js";
 
+/** A serde that also sees the record, whose headers may name the schema. */
+export interface PartSerde<In, Out> extends Pick<Serde<In, Out>, "serialize"> {
+  deserialize(bytes: Uint8Array | null, record: ConsumerRecord): Out;
+}
+
 /** The serdes of a topic. */
 export interface TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut> {
-  readonly key: Serde<KeyIn, KeyOut>;
-  readonly value: Serde<ValueIn, ValueOut>;
+  readonly key: PartSerde<KeyIn, KeyOut>;
+  readonly value: PartSerde<ValueIn, ValueOut>;
 }
 
 type WithKey<Key> = null extends Key ? { readonly key?: Key | undefined } : { readonly key: Key };
@@ -67,7 +72,7 @@ function written<T>(topic: string, part: "key" | "value", work: () => T): T {
   }
 }
 
-/** @throws MillraceError `INVALID_RECORD` */
+/** @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
 export function deserialize<KeyOut, ValueOut>(
   serdes: TopicSerdes<never, KeyOut, never, ValueOut>,
   record: ConsumerRecord,
@@ -81,8 +86,8 @@ export function deserialize<KeyOut, ValueOut>(
     get headers() {
       return record.headers;
     },
-    key: fitting(record, "key", () => serdes.key.deserialize(record.key)),
-    value: fitting(record, "value", () => serdes.value.deserialize(record.value)),
+    key: fitting(record, "key", () => serdes.key.deserialize(record.key, record)),
+    value: fitting(record, "value", () => serdes.value.deserialize(record.value, record)),
     untyped: record,
   };
 }
@@ -106,9 +111,13 @@ function fitting<T>(place: Place, part: "key" | "value", work: () => T): T {
   try {
     return work();
   } catch (error) {
-    throw error instanceof InvalidDataError ? misfit(place, part, error) : error;
+    throw asMisfit(place, part, error);
   }
 }
+
+/** Turns an `InvalidDataError` into `INVALID_RECORD`, and leaves other errors as they are. */
+export const asMisfit = (place: Place, part: "key" | "value", error: unknown): unknown =>
+  error instanceof InvalidDataError ? misfit(place, part, error) : error;
 
 function misfit(place: Place, part: "key" | "value", error: InvalidDataError): MillraceError {
   const { topic, partition, offset } = place;

@@ -1,0 +1,43 @@
+// Work that must end before producers close: schema look-ups, behind which records wait.
+
+import { readOptions } from "@millrace/client-core";
+import { type CloseOptions, closeOptions } from "@millrace/client-producer";
+import type { Clock } from "@millrace/runtime";
+
+export class PendingWork {
+  readonly #clock: Clock;
+  readonly #pending = new Set<Promise<void>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  /** `work` must not reject. */
+  add(work: Promise<void>): void {
+    this.#pending.add(work);
+    void work.then(() => this.#pending.delete(work));
+  }
+
+  /** Resolves when the present work has ended. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#pending);
+  }
+
+  /** Waits within the time limit of a `close`, and returns the options with the remaining time. */
+  async beforeClose(options: CloseOptions): Promise<CloseOptions> {
+    const { timeoutMs } = readOptions(options, closeOptions);
+    const startMs = this.#clock.monotonicMs();
+    await new Promise<void>((resolve) => {
+      const timer = this.#clock.setTimer(timeoutMs, resolve);
+      void this.ended().then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    return { timeoutMs: Math.max(0, timeoutMs - Math.round(this.#clock.monotonicMs() - startMs)) };
+  }
+}

@@ -1,0 +1,5 @@
+/**
+ * `millrace/protobuf`: Protobuf keys and values for typed topics.
+ * @packageDocumentation
+ */
+export { type ProtobufOptions, protobuf } from "@millrace/client-schemas/protobuf";

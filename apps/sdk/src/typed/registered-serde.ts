@@ -1,0 +1,162 @@
+// The serdes of keys and values whose schemas are in the registry. They write the data alone;
+// `SchemaIds` adds the id.
+
+import { refusal } from "@millrace/client-core";
+import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
+import {
+  DataError,
+  fetchSource,
+  isNotFound,
+  type PayloadReader,
+  type RecordPart,
+  readSchemaId,
+  type SchemaCodec,
+  type SchemaSource,
+  withoutPrefix,
+} from "@millrace/client-schemas/internal";
+import { reasonOf } from "@millrace/protocol";
+import { InvalidDataError, innerOfNullable, present, type SerdeLike, toSerde } from "./serde.js";
+import type { StandardSchema } from "./standard-schema.js";
+import type { PartSerde } from "./typed-record.js";
+
+/** The schema of a topic's keys or values. */
+export interface PartSchema {
+  readonly part: RecordPart;
+  readonly source: SchemaSource;
+  readonly indexes?: readonly number[] | undefined;
+  readonly defaultPlace: IdPlace;
+}
+
+export interface TopicPart<In, Out> {
+  readonly serde: PartSerde<In, Out>;
+  /** Undefined if the registry is not involved. */
+  readonly schema?: PartSchema | undefined;
+}
+
+/** Interrupts the reading of a record whose schema must be fetched first. */
+export class SchemaNeeded extends Error {
+  readonly part: RecordPart;
+  readonly load: () => Promise<void>;
+
+  constructor(part: RecordPart, load: () => Promise<void>) {
+    super("the record's schema is not loaded");
+    this.part = part;
+    this.load = load;
+  }
+}
+
+const invalid = (message: string): InvalidDataError => new InvalidDataError([{ message }]);
+
+function converting<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (cause) {
+    throw cause instanceof DataError
+      ? new InvalidDataError([{ message: cause.message, path: cause.path }], { cause })
+      : cause;
+  }
+}
+
+function codecSerde<In, Out>(
+  codec: SchemaCodec<In, Out>,
+  part: RecordPart,
+  registry: SchemaRegistry,
+): PartSerde<In, Out> {
+  const { schemaType } = codec.source;
+  const readers = new Map<number | string, PayloadReader<Out>>();
+  const load = async (id: number | string): Promise<void> => {
+    // Any other failure says nothing about the record, so `onInvalid` must not skip it.
+    const writer = await fetchSource(registry, id).catch((error: unknown) => {
+      throw isNotFound(error) ? invalid(`the registry has no schema ${id}`) : error;
+    });
+    if (writer.schemaType !== schemaType) {
+      throw invalid(`its schema ${id} is ${writer.schemaType}, not ${schemaType}`);
+    }
+    readers.set(
+      id,
+      converting(() => codec.readerOf(writer)),
+    );
+  };
+  return {
+    serialize: (data) => converting(() => codec.write(data)),
+    deserialize(bytes, record) {
+      const found = readSchemaId(part, present(bytes), record.headers);
+      if (found === undefined) {
+        throw invalid("it has no schema id, neither in a header nor in front of the data");
+      }
+      const reader = readers.get(found.id);
+      if (reader === undefined) {
+        throw new SchemaNeeded(part, () => load(found.id));
+      }
+      return converting(() => found.read(reader, schemaType === "PROTOBUF"));
+    },
+  };
+}
+
+/** The input's schema describes the records, because transformations apply only when reading. */
+function jsonSchemaOf(validator: StandardSchema, part: RecordPart): string {
+  const { jsonSchema, vendor } = validator["~standard"];
+  if (jsonSchema === undefined) {
+    throw refusal(
+      `${part}: register needs a JSON Schema, which this ${vendor} validator does not provide; use Zod 4.2, ArkType 2.1.28, or toStandardJsonSchema() of @valibot/to-json-schema`,
+    );
+  }
+  try {
+    // Every registry client validates draft 7.
+    return JSON.stringify(jsonSchema.input({ target: "draft-07" }));
+  } catch (error) {
+    throw refusal(
+      `${part}: register cannot express the validator as JSON Schema: ${reasonOf(error)}`,
+    );
+  }
+}
+
+/** Returns the serde of a key or a value, and the schema that its records refer to. */
+export function topicPart<In, Out>(
+  like: SerdeLike<In, Out>,
+  options: {
+    readonly part: RecordPart;
+    readonly register: boolean;
+    readonly registry: SchemaRegistry;
+  },
+): TopicPart<In, Out> {
+  const { part, register, registry } = options;
+  const inner = innerOfNullable(like);
+  if (inner !== undefined) {
+    const { serde, schema } = topicPart(inner, options);
+    return {
+      schema,
+      serde: {
+        serialize: (data) => (data === null ? null : serde.serialize(data)),
+        deserialize: (bytes, record) =>
+          bytes === null ? (null as Out) : serde.deserialize(bytes, record),
+      },
+    };
+  }
+  if ("~codec" in like) {
+    const codec = like["~codec"];
+    const { source, indexes } = codec;
+    return {
+      serde: codecSerde(codec, part, registry),
+      schema: { part, source, indexes, defaultPlace: "prefix" },
+    };
+  }
+  const serde = toSerde(like);
+  if (!register || !("~standard" in like)) {
+    // A user's serde receives the bytes alone.
+    return {
+      serde: {
+        serialize: (data) => serde.serialize(data),
+        deserialize: (bytes) => serde.deserialize(bytes),
+      },
+    };
+  }
+  const source = { schemaType: "JSON", schema: jsonSchemaOf(like, part), references: [] } as const;
+  return {
+    serde: {
+      serialize: (data) => serde.serialize(data),
+      deserialize: (bytes) => serde.deserialize(withoutPrefix(present(bytes))),
+    },
+    schema: { part, source, defaultPlace: "header" },
+  };
+}

@@ -1,0 +1,134 @@
+// Finds the ids of a topic's schemas, adds them to records, and holds back sends until then.
+
+import { abortedError, onAbort } from "@millrace/client-core";
+import type { ProducerRecord } from "@millrace/client-producer";
+import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
+import { findVersion, SchemaStamp } from "@millrace/client-schemas/internal";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { PendingWork } from "../pending-work.js";
+import type { PartSchema } from "./registered-serde.js";
+
+export interface SchemaIdsOptions {
+  readonly topic: string;
+  readonly schemas: readonly PartSchema[];
+  readonly register: boolean;
+  readonly idIn: IdPlace | undefined;
+  readonly registry: SchemaRegistry;
+  /** The client's look-ups, for which its `close` waits. */
+  readonly lookUps: PendingWork;
+}
+
+interface Waiter {
+  start(): void;
+  fail(error: unknown): void;
+}
+
+export class SchemaIds {
+  readonly #options: SchemaIdsOptions;
+  #stamps: readonly SchemaStamp[] | undefined;
+  #isLookingUp = false;
+  /** In the order of the calls. */
+  readonly #waiters = new Set<Waiter>();
+
+  constructor(options: SchemaIdsOptions) {
+    this.#options = options;
+    this.#stamps = options.schemas.length === 0 ? [] : undefined;
+  }
+
+  get lookUps(): PendingWork {
+    return this.#options.lookUps;
+  }
+
+  get areKnown(): boolean {
+    return this.#stamps !== undefined;
+  }
+
+  /** Adds the ids to a record that `serialize` made, and returns it. */
+  stamp(record: ProducerRecord): ProducerRecord {
+    if (this.#stamps === undefined) {
+      throw new MillraceError(
+        "INVALID_ARGUMENT",
+        `${this.#options.topic}: record() needs the schema's id; await topic.ready() first`,
+        { details: { definite: true } },
+      );
+    }
+    for (const stamp of this.#stamps) {
+      stamp.apply(record);
+    }
+    return record;
+  }
+
+  /**
+   * Calls `work` as soon as the ids are known, in the order of the calls. A failed look-up rejects
+   * all calls that wait for it, and the next call starts another.
+   */
+  whenKnown<T>(work: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
+    if (this.#stamps !== undefined) {
+      return work();
+    }
+    if (signal?.aborted === true) {
+      return Promise.reject(this.#unsent(abortedError(signal)));
+    }
+    return new Promise((resolve, reject) => {
+      const waiter: Waiter = {
+        start() {
+          stopListening();
+          resolve((async () => work())());
+        },
+        fail: (error) => {
+          stopListening();
+          this.#waiters.delete(waiter);
+          reject(this.#unsent(error));
+        },
+      };
+      const stopListening = onAbort(signal, () => signal && waiter.fail(abortedError(signal)));
+      this.#waiters.add(waiter);
+      if (!this.#isLookingUp) {
+        this.#isLookingUp = true;
+        this.#options.lookUps.add(this.#lookUp());
+      }
+    });
+  }
+
+  async #lookUp(): Promise<void> {
+    const { idIn, register, registry, schemas, topic } = this.#options;
+    try {
+      const stamps: SchemaStamp[] = [];
+      for (const { defaultPlace, indexes, part, source } of schemas) {
+        const version = await findVersion(
+          registry,
+          { subject: `${topic}-${part}`, source },
+          register,
+        );
+        stamps.push(new SchemaStamp(version, { part, place: idIn ?? defaultPlace, indexes }));
+      }
+      // The waiters start in this same turn, so no later send can overtake them.
+      this.#stamps = stamps;
+      for (const waiter of this.#waiters) {
+        waiter.start();
+      }
+    } catch (error) {
+      for (const waiter of this.#waiters) {
+        waiter.fail(error);
+      }
+    } finally {
+      this.#waiters.clear();
+      this.#isLookingUp = false;
+    }
+  }
+
+  /** Marks an error as definite, because no record has left. */
+  #unsent(error: unknown): unknown {
+    if (!isMillraceError(error)) {
+      return error;
+    }
+    const { topic } = this.#options;
+    return new MillraceError(error.code, `${topic}: ${error.reason}`, {
+      cause: error,
+      retriable: error.retriable,
+      fatal: false,
+      details: { ...error.details, topic, definite: true },
+    });
+  }
+}

@@ -1,0 +1,201 @@
+// Reads Avro's binary encoding, with the specification's schema resolution: data of the writer's
+// type becomes a value of the reader's type.
+
+import { ByteReader } from "../encoding/byte-reader.js";
+import { at, DataError, deeper } from "../encoding/data-error.js";
+import {
+  type AvroField,
+  type AvroRecord,
+  type AvroType,
+  defaultOf,
+  nameOf,
+  wrap,
+} from "./avro-type.js";
+
+const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
+  int: ["long", "float", "double"],
+  long: ["float", "double"],
+  float: ["double"],
+  string: ["bytes"],
+  bytes: ["string"],
+};
+
+/** A null takes no bytes, so the data's length does not limit the number of values. */
+const EXTRA_VALUES_MAX = 1_000_000;
+const VALUES_PER_BYTE_MAX = 16;
+
+const unqualified = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
+
+function isSameType(writer: AvroType, reader: AvroType): boolean {
+  if (writer.kind !== reader.kind || !("name" in reader) || nameOf(writer) === reader.name) {
+    return writer.kind === reader.kind;
+  }
+  return [reader.name, ...reader.aliases].map(unqualified).includes(unqualified(nameOf(writer)));
+}
+
+const isPromotable = (writer: AvroType, reader: AvroType): boolean =>
+  promotions[writer.kind]?.includes(reader.kind) === true;
+
+const unreadable = (writer: AvroType, reader: AvroType): DataError =>
+  new DataError(`the writer's ${nameOf(writer)} cannot be read as ${nameOf(reader)}`);
+
+function fieldFor(name: string, writer: AvroRecord, { fields }: AvroRecord): AvroField | undefined {
+  return (
+    fields.get(name) ??
+    [...fields.values()].find(
+      (field) => field.aliases.includes(name) && !writer.fields.has(field.name),
+    )
+  );
+}
+
+class AvroReader {
+  readonly input: ByteReader;
+  #valuesLeft: number;
+
+  constructor(bytes: Uint8Array) {
+    this.input = new ByteReader(bytes);
+    this.#valuesLeft = EXTRA_VALUES_MAX + VALUES_PER_BYTE_MAX * bytes.length;
+  }
+
+  read(writer: AvroType, reader: AvroType, depth: number): unknown {
+    if (writer.kind === "union") {
+      return this.read(this.#choose(writer.branches), reader, depth);
+    }
+    if (reader.kind === "union") {
+      const { branches } = reader;
+      const branch =
+        branches.find((each) => each.kind === writer.kind && nameOf(each) === nameOf(writer)) ??
+        branches.find((each) => isSameType(writer, each)) ??
+        branches.find((each) => isPromotable(writer, each));
+      if (branch === undefined) {
+        throw unreadable(writer, reader);
+      }
+      return wrap(reader, branch, this.read(writer, branch, depth));
+    }
+    if (!isSameType(writer, reader) && !isPromotable(writer, reader)) {
+      throw unreadable(writer, reader);
+    }
+    return this.#value(writer, reader, depth);
+  }
+
+  /** The reader's type has the writer's kind, or one to which that is promoted. */
+  #value(writer: Exclude<AvroType, { kind: "union" }>, reader: AvroType, depth: number): unknown {
+    const { input } = this;
+    switch (writer.kind) {
+      case "null":
+        return null;
+      case "boolean":
+        return this.#boolean();
+      case "int":
+      case "long":
+        return reader.kind === "long" ? input.zigzag64() : Number(input.zigzag64());
+      case "float":
+        return input.fixed(4).getFloat32(0, true);
+      case "double":
+        return input.fixed(8).getFloat64(0, true);
+      case "string":
+      case "bytes":
+        return reader.kind === "string"
+          ? input.text(input.zigzag())
+          : new Uint8Array(input.take(input.zigzag()));
+      case "fixed":
+        if (writer.size !== (reader as typeof writer).size) {
+          throw unreadable(writer, reader);
+        }
+        return new Uint8Array(input.take(writer.size));
+      case "enum":
+        return this.#symbol(this.#choose(writer.symbols), reader as typeof writer);
+      case "array":
+      case "map":
+        return this.#items(writer, (reader as typeof writer).items, depth);
+      case "record":
+        return this.#record(writer, reader as AvroRecord, depth);
+    }
+  }
+
+  #boolean(): boolean {
+    const byte = this.input.byte();
+    if (byte > 1) {
+      throw new DataError(`the byte ${byte} is no boolean`);
+    }
+    return byte === 1;
+  }
+
+  #choose<T>(choices: readonly T[]): T {
+    const index = this.input.zigzag();
+    const choice = choices[index];
+    if (choice === undefined) {
+      throw new DataError(`the index ${index} is outside the writer's union or enum`);
+    }
+    return choice;
+  }
+
+  #symbol(symbol: string, reader: Extract<AvroType, { kind: "enum" }>): unknown {
+    const known = reader.symbols.includes(symbol) ? symbol : reader.default;
+    if (known === undefined) {
+      throw new DataError(`the enum ${reader.name} has neither the symbol ${symbol} nor a default`);
+    }
+    return known;
+  }
+
+  #member(step: string | number, writer: AvroType, reader: AvroType, depth: number): unknown {
+    try {
+      if (--this.#valuesLeft < 0) {
+        throw new DataError("the data claims more values than its size allows");
+      }
+      return this.read(writer, reader, deeper(depth));
+    } catch (error) {
+      throw at(step, error);
+    }
+  }
+
+  #items(writer: Extract<AvroType, { items: AvroType }>, reader: AvroType, depth: number): unknown {
+    const { input } = this;
+    const isMap = writer.kind === "map";
+    const items: unknown[] = [];
+    for (let count = input.zigzag(); count !== 0; count = input.zigzag()) {
+      if (count < 0) {
+        // The block's size in bytes follows a negative count.
+        input.zigzag();
+      }
+      for (let left = Math.abs(count); left > 0; left--) {
+        const key = isMap ? input.text(input.zigzag()) : items.length;
+        const item = this.#member(key, writer.items, reader, depth);
+        items.push(isMap ? [key, item] : item);
+      }
+    }
+    return isMap ? Object.fromEntries(items as [string, unknown][]) : items;
+  }
+
+  #record(writer: AvroRecord, reader: AvroRecord, depth: number): unknown {
+    const values = new Map<string, unknown>();
+    for (const { name, type } of writer.fields.values()) {
+      const field = fieldFor(name, writer, reader);
+      const value = this.#member(name, type, field?.type ?? type, depth);
+      if (field !== undefined) {
+        values.set(field.name, value);
+      }
+    }
+    return Object.fromEntries(
+      Array.from(reader.fields.values(), ({ name, type, default: fallback }) => {
+        if (!values.has(name) && fallback === undefined) {
+          throw at(
+            name,
+            new DataError("the writer's schema lacks the field, and it has no default"),
+          );
+        }
+        return [name, values.has(name) ? values.get(name) : defaultOf(type, fallback)];
+      }),
+    );
+  }
+}
+
+/** @throws DataError */
+export function readAvro(bytes: Uint8Array, writer: AvroType, reader: AvroType): unknown {
+  const avro = new AvroReader(bytes);
+  const value = avro.read(writer, reader, 0);
+  if (!avro.input.isAtEnd) {
+    throw new DataError("the data continues behind the value");
+  }
+  return value;
+}

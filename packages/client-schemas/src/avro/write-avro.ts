@@ -1,0 +1,156 @@
+// Checks a value and writes it in Avro's binary encoding.
+
+import { ByteWriter } from "../encoding/byte-writer.js";
+import { at, DataError, deeper, mismatch } from "../encoding/data-error.js";
+import * as scalars from "../encoding/scalars.js";
+import {
+  type AvroRecord,
+  type AvroType,
+  type AvroUnion,
+  appearanceOf,
+  appearanceOfValue,
+  defaultOf,
+  nameOf,
+} from "./avro-type.js";
+
+const INT = { bits: 32, isSigned: true } as const;
+const LONG = { bits: 64, isSigned: true } as const;
+
+class AvroWriter {
+  readonly out = new ByteWriter();
+  readonly #origin: scalars.Origin;
+
+  constructor(origin: scalars.Origin) {
+    this.#origin = origin;
+  }
+
+  write(type: AvroType, value: unknown, depth: number): void {
+    const { out } = this;
+    const origin = this.#origin;
+    switch (type.kind) {
+      case "null":
+        if (value !== null && value !== undefined) {
+          throw mismatch("null", value);
+        }
+        break;
+      case "boolean":
+        out.byte(Number(scalars.booleanOf(value)));
+        break;
+      case "int":
+      case "long":
+        out.zigzag64(scalars.integerOf(value, type.kind === "int" ? INT : LONG, origin));
+        break;
+      case "float":
+        out.fixed(4, (view) => view.setFloat32(0, scalars.floatOf(value, origin), true));
+        break;
+      case "double":
+        out.fixed(8, (view) => view.setFloat64(0, scalars.floatOf(value, origin), true));
+        break;
+      case "string":
+        this.#sized(scalars.utf8Of(value));
+        break;
+      case "bytes":
+        this.#sized(scalars.bytesOf(value, origin));
+        break;
+      case "fixed":
+        this.#fixed(type.size, scalars.bytesOf(value, origin));
+        break;
+      case "enum":
+        this.#symbol(type.symbols, value);
+        break;
+      case "array":
+        this.#items(type.items, [...scalars.listOf(value).entries()], depth);
+        break;
+      case "map":
+        this.#items(type.items, Object.entries(scalars.fieldsOf(value)), depth);
+        break;
+      case "record":
+        this.#record(type, scalars.fieldsOf(value), depth);
+        break;
+      case "union":
+        this.#union(type, value, depth);
+        break;
+    }
+  }
+
+  #sized(bytes: Uint8Array): void {
+    this.out.zigzag(bytes.length);
+    this.out.raw(bytes);
+  }
+
+  #fixed(size: number, bytes: Uint8Array): void {
+    if (bytes.length !== size) {
+      throw new DataError(`expected ${size} bytes, got ${bytes.length}`);
+    }
+    this.out.raw(bytes);
+  }
+
+  #symbol(symbols: readonly string[], value: unknown): void {
+    const index = symbols.indexOf(value as string);
+    if (index < 0) {
+      throw mismatch(`one of ${symbols.join(", ")}`, value);
+    }
+    this.out.zigzag(index);
+  }
+
+  #member(step: string | number, type: AvroType, value: unknown, depth: number): void {
+    try {
+      this.write(type, value, deeper(depth));
+    } catch (error) {
+      throw at(step, error);
+    }
+  }
+
+  /** Writes one block. The entries of a map have strings as keys. */
+  #items(type: AvroType, entries: readonly [string | number, unknown][], depth: number): void {
+    if (entries.length > 0) {
+      this.out.zigzag(entries.length);
+    }
+    for (const [key, item] of entries) {
+      if (typeof key === "string") {
+        this.#sized(scalars.utf8Of(key));
+      }
+      this.#member(key, type, item, depth);
+    }
+    this.out.byte(0);
+  }
+
+  #record({ fields }: AvroRecord, value: scalars.Fields, depth: number): void {
+    scalars.refuseUnknown(value, fields);
+    for (const field of fields.values()) {
+      const given = scalars.fieldOf(value, field.name);
+      const usesDefault = given === undefined && field.default !== undefined;
+      const member = usesDefault ? defaultOf(field.type, field.default) : given;
+      this.#member(field.name, field.type, member, depth);
+    }
+  }
+
+  #union({ branches, isWrapped }: AvroUnion, value: unknown, depth: number): void {
+    const appearance = appearanceOfValue(value);
+    const isTagged = isWrapped && appearance !== "null";
+    const entries = isTagged && scalars.isFields(value) ? Object.entries(value) : [];
+    const [tag, content] = entries.length === 1 ? (entries[0] ?? []) : [];
+    const others = branches.filter(({ kind }) => kind !== "null");
+    const branch = isTagged
+      ? others.find((each) => nameOf(each) === tag)
+      : (branches.find((each) => appearanceOf(each) === appearance) ??
+        // The only candidate gives the better message, and accepts a number that JSON spells.
+        (others.length === 1 ? others[0] : undefined));
+    if (branch === undefined) {
+      const names = branches.map(nameOf).join(", ");
+      throw mismatch(
+        isWrapped ? `{ TYPE: value } with a TYPE of ${names}` : `one of ${names}`,
+        value,
+      );
+    }
+    this.out.zigzag(branches.indexOf(branch));
+    this.write(branch, isTagged ? content : value, depth);
+  }
+}
+
+/** @throws DataError */
+export function writeAvro(type: AvroType, value: unknown, origin: scalars.Origin): Uint8Array {
+  const writer = new AvroWriter(origin);
+  writer.write(type, value, 0);
+  return writer.out.finish();
+}

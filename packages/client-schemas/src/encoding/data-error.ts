@@ -1,0 +1,37 @@
+// The error for data that does not match its schema.
+
+import { kindOf } from "@millrace/client-core";
+
+export class DataError extends Error {
+  override readonly name = "DataError";
+  /** The field names and indexes from the record to the faulty value. */
+  readonly path: (string | number)[] = [];
+
+  /** Returns the message behind the path. */
+  describe(): string {
+    return this.path.length === 0 ? this.message : `${this.path.join(".")}: ${this.message}`;
+  }
+}
+
+/** Adds a step to the path of an error on its way up, and returns the error. */
+export function at(step: string | number, error: unknown): unknown {
+  if (error instanceof DataError) {
+    error.path.unshift(step);
+  }
+  return error;
+}
+
+export function mismatch(expected: string, value: unknown): DataError {
+  const isShown = typeof value === "number" || typeof value === "bigint";
+  return new DataError(`expected ${expected}, got ${isShown ? value : kindOf(value)}`);
+}
+
+const DEPTH_MAX = 500;
+
+/** Returns the next nesting depth. The limit also ends cyclic values. */
+export function deeper(depth: number): number {
+  if (depth >= DEPTH_MAX) {
+    throw new DataError(`the data is nested deeper than ${DEPTH_MAX} levels`);
+  }
+  return depth + 1;
+}

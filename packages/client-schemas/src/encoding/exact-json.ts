@@ -1,0 +1,55 @@
+// JSON in which 64-bit integers keep all their digits.
+
+import { isBytes, toBase64 } from "@millrace/client-core";
+
+const BIGINT_KEY = "\u0000bigint";
+/** A multiple of 3, so that the pieces join without padding. */
+const BASE64_PIECE_BYTES = 3 * 2_048;
+const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** Parses JSON; an integer above 2^53 becomes a bigint. @throws SyntaxError */
+export function parseExactJson(text: string): unknown {
+  const plain: unknown = JSON.parse(text);
+  if (!/\d{16}/.test(text)) {
+    return plain;
+  }
+  const marked = text.replace(stringsAndNumbers, (token) =>
+    /^-?\d{16,20}$/.test(token) && !Number.isSafeInteger(Number(token))
+      ? JSON.stringify({ [BIGINT_KEY]: token })
+      : token,
+  );
+  return JSON.parse(marked, (_, value) =>
+    typeof value?.[BIGINT_KEY] === "string" ? BigInt(value[BIGINT_KEY]) : value,
+  );
+}
+
+function base64Of(bytes: Uint8Array): string {
+  let text = "";
+  for (let at = 0; at < bytes.length; at += BASE64_PIECE_BYTES) {
+    text += toBase64(bytes.subarray(at, at + BASE64_PIECE_BYTES));
+  }
+  return text;
+}
+
+/** Writes a bigint as a number, bytes as base64, and `NaN` and the infinities as strings. */
+export function exactJson(value: unknown): string {
+  if (typeof value === "bigint") {
+    return String(value);
+  }
+  if (typeof value === "number" && !Number.isFinite(value)) {
+    return `"${value}"`;
+  }
+  if (isBytes(value)) {
+    return `"${base64Of(value)}"`;
+  }
+  if (Array.isArray(value)) {
+    return `[${value.map(exactJson).join(",")}]`;
+  }
+  if (typeof value === "object" && value !== null) {
+    const members = Object.entries(value)
+      .filter(([, member]) => member !== undefined)
+      .map(([key, member]) => `${JSON.stringify(key)}:${exactJson(member)}`);
+    return `{${members.join(",")}}`;
+  }
+  return JSON.stringify(value);
+}

@@ -1,0 +1,97 @@
+// Checks the JavaScript values of the scalar types that Avro and Protobuf share.
+
+import { fromBase64, isBytes, textBytes } from "@millrace/client-core";
+import { DataError, mismatch } from "./data-error.js";
+
+/** `json`: the value was parsed from JSON, where bytes are base64 and numbers may be strings. */
+export type Origin = "program" | "json";
+
+export type Fields = Record<string, unknown>;
+
+export function integerOf(
+  value: unknown,
+  { bits, isSigned }: { readonly bits: 32 | 64; readonly isSigned: boolean },
+  origin: Origin,
+): bigint {
+  const isDigits =
+    origin === "json" && bits === 64 && typeof value === "string" && /^-?\d{1,20}$/.test(value);
+  if (isDigits || typeof value === "bigint" || Number.isSafeInteger(value)) {
+    const integer = BigInt(value as bigint | number | string);
+    if (integer === (isSigned ? BigInt.asIntN(bits, integer) : BigInt.asUintN(bits, integer))) {
+      return integer;
+    }
+  }
+  const advice = bits === 64 ? " (a bigint above 2^53)" : "";
+  throw mismatch(`${isSigned ? "a" : "an unsigned"} ${bits}-bit integer${advice}`, value);
+}
+
+export function floatOf(value: unknown, origin: Origin): number {
+  const isSpelled = typeof value === "string" && /^(NaN|-?Infinity)$/.test(value);
+  if (
+    typeof value === "number" ||
+    (origin === "json" && (isSpelled || typeof value === "bigint"))
+  ) {
+    return Number(value);
+  }
+  throw mismatch("a number", value);
+}
+
+export function booleanOf(value: unknown): boolean {
+  if (typeof value !== "boolean") {
+    throw mismatch("true or false", value);
+  }
+  return value;
+}
+
+export function utf8Of(value: unknown): Uint8Array {
+  if (typeof value !== "string") {
+    throw mismatch("a string", value);
+  }
+  if (/\p{Surrogate}/u.test(value)) {
+    throw new DataError("the string has a lone surrogate, which UTF-8 cannot hold");
+  }
+  return textBytes(value);
+}
+
+export function bytesOf(value: unknown, origin: Origin): Uint8Array {
+  if (isBytes(value)) {
+    return value;
+  }
+  const isBase64 =
+    typeof value === "string" && value.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(value);
+  const decoded = origin === "json" && isBase64 ? fromBase64(value) : undefined;
+  if (decoded === undefined) {
+    throw mismatch(origin === "json" ? "bytes in base64" : "bytes", value);
+  }
+  return decoded;
+}
+
+/** Accepts plain objects and class instances, but no array, `Map`, `Date` or bytes. */
+export const isFields = (value: unknown): value is Fields =>
+  Object.prototype.toString.call(value) === "[object Object]";
+
+export function fieldsOf(value: unknown): Fields {
+  if (!isFields(value)) {
+    throw mismatch("an object", value);
+  }
+  return value;
+}
+
+export function listOf(value: unknown): readonly unknown[] {
+  if (!Array.isArray(value)) {
+    throw mismatch("an array", value);
+  }
+  return value;
+}
+
+/** Returns a field, but not what every object inherits, such as `constructor`. */
+export const fieldOf = (fields: Fields, name: string): unknown =>
+  name in Object.prototype && !Object.hasOwn(fields, name) ? undefined : fields[name];
+
+/** Refuses a field that the encoding would drop. */
+export function refuseUnknown(fields: Fields, known: ReadonlyMap<string, unknown>): void {
+  const unknown = Object.keys(fields).find((key) => !known.has(key) && fields[key] !== undefined);
+  if (unknown !== undefined) {
+    throw new DataError(`the schema has no field ${JSON.stringify(unknown)}`);
+  }
+}

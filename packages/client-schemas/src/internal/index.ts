@@ -1,0 +1,25 @@
+/**
+ * Names that only Millrace's own packages use. They may change in any release.
+ * @packageDocumentation
+ */
+export { DataError } from "../encoding/data-error.js";
+export { compatibilityLevels } from "../schema.js";
+export {
+  idHeaderName,
+  type RecordPart,
+  readSchemaId,
+  type SchemaId,
+  SchemaStamp,
+  withoutPrefix,
+} from "../schema-id.js";
+export { isNotFound } from "../schema-registry.js";
+export {
+  type PayloadReader,
+  referencesInOrder,
+  type SchemaCodec,
+  type SchemaSource,
+} from "../schema-serde.js";
+export { fetchSource, findVersion, resolveSource } from "../schema-sources.js";
+export { type JsonCodec, loadJsonCodec } from "./json-codec.js";
+export { type DecodedPart, RecordDecoder } from "./record-decoder.js";
+export { schemaText } from "./schema-text.js";

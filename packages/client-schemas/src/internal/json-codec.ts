@@ -1,0 +1,45 @@
+// Converts between JSON text and a schema's encoding, for tools that know no schema in advance.
+// Each format's code is loaded on first use.
+
+import { ByteReader } from "../encoding/byte-reader.js";
+import { exactJson, parseExactJson } from "../encoding/exact-json.js";
+import { utf8Of } from "../encoding/scalars.js";
+import type { PayloadReader, SchemaSource } from "../schema-serde.js";
+
+export interface JsonCodec {
+  readonly indexes?: readonly number[] | undefined;
+  /** Does not validate against a JSON Schema. @throws DataError, SyntaxError */
+  readonly fromJson: (text: string) => Uint8Array;
+  /** @throws DataError, SyntaxError */
+  readonly toJson: PayloadReader<string>;
+}
+
+/** `message` names the Protobuf message that `fromJson` writes. */
+export async function loadJsonCodec(source: SchemaSource, message?: string): Promise<JsonCodec> {
+  if (source.schemaType === "AVRO") {
+    const codec = (await import("../avro/avro-codec.js")).avroCodec(source, "json");
+    const read = codec.readerOf(source);
+    return {
+      fromJson: (text) => codec.write(parseExactJson(text)),
+      toJson: (payload, indexes) => exactJson(read(payload, indexes)),
+    };
+  }
+  if (source.schemaType === "PROTOBUF") {
+    const { anyMessageReader, protobufCodec } = await import("../protobuf/protobuf-codec.js");
+    const codec = protobufCodec(source, message, "json");
+    const read = anyMessageReader(source);
+    return {
+      indexes: codec.indexes,
+      fromJson: (text) => codec.write(parseExactJson(text)),
+      toJson: (payload, indexes) => exactJson(read(payload, indexes)),
+    };
+  }
+  return {
+    fromJson: utf8Of,
+    toJson(payload) {
+      const text = new ByteReader(payload).text(payload.length);
+      JSON.parse(text);
+      return text;
+    },
+  };
+}

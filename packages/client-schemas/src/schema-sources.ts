@@ -1,0 +1,64 @@
+// Translates between schemas with the text of their references, and the registry's versions.
+
+import { MillraceError } from "@millrace/protocol";
+import type { Schema, SchemaReference, SchemaVersion } from "./schema.js";
+import type { RegistryCallOptions, SchemaRegistry } from "./schema-registry.js";
+import type { ReferencedSchema, SchemaSource } from "./schema-serde.js";
+
+/** Fetches everything that a schema references, each version once. */
+export async function resolveSource(
+  registry: SchemaRegistry,
+  root: Schema,
+  options: RegistryCallOptions = {},
+): Promise<SchemaSource> {
+  const fetched = new Map<string, SchemaSource>();
+  const resolve = async ({ schemaType, schema, references }: Schema): Promise<SchemaSource> => {
+    const resolved: ReferencedSchema[] = [];
+    for (const { name, subject, version } of references ?? []) {
+      const key = `${version} ${subject}`;
+      const source =
+        fetched.get(key) ?? (await resolve(await registry.get(subject, version, options)));
+      fetched.set(key, source);
+      resolved.push({ name, subject, schema: source.schema, references: source.references });
+    }
+    return { schemaType, schema, references: resolved };
+  };
+  return resolve(root);
+}
+
+/** Fetches the schema with this id or GUID, and its references. */
+export async function fetchSource(
+  registry: SchemaRegistry,
+  id: number | string,
+  options: RegistryCallOptions = {},
+): Promise<SchemaSource> {
+  return resolveSource(registry, await registry.getById(id, options), options);
+}
+
+/**
+ * Returns the subject's version that has this schema. The look-up comes first, so a client whose
+ * schema is registered needs no permission to write the subject.
+ */
+export async function findVersion(
+  registry: SchemaRegistry,
+  { subject, source }: { readonly subject: string; readonly source: SchemaSource },
+  mayRegister: boolean,
+): Promise<SchemaVersion> {
+  const { schemaType } = source;
+  const references: SchemaReference[] = [];
+  for (const { name, subject = name, schema, references: nested = [] } of source.references) {
+    const target = { subject, source: { schemaType, schema, references: nested } };
+    const { version } = await findVersion(registry, target, mayRegister);
+    references.push({ name, subject, version });
+  }
+  const schema = { schemaType, schema: source.schema, references };
+  const found = await registry.find(subject, schema);
+  if (found === undefined && !mayRegister) {
+    throw new MillraceError(
+      "RESOURCE_NOT_FOUND",
+      `the subject ${subject} does not have this schema; register it, or pass register: true`,
+      { details: { subject } },
+    );
+  }
+  return found ?? registry.register(subject, schema);
+}
