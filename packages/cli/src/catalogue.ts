@@ -19,6 +19,7 @@ import { partitionsEntries } from "./commands/partitions/entries.js";
 import { produceEntries } from "./commands/produce/entries.js";
 import { profileEntries } from "./commands/profile/entries.js";
 import { quotasEntries } from "./commands/quotas/entries.js";
+import { schemasEntries } from "./commands/schemas/entries.js";
 import { startEntries } from "./commands/start/entries.js";
 import { tokensEntries } from "./commands/tokens/entries.js";
 import { topEntries } from "./commands/top/entries.js";
@@ -31,6 +32,7 @@ export const groups: Readonly<Record<string, string>> = {
   groups: "inspect consumer groups, and reset their offsets",
   transactions: "see which transactions are open, and end them",
   dead: "inspect and replay dead letters",
+  schemas: "register, check and inspect schemas",
   cluster: "inspect, start, upgrade and recover a cluster",
   brokers: "list, drain and remove brokers",
   partitions: "move replicas, and elect leaders",
@@ -53,6 +55,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...groupsEntries,
   ...transactionsEntries,
   ...deadEntries,
+  ...schemasEntries,
   ...produceEntries,
   ...consumeEntries,
   ...clusterEntries,

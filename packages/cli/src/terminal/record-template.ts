@@ -6,7 +6,10 @@ import { unescapeText } from "../parse.js";
 import { formatTimestamp } from "./numbers.js";
 import { escapeControls, escapeKeepingLayout } from "./text.js";
 
-export type PrintableRecord = StoredRecord;
+export interface PrintableRecord extends StoredRecord {
+  /** The JSON text of a registered key or value. */
+  readonly decoded?: { readonly key: string | undefined; readonly value: string | undefined };
+}
 
 export interface RecordFormat {
   /** The whole text to write for a record, its end of line included. */
@@ -50,13 +53,20 @@ const headerText: Part = (record, encoder) =>
     .map((header) => `${encoder.text(header.key)}=${encoder.bytes(header.value)}`)
     .join(",");
 
+const dataText =
+  (part: "key" | "value"): Part =>
+  (record, encoder) => {
+    const json = record.decoded?.[part];
+    return encoder.bytes(json === undefined ? record[part] : Buffer.from(json));
+  };
+
 const directives: Readonly<Record<string, Part>> = {
   t: (record) => record.topic,
   p: (record) => String(record.partition),
   o: (record) => String(record.offset),
-  k: (record, encoder) => encoder.bytes(record.key),
+  k: dataText("key"),
   K: (record) => String(record.key?.length ?? -1),
-  v: (record, encoder) => encoder.bytes(record.value),
+  v: dataText("value"),
   V: (record) => String(record.value?.length ?? -1),
   T: (record) => String(record.timestamp),
   d: (record) => formatTimestamp(record.timestamp),
@@ -94,6 +104,19 @@ function compileTemplate(template: string, options: RecordFormatOptions): Record
 /** Escapes a character that could drive a terminal, in a form that is still JSON. */
 const jsonEscape = (character: string): string => escapeControls(character).replace("\\x", "\\u00");
 
+/** `key` and `value` keep the stored bytes, so that `produce` copies a record exactly. */
+function jsonLineOf(record: PrintableRecord): string {
+  const line = encodeRecordLine(record);
+  if (record.decoded === undefined) {
+    return line;
+  }
+  // The texts are joined, because parsing them would round 64-bit numbers.
+  const members = Object.entries(record.decoded).flatMap(([part, json]) =>
+    json === undefined ? [] : `"${part}":${json.replace(/[\r\n\t]/g, " ")}`,
+  );
+  return `${line.slice(0, -1)},"decoded":{${members.join(",")}}}`;
+}
+
 const namedTemplates: Readonly<Record<string, string>> = {
   value: "%v\\n",
   "key-value": "%k\\t%v\\n",
@@ -109,7 +132,7 @@ export function compileRecordFormat(format: string, options: RecordFormatOptions
     return {
       encoding: "utf8",
       print: (record) => {
-        const line = encodeRecordLine(record);
+        const line = jsonLineOf(record);
         return `${options.escapesControls ? line.replace(/[^ -~]/g, jsonEscape) : line}\n`;
       },
     };

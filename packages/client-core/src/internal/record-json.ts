@@ -137,7 +137,8 @@ function headersOf(json: unknown): RecordHeader[] {
 }
 
 /**
- * Reads a line that {@link encodeRecordLine} wrote. `topic` and `offset` are ignored.
+ * Reads a line that {@link encodeRecordLine} wrote. `topic`, `offset` and the CLI's `decoded` are
+ * ignored.
  * @throws InputError
  */
 export function decodeRecordLine(line: string): DecodedRecord {
@@ -152,7 +153,7 @@ export function decodeRecordLine(line: string): DecodedRecord {
       `Expected a record such as {"key": "a", "value": "b"}, got ${quoteInput(line)}.`,
     );
   }
-  const unknown = Object.keys(json).find((field) => !FIELDS.includes(field));
+  const unknown = Object.keys(json).find((field) => !FIELDS.includes(field) && field !== "decoded");
   if (unknown !== undefined) {
     throw malformed(`A record has no field ${quoteInput(unknown)}. It has ${FIELDS.join(", ")}.`);
   }

@@ -36,12 +36,16 @@ interface ConsumeOptions extends ClientOptions, OutputOptions, ReadOptions {
   readonly outPer: "partition" | "record";
 }
 
+const formatName = ({ format, json }: ConsumeOptions): string =>
+  format ?? (json ? "json" : "value");
+
+/** A file that holds one record's value holds its stored bytes and nothing else. */
+const isBare = (options: ConsumeOptions): boolean =>
+  options.outPer === "record" && formatName(options) === "value";
+
 function chooseFormat(context: CommandContext, options: ConsumeOptions): RecordFormat {
   const isFile = options.out !== undefined;
-  const name = options.format ?? (options.json ? "json" : "value");
-  // A file that holds one record's value holds nothing else.
-  const isBare = isFile && options.outPer === "record" && name === "value";
-  return compileRecordFormat(isBare ? "%v" : name, {
+  return compileRecordFormat(isBare(options) ? "%v" : formatName(options), {
     escapesControls: context.terminal.isTerminal && !isFile,
   });
 }
@@ -80,6 +84,7 @@ async function consume(
     terminal.note(terminal.noteColors.dim(`From ${formatMoment(from.timestamp)} on.`));
   }
   const format = chooseFormat(context, options);
+  const raw = options.raw === true || isBare(options);
   const files = await openFiles(options, format);
   const sink = files ?? createPrinter(context, format);
   const progress = new Progress({ terminal, label: "writing", format: formatCount });
@@ -90,7 +95,7 @@ async function consume(
   };
   try {
     await withClient(context, options, (client, waiting) =>
-      readRecords(context, client, { topic, options, sink, waiting, onBatch }),
+      readRecords(context, client, { topic, options: { ...options, raw }, sink, waiting, onBatch }),
     );
   } finally {
     progress.stop();
@@ -130,6 +135,7 @@ export function consumeCommand(context: CommandContext): Command {
     .option("-n, --max <n>", "stop after this many records", parsePositiveCount)
     .option("--until-end", "stop at the end of the topic as it is now")
     .option("--skip-corrupt", "leave out what cannot be read, instead of ending there")
+    .option("--raw", "do not decode records that have a registered schema")
     .option("-f, --format <format>", `${formatNames}, or a template: ${templateHelp}`)
     .option("-o, --out <dir>", "write files there instead of printing; nothing is overwritten")
     .addOption(

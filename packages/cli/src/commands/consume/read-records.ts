@@ -7,6 +7,7 @@ import type { CommandContext } from "../../context.js";
 import type { StartPosition } from "../../parse.js";
 import type { Obstacle, Waiting } from "../../terminal/waiting.js";
 import { EndOfLog } from "./end-of-log.js";
+import { RecordDecoding } from "./record-decoding.js";
 import type { RecordSink } from "./record-printer.js";
 
 export interface ReadOptions {
@@ -17,6 +18,7 @@ export interface ReadOptions {
   readonly max?: number;
   readonly untilEnd?: boolean;
   readonly skipCorrupt?: boolean;
+  readonly raw?: boolean;
 }
 
 export interface ReadRequest {
@@ -64,7 +66,15 @@ function obstacleOf(consumer: Consumer): Obstacle | undefined {
 async function readInto(
   context: CommandContext,
   consumer: Consumer,
-  { end, request }: { readonly end: EndOfLog | undefined; readonly request: ReadRequest },
+  {
+    decoding,
+    end,
+    request,
+  }: {
+    readonly decoding: RecordDecoding | undefined;
+    readonly end: EndOfLog | undefined;
+    readonly request: ReadRequest;
+  },
 ): Promise<void> {
   const { onBatch, options, sink, topic } = request;
   const quota = new RecordQuota(options.max);
@@ -83,7 +93,9 @@ async function readInto(
   const signal = AbortSignal.any([context.signal, done.signal]);
   try {
     for await (const batch of consumer.batches({ signal })) {
-      const written = await write(sink, quota.take(batch));
+      const records = [...quota.take(batch)];
+      await sink.write((await decoding?.decode(records)) ?? records);
+      const written = records.at(-1)?.offset ?? -1;
       onBatch();
       end?.passed(batch.partition, batch.lastOffset + 1);
       if (quota.isUsedUp || end?.isReached) {
@@ -99,19 +111,6 @@ async function readInto(
     clearInterval(timer);
   }
   context.signal.throwIfAborted();
-}
-
-/** Returns the offset of the last record. */
-async function write(sink: RecordSink, records: Iterable<ConsumerRecord>): Promise<number> {
-  let last = -1;
-  const watched = function* (): Generator<ConsumerRecord, void, undefined> {
-    for (const record of records) {
-      last = record.offset;
-      yield record;
-    }
-  };
-  await sink.write(watched());
-  return last;
 }
 
 async function checkPartitions(
@@ -161,7 +160,8 @@ export async function readRecords(
     const hint = "Waiting for new records; --from earliest shows those that are there.";
     terminal.note(terminal.noteColors.dim(hint));
   }
-  await readInto(context, consumer, { end, request });
+  const decoding = options.raw ? undefined : new RecordDecoding(context, client);
+  await readInto(context, consumer, { decoding, end, request });
   // The record that ends the command may be the first after a wait.
   waiting.look();
 }

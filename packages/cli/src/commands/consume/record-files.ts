@@ -2,10 +2,9 @@
 
 import { type FileHandle, mkdir, open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { ConsumerRecord } from "@millrace/client-consumer";
 import { CliError, systemErrorCode } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
-import type { RecordFormat } from "../../terminal/record-template.js";
+import type { PrintableRecord, RecordFormat } from "../../terminal/record-template.js";
 import type { RecordSink } from "./record-printer.js";
 
 export interface RecordFilesOptions {
@@ -46,7 +45,7 @@ class PartitionFiles implements RecordFiles {
     return this.#open.size;
   }
 
-  async write(records: Iterable<ConsumerRecord>): Promise<void> {
+  async write(records: Iterable<PrintableRecord>): Promise<void> {
     const { format } = this.#options;
     const texts = new Map<string, string>();
     for (const record of records) {
@@ -92,7 +91,7 @@ class SingleFiles implements RecordFiles {
     return this.records;
   }
 
-  async write(records: Iterable<ConsumerRecord>): Promise<void> {
+  async write(records: Iterable<PrintableRecord>): Promise<void> {
     const { directory, extension, format } = this.#options;
     for (const record of records) {
       const folder = join(directory, `${record.topic}-${record.partition}`);

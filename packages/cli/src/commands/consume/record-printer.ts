@@ -1,12 +1,11 @@
 // Where consumed records go: to standard output.
 
-import type { ConsumerRecord } from "@millrace/client-consumer";
 import type { CommandContext } from "../../context.js";
-import type { RecordFormat } from "../../terminal/record-template.js";
+import type { PrintableRecord, RecordFormat } from "../../terminal/record-template.js";
 
 /** Takes the records of one batch after the other. */
 export interface RecordSink {
-  write(records: Iterable<ConsumerRecord>): Promise<void>;
+  write(records: Iterable<PrintableRecord>): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -38,9 +38,20 @@ import { produceInteractively } from "./interactive.js";
 import { lineToRecord } from "./line-record.js";
 import { LineSender } from "./line-sender.js";
 import { streamLogLines } from "./log-stream.js";
+import {
+  addEncodingOptions,
+  createEncoder,
+  type Encode,
+  type EncodingOptions,
+  encodeAll,
+} from "./record-encoding.js";
 import { type ProduceResult, printSummary } from "./summary.js";
 
-interface ProduceOptions extends ClientOptions, OutputOptions, Omit<InputOptions, "topic"> {
+interface ProduceOptions
+  extends ClientOptions,
+    OutputOptions,
+    EncodingOptions,
+    Omit<InputOptions, "topic"> {
   readonly acks: Acks;
   readonly compression: CompressionCodec;
   readonly stream?: boolean;
@@ -54,6 +65,7 @@ const STOP_TIMEOUT_MS = 2_000;
 type Source = (
   producer: Producer,
   topic: TopicMetadata,
+  encode: Encode | undefined,
 ) => Promise<Omit<ProduceResult, "seconds" | "topic"> | undefined>;
 
 /** With --json, standard error has lines of JSON only. */
@@ -138,16 +150,17 @@ function chooseSource(
   }
   const isLines = (options.inputFormat ?? "lines") === "lines";
   if (file === undefined && terminal.isInteractive && !options.json && isLines) {
-    return async (producer) => {
-      await produceInteractively(context, producer, toRecord);
+    return async (producer, _, encode = (plain) => plain) => {
+      await produceInteractively(context, producer, (line) => encode(toRecord(line)));
       return undefined;
     };
   }
   const note = noteOf(context, options);
-  return async (producer, metadata) => {
+  return async (producer, metadata, encode) => {
     const sender = new LineSender(producer, metadata);
     const input = file?.createReadStream() ?? terminal.streams.stdin;
-    const records = readInput(untilAborted(input, signal), record, note);
+    const plain = readInput(untilAborted(input, signal), record, note);
+    const records = encode === undefined ? plain : encodeAll(plain, encode);
     await sendAll(context, sender, { records, max: options.max, note });
     return sender;
   };
@@ -193,6 +206,11 @@ async function produceFrom(
   const { options, source, topic, waiting } = request;
   // Told now, not after the first line.
   const metadata = await client.metadata.topic(topic, { signal: context.signal });
+  // The format `records` holds stored bytes, and a stream's lines are not the user's data.
+  const isRaw = options.raw || options.stream || options.inputFormat === "records";
+  const encode = isRaw
+    ? undefined
+    : await createEncoder(client, { topic, signal: context.signal }, options);
   const { acks, compression } = options;
   await using producer = new Producer({ client, acks, compression });
   waiting.watch(watchDelivery(producer));
@@ -201,7 +219,7 @@ async function produceFrom(
   const stop = (): void => void producer.close({ timeoutMs: STOP_TIMEOUT_MS });
   context.signal.addEventListener("abort", stop, { once: true });
   const startedMs = performance.now();
-  const result = await source(producer, metadata);
+  const result = await source(producer, metadata, encode);
   if (result !== undefined) {
     const seconds = (performance.now() - startedMs) / 1000;
     // Named one by one: a sender's are getters, which do not spread.
@@ -255,7 +273,7 @@ export function produceCommand(context: CommandContext): Command {
         .default(1_000, "1s"),
     )
     .action((topic: string, options: ProduceOptions) => produce(context, topic, options));
-  addFormatOptions(addLineOptions(command));
+  addEncodingOptions(addFormatOptions(addLineOptions(command)));
   addClientOptions(command, context);
   return addExamples(command, [
     "echo 'hello' | millrace produce greetings",

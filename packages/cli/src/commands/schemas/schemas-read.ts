@@ -1,0 +1,112 @@
+// `millrace schemas list` and `millrace schemas get`.
+
+import type { SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
+import { schemaText } from "@millrace/client-schemas/internal";
+import { Argument, Command } from "commander";
+import { usageError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import { addClientOptions, addExamples } from "../../options.js";
+import { parsePositiveCount } from "../../parse.js";
+import { jsonText } from "../../terminal/json.js";
+import { type Column, renderTable } from "../../terminal/table.js";
+import { escapeControls, escapeKeepingLayout } from "../../terminal/text.js";
+import { type RegistryOptions, withRegistry } from "./with-registry.js";
+
+const CALLS_AT_ONCE = 64;
+
+const columns: readonly Column<SchemaVersion>[] = [
+  { title: "SUBJECT", value: ({ subject }) => escapeControls(subject) },
+  { title: "VERSION", align: "right", value: ({ version }) => String(version) },
+  { title: "ID", align: "right", value: ({ id }) => String(id) },
+  { title: "TYPE", value: ({ schemaType }) => schemaType },
+];
+
+/** Returns all versions of one subject, or the latest version of every subject. */
+async function versionsOf(
+  registry: SchemaRegistry,
+  subject: string | undefined,
+  signal: AbortSignal,
+): Promise<SchemaVersion[]> {
+  const wanted: (readonly [string, number | "latest"])[] =
+    subject === undefined
+      ? (await registry.subjects({ signal })).map((each) => [each, "latest"])
+      : (await registry.versions(subject, { signal })).map((version) => [subject, version]);
+  const versions: SchemaVersion[] = [];
+  for (let from = 0; from < wanted.length; from += CALLS_AT_ONCE) {
+    const part = wanted.slice(from, from + CALLS_AT_ONCE);
+    versions.push(...(await Promise.all(part.map((each) => registry.get(...each, { signal })))));
+  }
+  return versions;
+}
+
+async function list(
+  context: CommandContext,
+  subject: string | undefined,
+  options: RegistryOptions,
+): Promise<void> {
+  const { signal, terminal } = context;
+  const rows = await withRegistry(context, options, (registry) =>
+    versionsOf(registry, subject, signal),
+  );
+  if (options.json) {
+    terminal.out(jsonText(rows.map(({ schema: _schema, ...rest }) => rest)));
+  } else if (rows.length === 0) {
+    terminal.note("There are no subjects yet. `millrace schemas register SUBJECT FILE` adds one.");
+  } else {
+    terminal.out(renderTable(rows, columns, { colors: terminal.colors }));
+  }
+}
+
+async function get(
+  context: CommandContext,
+  {
+    subject,
+    version,
+  }: { readonly subject: string | undefined; readonly version: number | undefined },
+  options: RegistryOptions & { readonly id?: number },
+): Promise<void> {
+  const { signal, terminal } = context;
+  const { id } = options;
+  if ((subject === undefined) === (id === undefined)) {
+    throw usageError("Name either a subject or --id.");
+  }
+  const schema = await withRegistry(context, options, (registry) =>
+    id === undefined
+      ? registry.get(subject ?? "", version, { signal })
+      : registry.getById(id, { signal }),
+  );
+  const text = options.json ? jsonText(schema) : schemaText(schema);
+  terminal.out(terminal.isTerminal ? escapeKeepingLayout(text) : text);
+}
+
+export function schemasListCommand(context: CommandContext): Command {
+  const command = new Command("list")
+    .description("list subjects, or the versions of one")
+    .addArgument(new Argument("[subject]", "a subject, such as TOPIC-value"))
+    .action((subject: string | undefined, options: RegistryOptions) =>
+      list(context, subject, options),
+    );
+  addClientOptions(command, context);
+  return addExamples(command, ["millrace schemas list", "millrace schemas list orders-value"]);
+}
+
+export function schemasGetCommand(context: CommandContext): Command {
+  const command = new Command("get")
+    .description("print a schema")
+    .addArgument(new Argument("[subject]", "a subject, such as TOPIC-value"))
+    .addArgument(
+      new Argument("[version]", "a version number (default: the latest)").argParser((text) =>
+        text === "latest" ? undefined : parsePositiveCount(text),
+      ),
+    )
+    .option("--id <n>", "the schema with this id, instead of a subject's", parsePositiveCount)
+    .action((subject: string | undefined, version: number | undefined, options: RegistryOptions) =>
+      get(context, { subject, version }, options),
+    );
+  addClientOptions(command, context);
+  return addExamples(command, [
+    "millrace schemas get orders-value",
+    "millrace schemas get orders-value 2 > order.avsc",
+    "millrace schemas get --id 7",
+  ]);
+}

@@ -1,0 +1,87 @@
+// `millrace schemas register` and `millrace schemas check`.
+
+import { isNotFound } from "@millrace/client-schemas/internal";
+import { Command } from "commander";
+import type { CommandContext } from "../../context.js";
+import { exitCodes } from "../../exit-codes.js";
+import { addClientOptions, addExamples } from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { escapeControls } from "../../terminal/text.js";
+import { addSchemaFileOptions, readSchemaFile, type SchemaFileOptions } from "./schema-file.js";
+import { type RegistryOptions, withRegistry } from "./with-registry.js";
+
+type Options = RegistryOptions & SchemaFileOptions;
+
+async function register(
+  context: CommandContext,
+  subject: string,
+  path: string,
+  options: Options,
+): Promise<void> {
+  const { signal, terminal } = context;
+  const schema = await readSchemaFile(context, path, options);
+  const { id, version } = await withRegistry(context, options, (registry) =>
+    registry.register(subject, schema, { signal }),
+  );
+  terminal.out(
+    options.json
+      ? jsonText({ subject, version, id })
+      : `The schema is version ${version} of ${subject}, with id ${id}.`,
+  );
+}
+
+async function check(
+  context: CommandContext,
+  subject: string,
+  path: string,
+  options: Options,
+): Promise<void> {
+  const { signal, terminal } = context;
+  const schema = await readSchemaFile(context, path, options);
+  const result = await withRegistry(context, options, async (registry) => ({
+    ...(await registry.check(subject, schema, { signal })),
+    level: await registry.compatibility(subject, { signal }),
+    isNewSubject: await registry.versions(subject, { signal }).then(() => false, trueIfNotFound),
+  }));
+  const { isCompatible, isNewSubject, level, messages } = result;
+  context.exitCode = isCompatible ? exitCodes.OK : exitCodes.FAILURE;
+  if (options.json) {
+    terminal.out(jsonText({ subject, ...result }));
+  } else if (isNewSubject) {
+    // A misspelled subject must not read like a passed comparison.
+    terminal.out(`The schema is valid. ${subject} has no version to compare it with.`);
+  } else {
+    const verdict = `The schema is ${isCompatible ? "" : "not "}compatible with ${subject} (${level}).`;
+    terminal.out([verdict, ...messages.map((each) => `  ${escapeControls(each)}`)].join("\n"));
+  }
+}
+
+function trueIfNotFound(error: unknown): boolean {
+  if (!isNotFound(error)) {
+    throw error;
+  }
+  return true;
+}
+
+export function schemasRegisterCommand(context: CommandContext): Command {
+  const command = addSchemaFileOptions(new Command("register"))
+    .description("add a schema to a subject")
+    .action((subject: string, path: string, options: Options) =>
+      register(context, subject, path, options),
+    );
+  addClientOptions(command, context);
+  return addExamples(command, [
+    "millrace schemas register orders-value order.avsc",
+    "millrace schemas register orders-value o.proto --reference m.proto=money:1",
+  ]);
+}
+
+export function schemasCheckCommand(context: CommandContext): Command {
+  const command = addSchemaFileOptions(new Command("check"))
+    .description("check a schema's compatibility; exit code 1 if it fails")
+    .action((subject: string, path: string, options: Options) =>
+      check(context, subject, path, options),
+    );
+  addClientOptions(command, context);
+  return addExamples(command, ["millrace schemas check orders-value order.avsc"]);
+}
