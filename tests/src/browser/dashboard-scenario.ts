@@ -7,6 +7,7 @@ import { Millrace, partitionForKey } from "millrace";
 import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
+import { inspectSchemas } from "./dashboard-schemas.js";
 import type { Report } from "./report.js";
 
 /** Text that would run if it got into the page as anything else. */
@@ -16,6 +17,7 @@ const views = [
   "#/",
   "#/topics",
   "#/groups",
+  "#/schemas",
   "#/cluster",
   "#/topics/orders/config",
   "#/access",
@@ -62,6 +64,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     report.check("a group is moved to the oldest record", moved === 0, { group, moved });
     const replayed = await replayDeadLetter(page, client, look);
     report.check("a dead letter goes back to where it came from", replayed);
+    await inspectSchemas(page, client, { base, look });
+    report.check("two schema versions are compared, and an Avro record is found decoded", true);
     const access = await letSomebodyRead(page, client, look);
     report.check("a new user may read once a rule says so", access.isAllowed, access);
     report.check(

@@ -22,6 +22,8 @@ const DeadLettersView = later(
 const GroupView = later(async () => (await import("./views/group.js")).GroupView);
 const GroupsView = later(async () => (await import("./views/groups.js")).GroupsView);
 const Login = later(async () => (await import("./views/login.js")).Login);
+const SubjectsView = later(async () => (await import("./schemas/subjects.js")).SubjectsView);
+const SubjectView = later(async () => (await import("./schemas/subject.js")).SubjectView);
 const TopicsView = later(async () => (await import("./views/topics.js")).TopicsView);
 const TopicView = later(async () => (await import("./views/topic.js")).TopicView);
 const Help = later(async () => (await import("./views/help.js")).Help);
@@ -32,6 +34,7 @@ const places = [
   ["Topics", ["topics"], "g t"],
   ["Groups", ["groups"], "g g"],
   ["Dead letters", ["dead-letters"], "g d"],
+  ["Schemas", ["schemas"], "g s"],
   ["Cluster", ["cluster"], "g c"],
   ["Access", ["access"], "g a"],
 ] as const;
@@ -51,6 +54,8 @@ function View(): JSX.Element {
       return name === undefined ? <GroupsView /> : <GroupView key={name} groupId={name} />;
     case "dead-letters":
       return <DeadLettersView key={name} topic={name} />;
+    case "schemas":
+      return name === undefined ? <SubjectsView /> : <SubjectView key={name} subject={name} />;
     case "cluster":
       return name === undefined ? <ClusterView /> : <NodeView nodeId={Number(name)} />;
     case "access":

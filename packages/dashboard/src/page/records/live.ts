@@ -2,7 +2,6 @@
 
 import type { Consumer, ConsumerRecord, Millrace } from "millrace";
 import type { ReadFailure } from "./read-ranges.js";
-import type { Matcher } from "./search.js";
 
 export interface LiveState {
   /** Newest first. */
@@ -25,7 +24,9 @@ export interface LiveOptions {
   readonly client: Pick<Millrace, "consumer">;
   readonly topic: string;
   readonly partitions: readonly number[];
-  readonly matches: Matcher;
+  /** Awaited for each batch before its records are looked at. */
+  readonly prepare?: ((records: Iterable<ConsumerRecord>) => Promise<void>) | undefined;
+  readonly matches: (record: ConsumerRecord) => boolean;
   /** Whether the list must stay as it is. */
   readonly isHeld: () => boolean;
   readonly onState: (state: LiveState) => void;
@@ -93,7 +94,7 @@ interface Listeners {
 }
 
 async function follow(
-  { client, matches, partitions, topic }: LiveOptions,
+  { client, matches, partitions, prepare, topic }: LiveOptions,
   signal: AbortSignal,
   { onFailures, onRecords }: Listeners,
 ): Promise<void> {
@@ -107,7 +108,9 @@ async function follow(
   const timer = setInterval(() => onFailures(failuresOf(consumer, partitions)), HEALTH_INTERVAL_MS);
   try {
     for await (const batch of consumer.batches({ signal })) {
-      const fresh = [...batch].filter(matches).slice(-KEPT);
+      const records = [...batch];
+      await prepare?.(records);
+      const fresh = records.filter(matches).slice(-KEPT);
       onRecords(fresh.map((record) => record.copy()).reverse(), batch.recordCount);
     }
   } finally {

@@ -26,6 +26,8 @@ export interface ReadOptions {
   readonly topic: string;
   readonly ranges: readonly Range[];
   readonly signal?: AbortSignal;
+  /** Awaited for each batch before its records are looked at. */
+  readonly prepare?: ((records: Iterable<ConsumerRecord>) => Promise<void>) | undefined;
   readonly onRecord: (record: ConsumerRecord) => void;
 }
 
@@ -56,10 +58,10 @@ export async function readRanges(options: ReadOptions): Promise<RangeReading> {
     const stop = signal ? AbortSignal.any([signal, progress.signal]) : progress.signal;
     for await (const batch of consumer.batches({ signal: stop })) {
       const end = progress.endOf(batch.partition);
-      for (const record of end === 0 ? [] : batch) {
-        if (record.offset < end) {
-          onRecord(record);
-        }
+      const records = end === 0 ? [] : [...batch].filter(({ offset }) => offset < end);
+      await options.prepare?.(records);
+      for (const record of records) {
+        onRecord(record);
       }
       progress.advance(batch.partition, batch.lastOffset + 1);
     }

@@ -6,10 +6,10 @@ import { brokerUrl } from "../data/cluster.js";
 import { count, fullTime } from "../data/format.js";
 import { link } from "../data/router.js";
 import { encodeRecordLine } from "../data/shared.js";
+import { PartView } from "../schemas/part-view.js";
 import { Button, CopyButton } from "../ui/bits.js";
 import { BytesPreview } from "./bytes-preview.js";
 import { asCommand } from "./copies.js";
-import { ValueView } from "./value-view.js";
 
 export const placeOf = ({ offset, partition }: ConsumerRecord): string => `${partition}:${offset}`;
 
@@ -25,7 +25,7 @@ export function RecordPanel({
   readonly onClose?: () => void;
   readonly onSendAgain: (record: ConsumerRecord) => void;
 }): JSX.Element {
-  const { headers, key, offset, partition, timestamp, value } = record;
+  const { headers, offset, partition, timestamp } = record;
   return (
     <aside class="panel" aria-label="Record">
       <header>
@@ -65,8 +65,8 @@ export function RecordPanel({
         </CopyButton>
       </div>
       <div class="body">
-        <ValueView label="Value" bytes={value} />
-        <ValueView label="Key" bytes={key} />
+        <PartView record={record} part="value" />
+        <PartView record={record} part="key" />
         <section class="value">
           <header>
             <h3>Headers</h3>

@@ -3,7 +3,6 @@
 
 import type { ConsumerRecord, Millrace } from "millrace";
 import { type Range, type ReadFailure, readRanges } from "./read-ranges.js";
-import type { Matcher } from "./search.js";
 
 export interface SearchState {
   readonly status: "reading" | "waiting" | "done" | "failed";
@@ -30,7 +29,9 @@ export interface SearchOptions {
   /** This partition is read first and fastest, and matches appear without waiting for others. */
   readonly likelyPartition?: number | undefined;
   readonly newestFirst: boolean;
-  readonly matches: Matcher;
+  /** Awaited for each batch before its records are looked at. */
+  readonly prepare?: ((records: Iterable<ConsumerRecord>) => Promise<void>) | undefined;
+  readonly matches: (record: ConsumerRecord) => boolean;
   readonly onState: (state: SearchState) => void;
 }
 
@@ -154,7 +155,7 @@ export class RecordSearch {
   }
 
   async #readRound(signal: AbortSignal): Promise<void> {
-    const { client, matches, newestFirst, topic } = this.#options;
+    const { client, matches, newestFirst, prepare, topic } = this.#options;
     const ranges = this.#nextRanges();
     const found: ConsumerRecord[] = [];
     const reached = new Map<number, number>();
@@ -167,7 +168,7 @@ export class RecordSearch {
         found.push(record.copy());
       }
     };
-    const reading = await readRanges({ client, topic, ranges, signal, onRecord });
+    const reading = await readRanges({ client, topic, ranges, signal, prepare, onRecord });
     if (signal.aborted) {
       return;
     }

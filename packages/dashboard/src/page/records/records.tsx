@@ -6,6 +6,7 @@ import { useEffect, useState } from "preact/hooks";
 import { bytes, count, plural, short, time } from "../data/format.js";
 import { keysOf } from "../data/keys.js";
 import { route, setQuery } from "../data/router.js";
+import { shownBytes } from "../schemas/decoded-records.js";
 import { Button, Empty, Problem, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { BytesPreview } from "./bytes-preview.js";
@@ -26,14 +27,14 @@ const columns: readonly Column<ConsumerRecord>[] = [
   {
     title: "Key",
     class: "data key",
-    cell: ({ key }) => <BytesPreview bytes={key} length={80} absent="none" />,
+    cell: (record) => <BytesPreview bytes={shownBytes(record, "key")} length={80} absent="none" />,
   },
   {
     title: "Value",
     class: "data wide",
     cell: (record) => (
       <button type="button" class="cell" onClick={() => setQuery({ at: placeOf(record) })}>
-        <BytesPreview bytes={record.value} absent="tombstone" />
+        <BytesPreview bytes={shownBytes(record, "value")} absent="tombstone" />
       </button>
     ),
   },

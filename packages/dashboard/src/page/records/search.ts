@@ -8,7 +8,12 @@ import { binaryText, textOf } from "./decoding.js";
 import { type FieldValue, fieldsAt, stringOf } from "./json-fields.js";
 import { type Token, tokensOf } from "./json-text.js";
 
-export type Matcher = (record: ConsumerRecord) => boolean;
+export type SearchedRecord = Pick<
+  ConsumerRecord,
+  "key" | "value" | "headers" | "partition" | "offset"
+>;
+
+export type Matcher = (record: SearchedRecord) => boolean;
 
 interface Comparison {
   readonly path: string;
@@ -86,7 +91,7 @@ function textsOf(bytes: Uint8Array): readonly string[] {
   return text === undefined ? [binaryText(bytes), lenient.decode(bytes)] : [text];
 }
 
-function contains({ headers, key, value }: ConsumerRecord, word: string): boolean {
+function contains({ headers, key, value }: SearchedRecord, word: string): boolean {
   const isInText = (text: string): boolean => folded(text).includes(word);
   // Many JSON encoders escape letters outside ASCII, or slashes.
   const isInEscapes = (text: string): boolean =>
@@ -99,7 +104,7 @@ function contains({ headers, key, value }: ConsumerRecord, word: string): boolea
 
 /** A name such as `key` means the part of the record and also a field of that name in the value. */
 function fieldsOf(
-  record: ConsumerRecord,
+  record: SearchedRecord,
   path: string,
   valueTokens: () => readonly Token[],
 ): readonly FieldValue[] {
@@ -107,7 +112,7 @@ function fieldsOf(
   return [...partsOf(record, path), ...paths.flatMap((each) => fieldsAt(valueTokens(), each))];
 }
 
-function partsOf(record: ConsumerRecord, path: string): readonly FieldValue[] {
+function partsOf(record: SearchedRecord, path: string): readonly FieldValue[] {
   const valuesOf = (bytes: Uint8Array | null): readonly FieldValue[] =>
     (bytes === null ? [""] : textsOf(bytes).slice(0, 1)).map((text) => ({ text, isNumber: false }));
   if (path === "key" || path === "value") {

@@ -1,13 +1,14 @@
 // The records that the page's address asks for: found by a search, or arriving.
 
-import { partitionForKey } from "millrace";
+import { type ConsumerRecord, partitionForKey } from "millrace";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { isUtc } from "../data/format.js";
 import { client } from "../data/records.js";
+import { loadSchemas, shownRecord } from "../schemas/decoded-records.js";
 import { type LiveState, watchLive } from "./live.js";
 import { type From, parseFrom, rangesOf } from "./positions.js";
 import { RecordSearch, type SearchState } from "./record-search.js";
-import { keyMatcherOf, type Matcher, matcherOf } from "./search.js";
+import { keyMatcherOf, matcherOf } from "./search.js";
 import type { RecordQuery } from "./toolbar.js";
 
 /** The records of the first page, and of each "Load more". */
@@ -25,10 +26,13 @@ export interface Records {
   retry(): void;
 }
 
-function matcherFor(query: RecordQuery): Matcher {
+function matcherFor(query: RecordQuery): (record: ConsumerRecord) => boolean {
   const matches = matcherOf(query.search);
   const isKey = keyMatcherOf(query.key);
-  return query.key === "" ? matches : (record) => isKey(record) && matches(record);
+  return (record) => {
+    const shown = shownRecord(record);
+    return (query.key === "" || isKey(shown)) && matches(shown);
+  };
 }
 
 /**
@@ -60,7 +64,15 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
     if (from.kind === "live") {
       const onState = (live: LiveState): void => setState({ ...nothing, live, error: live.error });
       const isHeld = (): boolean => (document.querySelector(".record-table")?.scrollTop ?? 0) > 0;
-      return watchLive({ client, topic, partitions, matches, isHeld, onState });
+      return watchLive({
+        client,
+        topic,
+        partitions,
+        prepare: loadSchemas,
+        matches,
+        isHeld,
+        onState,
+      });
     }
     rangesOf(topic, partitions, from).then(
       (ranges) => {
@@ -77,6 +89,7 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
             topic,
             likelyPartition: likelyPartitionOf(query.key, partitionCount),
             newestFirst,
+            prepare: loadSchemas,
             matches,
             onState,
           });

@@ -13,6 +13,7 @@ import { readRanges } from "../records/read-ranges.js";
 import { RecordPanel } from "../records/record-panel.js";
 import { RecordsView } from "../records/records.js";
 import { SendDialog } from "../records/send-dialog.js";
+import { loadSchemas } from "../schemas/decoded-records.js";
 import { Button, Empty, notify, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { later } from "../ui/later.js";
@@ -153,6 +154,7 @@ async function findRecord(topic: string, partition: number, offset: number): Pro
     client,
     topic,
     ranges: [{ partition, from: offset, to: offset + 1 }],
+    prepare: loadSchemas,
     onRecord: (record) => {
       found = { record: record.copy() };
     },

@@ -1,0 +1,58 @@
+// The subjects of the schema registry.
+
+import type { JSX } from "preact";
+import { plural } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
+import { go, link, route, setQuery } from "../data/router.js";
+import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { type Column, Table } from "../ui/table.js";
+import { callOptions, registry } from "./registry.js";
+
+const columns: readonly Column<string>[] = [
+  {
+    title: "Subject",
+    class: "name wide",
+    cell: (subject) => <a href={link(["schemas", subject])}>{subject}</a>,
+  },
+];
+
+export function SubjectsView(): JSX.Element {
+  const { data, error } = usePolling(() => registry().subjects(callOptions), 5_000);
+  const filter = route.value.query.get("q") ?? "";
+  const subjects = data?.filter((subject) => subject.toLowerCase().includes(filter.toLowerCase()));
+  return (
+    <>
+      <div class="head">
+        <h1>Schemas</h1>
+        <input
+          id="search"
+          type="search"
+          aria-label="Filter subjects by name"
+          placeholder="Filter"
+          value={filter}
+          onInput={(event) => setQuery({ q: event.currentTarget.value })}
+        />
+        <span class="fill">{subjects === undefined ? "" : plural(subjects.length, "subject")}</span>
+      </div>
+      <Problem error={error} />
+      {subjects === undefined ? (
+        error === undefined && <Waiting />
+      ) : subjects.length > 0 ? (
+        <Table
+          label="Subjects"
+          columns={columns}
+          rows={subjects}
+          keyOf={(subject) => subject}
+          onOpen={(subject) => go(link(["schemas", subject]))}
+        />
+      ) : filter === "" ? (
+        <Empty title="No schemas yet">
+          <p>A subject holds the versions of a schema. This command registers one:</p>
+          <Snippet label="the command" code="millrace schemas register orders-value order.avsc" />
+        </Empty>
+      ) : (
+        <Empty title="No subject has this in its name" />
+      )}
+    </>
+  );
+}
