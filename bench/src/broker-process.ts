@@ -110,14 +110,19 @@ export class BrokerProcess implements AsyncDisposable {
     return processFigures(this.pid);
   }
 
-  /** Stops the broker and removes its directory. */
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Stops the broker and keeps its directory. */
+  async stop(): Promise<void> {
     if (this.#child.exitCode === null && this.#child.signalCode === null) {
       await new Promise((resolve) => {
         this.#child.once("exit", resolve);
         this.#child.kill("SIGTERM");
       });
     }
+  }
+
+  /** Stops the broker and removes its directory. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
     rmSync(this.#scratch, { recursive: true, force: true, maxRetries: 3 });
   }
 }

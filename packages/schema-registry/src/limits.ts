@@ -14,3 +14,5 @@ export const REFERENCES_MAX = 1000;
 export const REFERENCED_LENGTH_MAX = 32 * SCHEMA_BYTES_MAX;
 /** The wire format holds an id as a signed 32-bit number. Versions have the same range. */
 export const ID_MAX = 2 ** 31 - 1;
+/** The most objects in a JSON Schema. Each costs far more to compile than the two bytes of `{}`. */
+export const SUBSCHEMAS_MAX = 50_000;

@@ -115,6 +115,7 @@ describe("an unknown path or method", () => {
   it("gets 404 or 405 elsewhere, and 503 while the broker starts", () =>
     withRoutes(false, async ({ statusOf }) => {
       expect([await statusOf("GET /nothing"), await statusOf("PUT /health")]).toEqual([404, 405]);
+      expect([await statusOf("GET *"), await statusOf("GET /livez?x=%zz")]).toEqual([404, 200]);
       expect(await statusOf("GET /nothing", {}, { broker: undefined })).toBe(503);
     }));
 });

@@ -61,7 +61,17 @@ export class RouteTable {
       return await this.#unmatched(http, path, broker);
     }
     const route = match.target;
-    const request = { http, site, params: decodeParams(match.params), query: parseQuery(query) };
+    let parsed: Map<string, string> | undefined;
+    const request = {
+      http,
+      site,
+      params: decodeParams(match.params),
+      // A malformed query must not fail a route that ignores it, such as a health probe.
+      get query() {
+        parsed ??= parseQuery(query);
+        return parsed;
+      },
+    };
     if (route.access === "public") {
       return route.respond(request);
     }

@@ -27,7 +27,7 @@ export class Router<Target> {
   }
 
   find(method: string, path: string): Match<Target> | undefined {
-    const found = findRoute(this.#routes, method, path);
+    const found = path.startsWith("/") ? findRoute(this.#routes, method, path) : undefined;
     return found && { target: found.data, params: found.params ?? {} };
   }
 

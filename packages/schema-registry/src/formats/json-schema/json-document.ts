@@ -1,7 +1,7 @@
 // Turns a schema document into constraints. A `$ref` resolves within the document or to a
 // registered reference; an address is a name here and is never fetched.
 
-import { DEPTH_MAX, NAME_LENGTH_MAX } from "../../limits.js";
+import { DEPTH_MAX, NAME_LENGTH_MAX, SUBSCHEMAS_MAX } from "../../limits.js";
 import { invalidSchema } from "../../registry-error.js";
 import type { Json, JsonObject } from "../json-text.js";
 import { anything, type Constraint, combination, nothing } from "./constraint.js";
@@ -70,6 +70,9 @@ export class JsonDocument {
     }
     if (depth > DEPTH_MAX) {
       throw invalidSchema(`schemas are nested deeper than ${DEPTH_MAX} levels`);
+    }
+    if (this.#bases.size >= SUBSCHEMAS_MAX) {
+      throw invalidSchema(`a JSON Schema has at most ${SUBSCHEMAS_MAX} subschemas`);
     }
     const base = this.#identify(schema, outerBase);
     this.#bases.set(schema, base);

@@ -26,6 +26,9 @@ export const jsonSchema: Format<JsonSchema> = {
     };
   },
 
-  compare: (reader, writer, budget) =>
-    new JsonComparison(budget).compare(reader.document.root, [writer.document.root], ""),
+  compare(reader, writer, budget) {
+    const comparison = new JsonComparison(budget);
+    // A subschema that several places share reports the same incompatibility for each.
+    return [...new Set(comparison.compare(reader.document.root, [writer.document.root], ""))];
+  },
 };

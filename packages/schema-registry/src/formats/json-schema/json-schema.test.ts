@@ -1,0 +1,145 @@
+import { Ajv } from "ajv";
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { compare, parse } from "../../test-support/compare.js";
+import { incompatibilities } from "../format.js";
+import { jsonSchema } from "./json-schema.js";
+
+const [string, number, integer] = ["string", "number", "integer"].map((type) => ({ type }));
+const open = (properties, more = {}) => ({ type: "object", properties, ...more });
+const closed = (properties, more = {}) =>
+  open(properties, { additionalProperties: false, ...more });
+const tagged = (tag) => open({ tag: { const: tag } }, { required: ["tag"] });
+const tree = (value) => closed({ value, next: { $ref: "#" } });
+
+describe("JSON Schema compatibility", () => {
+  it.each([
+    ["a new property of a closed object", closed({ a: string }), closed({}), []],
+    ["a new property of an open object", open({ a: string }), open({}), ["/a"]],
+    ["a removed property of a closed object", closed({}), closed({ a: string }), ["/a"]],
+    ["a new requirement", open({}, { required: ["a"] }), open({}), ["/a"]],
+    ["a wider type", { anyOf: [number, { type: "null" }] }, integer, []],
+    ["a narrower item", { items: integer }, { items: number }, ["/*"]],
+    [
+      "a new branch with a tag",
+      { oneOf: [tagged("a"), tagged("b")] },
+      { oneOf: [tagged("a")] },
+      [],
+    ],
+    ["overlapping branches", { oneOf: [number, integer] }, integer, ["/"]],
+    ["a changed pattern", { pattern: "a" }, { pattern: "b" }, ["/"]],
+    ["an unchanged not", { not: string, minimum: 0 }, { not: string, minimum: 1 }, []],
+    ["a changed not", { not: string }, { not: number }, ["/"]],
+    ["wider recursion", tree(number), tree(integer), []],
+    ["narrower recursion", tree(integer), tree(number), ["/value"]],
+  ])("judges %s", (_, reader, writer, paths) => {
+    expect(compare(jsonSchema, reader, writer).map(({ path }) => path)).toEqual(paths);
+  });
+
+  it("refuses what takes too long to compare", () => {
+    const allOf = Array.from({ length: 40 }, (_, n) => ({
+      anyOf: [{ minimum: n }, { maximum: n }],
+    }));
+    expect(compare(jsonSchema, { minLength: 0 }, { allOf })).toEqual([
+      { path: "/", reason: expect.stringContaining("cannot be compared") },
+    ]);
+  });
+
+  it("lets Ajv accept old data whenever it finds no incompatibility", () => {
+    const scalars = [null, true, false, -1, 0, 0.5, 1, 2, "", "a", "bb"];
+    const members = [null, 0, 0.5, 2, "a", {}, { a: 1 }];
+    const pairs = members.flatMap((a) => members.flatMap((b) => [[a, b], { a, b }]));
+    const values = [
+      ...scalars,
+      [],
+      {},
+      ...pairs,
+      ...members.flatMap((a) => [[a], { a }, { b: a }, { c: a }]),
+    ];
+    const small = fc.integer({ min: 0, max: 2 });
+    const { schema } = fc.letrec((tie) => {
+      const sub = fc.oneof(
+        { maxDepth: 2, depthIdentifier: "schema" },
+        fc.constantFrom(true, false, string, number, integer),
+        tie("schema"),
+      );
+      const list = fc.array(sub, { minLength: 1, maxLength: 2 });
+      const keywords = {
+        type: fc.subarray(["null", "integer", "number", "string", "array", "object"], {
+          minLength: 1,
+        }),
+        enum: fc.subarray([...scalars, { a: 0 }], { minLength: 1 }),
+        ...{ minimum: small, exclusiveMaximum: small, maxLength: small, minItems: small },
+        ...{ maxItems: small, minProperties: small, multipleOf: fc.constantFrom(0.5, 1, 2) },
+        ...{ anyOf: list, oneOf: list, allOf: list, not: sub, items: fc.oneof(sub, list) },
+        ...{ additionalItems: sub, additionalProperties: sub, required: fc.subarray(["a", "b"]) },
+        properties: fc.dictionary(fc.constantFrom("a", "b"), sub, { maxKeys: 2 }),
+        patternProperties: fc.dictionary(fc.constantFrom("a", "[bc]"), sub, { maxKeys: 1 }),
+      };
+      const entry = fc.oneof(
+        ...Object.entries(keywords).map(([key, value]) => fc.tuple(fc.constant(key), value)),
+      );
+      return { schema: fc.array(entry, { minLength: 1, maxLength: 3 }).map(Object.fromEntries) };
+    });
+    const ajv = new Ajv({ strict: false, validateSchema: false });
+    const pool = fc.sample(schema, { seed: 1, numRuns: 250 }).map((json) => {
+      const validate = ajv.compile(json);
+      return {
+        json,
+        parsed: parse(jsonSchema, json),
+        accepts: values.map((value) => validate(value)),
+      };
+    });
+    let compatible = 0;
+    for (const reader of pool) {
+      for (const writer of pool) {
+        if (incompatibilities(jsonSchema, reader.parsed, writer.parsed).length === 0) {
+          compatible++;
+          const lost = values.filter((_, at) => writer.accepts[at] && !reader.accepts[at]);
+          if (lost.length > 0) {
+            expect({ reader: reader.json, writer: writer.json, lost }).toBeUndefined();
+          }
+        }
+      }
+    }
+    expect(compatible).toBeGreaterThan(4 * pool.length);
+  });
+});
+
+describe("a JSON Schema", () => {
+  it("follows a $ref into a referenced schema", () => {
+    const holder = (type) =>
+      parse(
+        jsonSchema,
+        open({ a: { $ref: "other.json#/$defs/id" } }),
+        new Map([["other.json", parse(jsonSchema, { $defs: { id: type } })]]),
+      );
+    expect(incompatibilities(jsonSchema, holder(integer), holder(string))).toMatchObject([
+      { path: "/a" },
+    ]);
+  });
+
+  it.each([
+    "http://json-schema.org/draft-04/schema#",
+    "http://json-schema.org/draft-07/schema#",
+    "https://json-schema.org/draft/2019-09/schema",
+    "https://json-schema.org/draft/2020-12/schema",
+  ])("is checked against %s", ($schema) => {
+    expect(parse(jsonSchema, { type: "string", $schema }).normalized()).toBe(
+      JSON.stringify({ $schema, type: "string" }),
+    );
+    expect(() => parse(jsonSchema, { $schema, type: "text" })).toThrow("/type");
+  });
+
+  it.each([
+    ["a number", "5"],
+    ["too many subschemas", { allOf: Array(50_000).fill({}) }],
+    ["an address without a reference", { $ref: "https://schemas.invalid/a.json" }],
+    ["a cyclic $ref", { definitions: { a: { $ref: "#" } }, allOf: [{ $ref: "#/definitions/a" }] }],
+    ["101 levels", `${'{"items":'.repeat(100)}{}${"}".repeat(100)}`],
+  ])("is refused for %s", (_, schema) => {
+    expect(() => parse(jsonSchema, schema)).toThrow(
+      expect.objectContaining({ registryCode: 42201 }),
+    );
+  });
+});
