@@ -9,14 +9,14 @@ import {
   type Offset,
   type ResponseOf,
 } from "@millrace/protocol";
+import { GROUP_ID_LENGTH_MAX, usualLengths } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { entryOf, inRequests } from "./groups/committer.js";
 import { CoordinatorLink } from "./groups/coordinator-link.js";
 
 const GROUP_PREFIX = "millrace-dead-letters-";
-const GROUP_ID_LENGTH_MAX = 249;
 /** The protocol's limit for the progress beside one offset. */
-const PROGRESS_BYTES_MAX = 65_536;
+const PROGRESS_BYTES_MAX = usualLengths.bytes;
 const TIMEOUT_MS = 30_000;
 
 /** The offsets from `from` to just before `to`. */

@@ -4,6 +4,7 @@
  */
 
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
+export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
 export { tokenRight } from "../messages/tokens.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
-export { variant } from "../schema.js";
+export { usualLengths, variant } from "../schema.js";

@@ -14,8 +14,9 @@ import {
   topicName,
 } from "./fields.js";
 
+export const GROUP_ID_LENGTH_MAX = 249;
 /** 1 to 249 characters. */
-export const groupId = text(249);
+export const groupId = text(GROUP_ID_LENGTH_MAX);
 /** Chosen by the member at random (a UUID) when it joins for the first time. */
 export const memberId = text(249);
 /** `group.instance.id`; null: none. */
