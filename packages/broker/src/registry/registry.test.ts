@@ -1,12 +1,12 @@
 import { toBase64 } from "@millrace/client-core";
-import { RecordBatchBuilder } from "@millrace/protocol";
+import { RecordBatchBuilder, TOKEN_BYTES, tokenFrom } from "@millrace/protocol";
 import { answerWithoutLog } from "@millrace/schema-registry";
 import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { RouteTable } from "../http/route-table.js";
 import { BrokerListener } from "../network/listener.js";
 import { createTopic, produce, World } from "../testing/simulated-broker.js";
 import { SimulatedCluster } from "../testing/simulated-cluster.js";
-import { changePassword, createUsers, PASSWORD } from "../testing/users.js";
+import { changePassword, createUsers, PASSWORD, verifierOf } from "../testing/users.js";
 
 // Loading a format takes real time, which virtual time would outrun.
 beforeAll(async () => {
@@ -256,6 +256,32 @@ describe("the schema registry", () => {
         ["schemas.register", "subject:team-b"],
         ["schemas.deleteSubject", "subject:team-a"],
       ]);
+    }));
+
+  it("takes a token as a Bearer login, with the token's rights", () =>
+    withRegistry(async ({ send, world, running }) => {
+      await createUsers(world, running, { areFirst: true, names: ["admin"] });
+      const { secret, token, tokenId } = tokenFrom(new Uint8Array(TOKEN_BYTES).fill(7));
+      const verifier = await verifierOf(world.clientRuntime.compute, secret);
+      const rights = [
+        {
+          operation: "write",
+          resourceType: "subject",
+          patternType: "literal",
+          name: "s",
+          keyPrefix: null,
+        },
+      ];
+      await running.controller.submit("createToken", {
+        tokenId,
+        owner: "admin",
+        verifier,
+        rights,
+        lifetimeMs: 600_000,
+      });
+      const register = (subject: string) =>
+        send(`POST /subjects/${subject}/versions`, avro([a]), `Bearer ${token}`);
+      expect([await register("s"), await register("t")]).toEqual([{ id: 1 }, "40301"]);
     }));
 
   it("derives a correct password's key once, and forgets it with the password", () =>
