@@ -187,6 +187,14 @@ it("the registry applies the connection's permissions", async () => {
   await expect(reader.schemas.delete("a-value")).rejects.toMatchObject(denied);
 });
 
+it("a Protobuf descriptor is registered, and answered as it was sent", async () => {
+  // The descriptor of `syntax = "proto3"; message A { int32 a = 1; }`.
+  const schema = "CgdkZWZhdWx0IhEKAUESDAoBYRgBIAEoBVIBYWIGcHJvdG8z";
+  const stored = await client.schemas.register("descriptor", { schemaType: "PROTOBUF", schema });
+  expect(stored.schema).toBe(schema);
+  expect((await client.schemas.get("descriptor")).schema).toContain("message A");
+});
+
 it("client.schemas checks, configures and deletes a subject with any name", async () => {
   const { schemas } = client;
   const subject = "a/b ü?%";

@@ -46,11 +46,18 @@ function assertModeAllows(call: Call, hasId: boolean): void {
   }
 }
 
-/** Older clients expect the id alone. */
-const registered = async (call: Call, version: Version): Promise<Fields> =>
-  flag(call, "verbose")
-    ? versionView(version, await requestedText(call, version))
-    : { id: version.id };
+/**
+ * Older clients expect the id alone. A Protobuf descriptor is answered as it was sent, because
+ * Confluent's Python client caches the response's schema and later decodes it as base64.
+ */
+async function registered(call: Call, version: Version, { schema }: Fields): Promise<Fields> {
+  if (!flag(call, "verbose")) {
+    return { id: version.id };
+  }
+  const isDescriptor =
+    version.schemaType === "PROTOBUF" && typeof schema === "string" && /^[\w+/=]+$/.test(schema);
+  return versionView(version, isDescriptor ? schema : await requestedText(call, version));
+}
 
 export async function register(call: Call): Promise<Plan> {
   const { hashing, state, subject } = call;
@@ -63,7 +70,7 @@ export async function register(call: Call): Promise<Plan> {
   );
   const existing = await findVersion(call, candidate, eligible);
   if (existing !== undefined) {
-    return { answer: await registered(call, existing) };
+    return { answer: await registered(call, existing, body) };
   }
 
   assertModeAllows(call, chosenId !== undefined);
@@ -104,7 +111,7 @@ export async function register(call: Call): Promise<Plan> {
     throw refusal("notPermitted", `No id or version is left for ${subject}: the last is ${ID_MAX}`);
   }
   assertNoConflict(call, added);
-  return { answer: await registered(call, added), records: [versionRecord(added)] };
+  return { answer: await registered(call, added, body), records: [versionRecord(added)] };
 }
 
 export async function lookUp(call: Call): Promise<Plan> {
