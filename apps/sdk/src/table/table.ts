@@ -10,6 +10,7 @@ import {
   refusal,
 } from "@millrace/client-core";
 import type { CloseOptions } from "@millrace/client-producer";
+import { withoutPrefix } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import { PendingWork } from "../pending-work.js";
@@ -87,6 +88,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     }
     const key = toSerde(given.key ?? (text() as unknown as Serde<KeyIn, KeyOut>));
     const value = toSerde(given.value ?? (json() as Serde<ValueIn, ValueOut>));
+    const isJson = given.value === undefined || "~standard" in given.value;
     // Fetched bytes are views of a whole response, which a stored key or value must not keep alive.
     this.#topic = new Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>(
       client,
@@ -98,7 +100,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
         },
         value: {
           serialize: (data) => (data === null ? null : value.serialize(data)),
-          deserialize: (bytes) => bytes && value.deserialize(new Uint8Array(bytes)),
+          deserialize: (bytes) =>
+            bytes && value.deserialize(new Uint8Array(isJson ? withoutPrefix(bytes) : bytes)),
         },
       },
       new PendingWork(runtime.clock),

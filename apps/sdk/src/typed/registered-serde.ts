@@ -15,7 +15,14 @@ import {
   withoutPrefix,
 } from "@millrace/client-schemas/internal";
 import { reasonOf } from "@millrace/protocol";
-import { InvalidDataError, innerOfNullable, present, type SerdeLike, toSerde } from "./serde.js";
+import { ClosedSchema } from "./closed-schema.js";
+import {
+  checkedJson,
+  InvalidDataError,
+  innerOfNullable,
+  present,
+  type SerdeLike,
+} from "./serde.js";
 import type { StandardSchema } from "./standard-schema.js";
 import type { PartSerde } from "./typed-record.js";
 
@@ -141,22 +148,26 @@ export function topicPart<In, Out>(
       schema: { part, source, indexes, defaultPlace: "prefix" },
     };
   }
-  const serde = toSerde(like);
-  if (!register || !("~standard" in like)) {
+  if (!("~standard" in like)) {
     // A user's serde receives the bytes alone.
     return {
       serde: {
-        serialize: (data) => serde.serialize(data),
-        deserialize: (bytes) => serde.deserialize(bytes),
+        serialize: (data) => like.serialize(data),
+        deserialize: (bytes) => like.deserialize(bytes),
       },
     };
   }
-  const source = { schemaType: "JSON", schema: jsonSchemaOf(like, part), references: [] } as const;
+  const closed = register ? new ClosedSchema(jsonSchemaOf(like, part)) : undefined;
+  const json = checkedJson(like, (sent) => closed?.refuseUndeclared(sent));
   return {
     serde: {
-      serialize: (data) => serde.serialize(data),
-      deserialize: (bytes) => serde.deserialize(withoutPrefix(present(bytes))),
+      serialize: (data) => json.serialize(data),
+      deserialize: (bytes) => json.deserialize(withoutPrefix(present(bytes))),
     },
-    schema: { part, source, defaultPlace: "header" },
+    schema: closed && {
+      part,
+      source: { schemaType: "JSON", schema: closed.text, references: [] },
+      defaultPlace: "header",
+    },
   };
 }

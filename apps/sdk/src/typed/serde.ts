@@ -124,14 +124,21 @@ function refuseWithoutTopic(): never {
   throw new TypeError("avro() and protobuf() need the registry; pass them to client.topic()");
 }
 
-function checkedJson<In, Out>(schema: StandardSchema<In, Out>): Serde<In, Out> {
+/** @param checkSent a further check of a sent value, after its conversion to JSON */
+export function checkedJson<In, Out>(
+  schema: StandardSchema<In, Out>,
+  checkSent?: (json: unknown) => void,
+): Serde<In, Out> {
   return {
     serialize(data) {
       // The value is validated but sent unchanged: the consumer applies the schema's
       // transformations.
       validate(schema, data);
       const content = writeJson(data);
-      validateAsRead(schema, JSON.parse(content), JSON_ADVICE);
+      const parsed: unknown = JSON.parse(content);
+      // This check runs first, because a validator may change its input.
+      checkSent?.(parsed);
+      validateAsRead(schema, parsed, JSON_ADVICE);
       return content;
     },
     deserialize: (content) => validate(schema, readJson(present(content))),
