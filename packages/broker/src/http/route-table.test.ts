@@ -39,7 +39,9 @@ function withRoutes(requiresLogin: boolean, body: (all) => Promise<void>) {
     async ({ world, running }) => {
       await createUsers(world, running, { areFirst: true, names: ["admin"] });
       await createUsers(world, running, { names: ["guest"] });
-      const routes = [...new Set(added.mock.calls.map(([, , route]) => route as Route))];
+      // The registry's native API has a router too, whose targets are not HTTP routes.
+      const targets = added.mock.calls.map(([, , target]) => target as Route);
+      const routes = [...new Set(targets.filter((target) => "access" in target))];
       const [[{ guards: broker, health, metrics }]] = served.mock.calls;
       const site = { health, metrics, page: undefined, url: "ws://broker:9092", otherUrls: [] };
       const table = new RouteTable([...routes, createTopicRoute]);
