@@ -1,5 +1,5 @@
-// A server's options on a command line, the same for `millrace-server` and `millrace start`, and what they say together
-// with the environment and the configuration file.
+// A server's options on a command line, the same for `millrace-server` and `millrace start`, and
+// what they say together with the environment and the configuration file.
 
 import { type Command, Option } from "commander";
 import { cleanEnvironment } from "./internal/text.js";

@@ -1,5 +1,5 @@
-// The dashboard's files, read once: they are small, and a broker's disk has other work. Each is sent in the smallest form that
-// the browser takes.
+// The dashboard's files, read once: they are small, and a broker's disk has other work. Each is
+// sent in the smallest form that the browser takes.
 
 import { readdir, readFile } from "node:fs/promises";
 import { extname, join, relative, sep } from "node:path";

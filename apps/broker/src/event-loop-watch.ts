@@ -1,9 +1,12 @@
-// Notices when the event loop was held up: then no client got a response. A timer that fires late says so and
-// by how much. It only tells; what held the loop up is for a profiler to say.
+// Notices when the event loop was held up: then no client got a response. A timer that fires late
+// says so and by how much. It only tells; what held the loop up is for a profiler to say.
 
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 
-/** How often the loop is looked at: a stall is noticed when it outlasts the bound by this much at the latest. */
+/**
+ * How often the loop is looked at: a stall is noticed when it outlasts the bound by this much at
+ * the latest.
+ */
 const INTERVAL_MS = 250;
 /** Shorter ones are a busy machine's daily life. */
 const STALL_MS = 500;

@@ -1,5 +1,5 @@
-// Which exit code a fault gets. Numbers from sysexits.h where it has one, so that a supervisor can tell what
-// helps: another start, another option, or a person.
+// Which exit code a fault gets. Numbers from sysexits.h where it has one, so that a supervisor can
+// tell what helps: another start, another option, or a person.
 
 import { isMillraceError } from "@millrace/protocol";
 import { FileError, ListenError } from "@millrace/runtime";
@@ -13,7 +13,10 @@ export const serverExitCodes = {
   USAGE: 64,
   /** The port is in use or cannot be bound (EX_UNAVAILABLE). */
   CANNOT_LISTEN: 69,
-  /** The data directory is locked, not writable, damaged, another node's, or of a newer version (EX_CANTCREAT). */
+  /**
+   * The data directory is locked, not writable, damaged, another node's, or of a newer version
+   * (EX_CANTCREAT).
+   */
   DATA_DIRECTORY: 73,
   /** The disk failed: nothing more could be acknowledged (EX_IOERR). */
   STORAGE_FAILED: 74,

@@ -1,5 +1,5 @@
-// Makes the first user of a cluster that only serves users. This user creates the others, and says what they may do. The broker
-// makes the password and shows it once.
+// Makes the first user of a cluster that only serves users. This user creates the others, and says
+// what they may do. The broker makes the password and shows it once.
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -51,7 +51,10 @@ export async function createFirstUser(
   return created?.error === "NONE" ? { username: USERNAME, password } : undefined;
 }
 
-/** Where no terminal shows the password: a file that only the broker's user can read. The log names it, and no more. */
+/**
+ * Where no terminal shows the password: a file that only the broker's user can read. The log names
+ * it, and no more.
+ */
 export async function leaveFirstUser(
   { dataDirectory, firstUser }: { dataDirectory: string; firstUser?: FirstUser | undefined },
   logger: Logger,

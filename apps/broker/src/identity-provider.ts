@@ -1,5 +1,5 @@
-// Tokens of an identity provider (OpenID Connect): whom it vouches for. `jose` checks signatures and dates; the rest that must hold
-// is here.
+// Tokens of an identity provider (OpenID Connect): whom it vouches for. `jose` checks signatures
+// and dates; the rest that must hold is here.
 
 import { type Identity, isPrincipalName, type TokenChecker } from "@millrace/broker";
 import { MillraceError, reasonOf } from "@millrace/protocol";
@@ -15,7 +15,10 @@ export interface IdentityProviderOptions {
    * services.
    */
   readonly audience: string;
-  /** The claim that holds the audience. Default `aud`; Amazon Cognito's access tokens have `client_id`. */
+  /**
+   * The claim that holds the audience. Default `aud`; Amazon Cognito's access tokens have
+   * `client_id`.
+   */
   readonly audienceClaim?: string | undefined;
   /** The URL or file of its keys. Default: the `jwks_uri` of its discovery document. */
   readonly keys?: string | undefined;
@@ -25,7 +28,10 @@ export interface IdentityProviderOptions {
   readonly logger: Logger;
 }
 
-/** Signatures by a key pair alone: a secret that is shared with the provider would be able to sign, too. */
+/**
+ * Signatures by a key pair alone: a secret that is shared with the provider would be able to sign,
+ * too.
+ */
 const ALGORITHMS = [
   "RS256",
   "RS384",
@@ -42,7 +48,10 @@ const ALGORITHMS = [
 /** Clocks differ. */
 const SKEW_S = 30;
 const LOGIN_MS_MAX = 366 * 86_400_000;
-/** The types of tokens that name a user. The broker refuses the provider's other tokens, such as those for a logout. */
+/**
+ * The types of tokens that name a user. The broker refuses the provider's other tokens, such as
+ * those for a logout.
+ */
 const types = /^(application\/)?(at\+)?jwt$/i;
 
 /** Some providers' subjects are base64. */

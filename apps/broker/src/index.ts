@@ -1,5 +1,6 @@
 /**
- * The Millrace broker as a program, and as a function: `startServer` on Node.js, `startNode` on any runtime.
+ * The Millrace broker as a program, and as a function: `startServer` on Node.js, `startNode` on any
+ * runtime.
  * @packageDocumentation
  */
 export {

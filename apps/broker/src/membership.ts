@@ -1,5 +1,6 @@
-// A node's place in its cluster: which cluster that is, found out before the data directory is written; its connections to
-// the other nodes; and the time from then on until its broker runs, in which it already takes part in deciding the metadata.
+// A node's place in its cluster: which cluster that is, found out before the data directory is
+// written; its connections to the other nodes; and the time from then on until its broker runs, in
+// which it already takes part in deciding the metadata.
 
 import {
   assertSameCluster,
@@ -37,7 +38,9 @@ export interface MembershipOptions {
 export class Membership {
   readonly #options: MembershipOptions;
   readonly #secret: ClusterSecret | undefined;
-  /** Ends what waits for other nodes: when the start is called off, later when the node has stopped. */
+  /**
+   * Ends what waits for other nodes: when the start is called off, later when the node has stopped.
+   */
   readonly #ending = createAbortController();
   #nodeUrl: string | undefined;
   #nodes: NodeClient | undefined;
@@ -89,7 +92,8 @@ export class Membership {
 
   /**
    * Makes it possible to ask other nodes.
-   * @throws MillraceError `INVALID_CONFIG_VALUE` when there must be others, and the secret is missing
+   * @throws MillraceError `INVALID_CONFIG_VALUE` when there must be others, and the secret is
+   *   missing
    */
   connect(logs: LogManager): void {
     const { runtime } = this.#options;
@@ -120,9 +124,10 @@ export class Membership {
   }
 
   /**
-   * Resolves when the node may start as a broker with these metadata. Until its broker serves, other nodes are let in.
-   * @throws MillraceError when its data belong to another cluster than the nodes that it was told of, or when it does not
-   *   know its own address
+   * Resolves when the node may start as a broker with these metadata. Until its broker serves,
+   * other nodes are let in.
+   * @throws MillraceError when its data belong to another cluster than the nodes that it was told
+   *   of, or when it does not know its own address
    */
   async whenReady(logs: LogManager, controller: Controller): Promise<void> {
     const secret = this.#secret;

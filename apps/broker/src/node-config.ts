@@ -10,7 +10,10 @@ export interface NodeConfig {
   readonly host: string;
   readonly port: number;
   readonly dataDirectory: string;
-  /** Checked against the data directory's; absent: that one's. A new one gets 0, or what the cluster gives. */
+  /**
+   * Checked against the data directory's; absent: that one's. A new one gets 0, or what the cluster
+   * gives.
+   */
   readonly nodeId?: number | undefined;
   /** Checked against the data directory's; absent: that one's, generated at the first start. */
   readonly clusterId?: string | undefined;
@@ -20,9 +23,15 @@ export interface NodeConfig {
   readonly listeners?: BrokerListenerOptions["listeners"];
   /** The secret that the cluster's nodes share; without it the node stays alone. */
   readonly clusterSecret?: string | undefined;
-  /** Addresses of nodes. With a new data directory the node joins their cluster; the first of them founds it. */
+  /**
+   * Addresses of nodes. With a new data directory the node joins their cluster; the first of them
+   * founds it.
+   */
   readonly join?: readonly string[] | undefined;
-  /** Where other nodes reach this one; absent: where it listens, or its own address among those of `join`. */
+  /**
+   * Where other nodes reach this one; absent: where it listens, or its own address among those of
+   * `join`.
+   */
   readonly nodeUrl?: string | undefined;
   /** Clients are served once they have logged in as a user. Default: all are. */
   readonly requiresLogin?: boolean;

@@ -1,5 +1,6 @@
-// A node, assembled from any runtime: data directory, controller, broker, in this order up and in reverse down.
-// Reads no file, environment or flag of its own; the simulation starts nodes through the same function.
+// A node, assembled from any runtime: data directory, controller, broker, in this order up and in
+// reverse down. Reads no file, environment or flag of its own; the simulation starts nodes through
+// the same function.
 
 import {
   Broker,
@@ -231,7 +232,10 @@ function openLogs(
   });
 }
 
-/** Three replicas where three brokers are to come, though the first topics may be created before the last of them has joined. */
+/**
+ * Three replicas where three brokers are to come, though the first topics may be created before the
+ * last of them has joined.
+ */
 function withDefaults(config: NodeConfig): NodeConfig {
   const key = "default.replication.factor";
   const broker = effectiveBrokerConfig(config.broker);

@@ -1,5 +1,6 @@
-// TLS for those who have no certificate: an authority of the broker's own, made at the first start, and a certificate that it
-// signs. Both stay in the data directory, where only the broker's user can read them.
+// TLS for those who have no certificate: an authority of the broker's own, made at the first start,
+// and a certificate that it signs. Both stay in the data directory, where only the broker's user
+// can read them.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
@@ -36,7 +37,8 @@ export interface OwnAuthorityOptions {
 }
 
 /**
- * The certificate in `dataDirectory`/tls, and the authority that signed it: made unless they are there.
+ * The certificate in `dataDirectory`/tls, and the authority that signed it: made unless they are
+ * there.
  * @throws MillraceError `KAFKA_STORAGE_ERROR` when its files cannot be read or written
  */
 export async function ownAuthority(options: OwnAuthorityOptions): Promise<OwnAuthority> {

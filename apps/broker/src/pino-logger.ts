@@ -50,7 +50,8 @@ function textStream({ write }: PinoLoggerOptions): DestinationStream {
         : destinationOf(write),
     sync: true,
     singleLine: true,
-    // These four go into the head of the line as they are, unlike all others, which are written as JSON.
+    // These four go into the head of the line as they are, unlike all others, which are written as
+    // JSON.
     customPrettifiers: { name: headText, hostname: headText, pid: headText, caller: headText },
     errorLikeObjectKeys: [],
     translateTime: "SYS:HH:MM:ss.l",

@@ -1,5 +1,5 @@
-// Log fields made safe to write: no cycles, no getters or `toJSON` of others, bounded in depth and size.
-// Pure. A logger must never disturb its caller, whatever it is given.
+// Log fields made safe to write: no cycles, no getters or `toJSON` of others, bounded in depth and
+// size. Pure. A logger must never disturb its caller, whatever it is given.
 
 import { printable } from "@millrace/runtime";
 

@@ -1,5 +1,6 @@
-// The public keys of an identity provider: where they come from, and how long they are used. They come
-// from the operator's setting or the provider's discovery document, never from where a token says.
+// The public keys of an identity provider: where they come from, and how long they are used. They
+// come from the operator's setting or the provider's discovery document, never from where a token
+// says.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "@millrace/protocol";
@@ -34,7 +35,10 @@ export class ProviderKeys {
     this.#options = options;
   }
 
-  /** Finds a token's key. An unknown key id loads the keys again: providers sign with a new key at once. */
+  /**
+   * Finds a token's key. An unknown key id loads the keys again: providers sign with a new key at
+   * once.
+   */
   readonly find: JWTVerifyGetKey = async (header, token) => {
     const before = this.#current;
     const find = await this.#usable();

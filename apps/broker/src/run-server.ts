@@ -1,5 +1,5 @@
-// A server as the foreground of a process: starts it, says on standard output that it listens (`--json`), waits
-// for a signal or a failure, stops it, and gives the exit code. The caller exits.
+// A server as the foreground of a process: starts it, says on standard output that it listens
+// (`--json`), waits for a signal or a failure, stops it, and gives the exit code. The caller exits.
 
 import { reasonOf } from "@millrace/protocol";
 import { readServerSettings, type ServerFlags } from "./command-line.js";

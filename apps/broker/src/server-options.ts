@@ -1,5 +1,6 @@
-// Every option of a server, defined once: its flag, its environment variable, its key in the configuration file,
-// and how a text becomes its value. The bin and `millrace start` build their flags from this table.
+// Every option of a server, defined once: its flag, its environment variable, its key in the
+// configuration file, and how a text becomes its value. The bin and `millrace start` build their
+// flags from this table.
 
 import { allowedOriginProblem, certificateUserProblem } from "@millrace/broker";
 import { isBrokerUrl, listenersProblem } from "./listener-option.js";
@@ -19,7 +20,10 @@ export interface ServerSettings {
   readonly join?: readonly string[];
   readonly nodeUrl?: string;
   readonly clusterSecretFile?: string;
-  /** From the environment alone: a secret in a file's settings or on a command line is seen by others. */
+  /**
+   * From the environment alone: a secret in a file's settings or on a command line is seen by
+   * others.
+   */
   readonly clusterSecret?: string;
   /** Paths of PEM files. */
   readonly tlsCert?: string;
@@ -57,7 +61,10 @@ const logLevels = ["trace", "debug", "info", "warn", "error", "fatal", "silent"]
 const logFormats = ["text", "json"] as const;
 export type LogLevelName = (typeof logLevels)[number];
 
-/** How a value is written: `map` is `key=value`, given again for more; `list` is given again for more. */
+/**
+ * How a value is written: `map` is `key=value`, given again for more; `list` is given again for
+ * more.
+ */
 export type ServerOptionKind = "text" | "integer" | "boolean" | "list" | "map";
 
 export interface ServerOption {

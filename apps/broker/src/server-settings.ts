@@ -1,5 +1,6 @@
-// Where settings come from and who wins: flags over environment over configuration file. Pure: the file's
-// content, the environment and the parsed flags are handed in; every complaint names its source and path.
+// Where settings come from and who wins: flags over environment over configuration file. Pure: the
+// file's content, the environment and the parsed flags are handed in; every complaint names its
+// source and path.
 
 import { isBrokerConfigKey } from "@millrace/broker";
 import { nearMissOf } from "@millrace/client-core/internal";
@@ -7,7 +8,10 @@ import { MillraceError, reasonOf } from "@millrace/protocol";
 import { parseJsonText } from "./internal/json-text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 
-/** Environment variables that set one broker key: `MILLRACE_CONFIG_NUM_PARTITIONS` is `num.partitions`. */
+/**
+ * Environment variables that set one broker key: `MILLRACE_CONFIG_NUM_PARTITIONS` is
+ * `num.partitions`.
+ */
 const CONFIG_PREFIX = "MILLRACE_CONFIG_";
 
 export interface SettingsSources {
@@ -67,7 +71,10 @@ function settingAdvice(key: string): string {
   return meant === undefined ? `the settings are ${names.join(", ")}` : `did you mean ${meant}?`;
 }
 
-/** The settings among these values. @throws MillraceError `INVALID_CONFIG_VALUE` for one that does not fit */
+/**
+ * The settings among these values.
+ * @throws MillraceError `INVALID_CONFIG_VALUE` for one that does not fit
+ */
 export function checkSettings(given: object, sourceOf = (name: string): string => name): Values {
   const values: Values = {};
   for (const option of serverOptions) {

@@ -1,5 +1,5 @@
-// A server on Node.js from settings: what `millrace-server` and `millrace start` run, and what tests embed.
-// Takes settings as values; handles no signal and never exits the process.
+// A server on Node.js from settings: what `millrace-server` and `millrace start` run, and what
+// tests embed. Takes settings as values; handles no signal and never exits the process.
 
 import { isIP } from "node:net";
 import { CERTIFICATE_USER_DEFAULT, isLoopbackHost, parseBrokerConfig } from "@millrace/broker";
@@ -53,20 +53,26 @@ export interface RunningServer {
   readonly dataDirectory: string;
   /** For browsers; undefined when the broker has no dashboard. */
   readonly dashboardUrl: string | undefined;
-  /** With `secure`, at the first start of a cluster, or with `newAdminPassword`: to be told once, it is kept nowhere. */
+  /**
+   * With `secure`, at the first start of a cluster, or with `newAdminPassword`: to be told once, it
+   * is kept nowhere.
+   */
   readonly firstUser?: FirstUser | undefined;
   /** The fingerprint of the broker's own CA, if it has one. Clients need it to trust the broker. */
   readonly fingerprint?: string | undefined;
   /** Answers what is in flight, syncs everything, releases the data directory. Idempotent. */
   stop(): Promise<void>;
-  /** Resolves when the server had to stop by itself (its disk failed), after it did. Never rejects. */
+  /**
+   * Resolves when the server had to stop by itself (its disk failed), after it did. Never rejects.
+   */
   readonly failed: Promise<Error>;
 }
 
 /**
  * Starts a server and resolves when it serves.
- * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_CONFIG` (settings, topics file); ListenError (the port);
- *   FileError or MillraceError (the data directory). `serverExitCodeOf` tells them apart.
+ * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_CONFIG` (settings, topics file);
+ *   ListenError (the port); FileError or MillraceError (the data directory). `serverExitCodeOf`
+ *   tells them apart.
  */
 export async function startServer(given: ServerOptions = {}): Promise<RunningServer> {
   checkOptions(given);

@@ -45,7 +45,10 @@ export class TlsFiles {
     this.#lookLater();
   }
 
-  /** @throws MillraceError `INVALID_CONFIG_VALUE` that names the option, the file and what is wrong with it */
+  /**
+   * @throws MillraceError `INVALID_CONFIG_VALUE` that names the option, the file and what is wrong
+   *   with it
+   */
   static async open(options: TlsFilesOptions): Promise<TlsFiles> {
     const identity = await readIdentity(options.paths);
     assertFits(identity, options.paths);

@@ -1,5 +1,5 @@
-// The topics file (`--topics topics.json`): topics that shall exist when the broker has started. Reading it is
-// pure; applying it creates what is missing and leaves what exists as it is.
+// The topics file (`--topics topics.json`): topics that shall exist when the broker has started.
+// Reading it is pure; applying it creates what is missing and leaves what exists as it is.
 
 import type { ClusterMetadata, CreatedTopic, TopicImage } from "@millrace/controller";
 import { topicConfig } from "@millrace/controller";
@@ -31,7 +31,8 @@ function invalid(path: string, problem: string): MillraceError {
 
 /**
  * Parses the file's content: `[{ "name", "partitions"?, "replication_factor"?, "config"? }]`.
- * @throws MillraceError `INVALID_CONFIG_VALUE` with the path of what is wrong, like `/2/partitions`.
+ * @throws MillraceError `INVALID_CONFIG_VALUE` with the path of what is wrong, like
+ *   `/2/partitions`.
  */
 export function parseTopicsFile(content: string): TopicSpec[] {
   let json: unknown;
@@ -96,7 +97,9 @@ function parseCount(value: unknown, path: string): number {
   return value;
 }
 
-/** Values may be written as JSON numbers and booleans; they are kept as text. `7d` becomes a number. */
+/**
+ * Values may be written as JSON numbers and booleans; they are kept as text. `7d` becomes a number.
+ */
 function parseConfig(value: unknown, path: string): Record<string, string> {
   if (value === undefined) {
     return {};
@@ -128,9 +131,10 @@ export interface ApplyTopicsOptions {
 }
 
 /**
- * Creates the topics that are missing, in one change. Existing ones stay as they are; what differs is logged. A topic that
- * needs more brokers than there are is created when they have joined.
- * @throws MillraceError `INVALID_CONFIG` naming each topic that is refused and why; the others are created.
+ * Creates the topics that are missing, in one change. Existing ones stay as they are; what differs
+ * is logged. A topic that needs more brokers than there are is created when they have joined.
+ * @throws MillraceError `INVALID_CONFIG` naming each topic that is refused and why; the others are
+ *   created.
  */
 export async function applyTopics(
   specs: readonly TopicSpec[],
@@ -202,7 +206,10 @@ const creationOf = (subject: string): Work => ({
 
 const needsBrokers = ({ error }: CreatedTopic): boolean => error === "INVALID_REPLICATION_FACTOR";
 
-/** Returns those that are refused. All nodes of a cluster may have the same file, so a topic may be there by now. */
+/**
+ * Returns those that are refused. All nodes of a cluster may have the same file, so a topic may be
+ * there by now.
+ */
 async function createTopics(
   topics: readonly TopicSpec[],
   { controller, whenReady }: ApplyTopicsOptions,

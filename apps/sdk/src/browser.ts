@@ -1,5 +1,6 @@
 /**
- * Millrace for applications in browsers and workers: producers, consumers, admin. The same names as `index.ts`.
+ * Millrace for applications in browsers and workers: producers, consumers, admin. The same names as
+ * `index.ts`.
  * @packageDocumentation
  */
 

@@ -1,5 +1,5 @@
-// The client both entries share: one set of connections, and the producers, consumers and admins that stand on
-// it. The entries add the platform's runtime.
+// The client both entries share: one set of connections, and the producers, consumers and admins
+// that stand on it. The entries add the platform's runtime.
 
 import { Admin, type AdminOptions } from "@millrace/client-admin";
 import {
@@ -57,14 +57,20 @@ export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
    * or the browser's console. A healthy client logs nothing.
    */
   readonly logger?: Logger | ConsoleLike | undefined;
-  /** Replaces the platform altogether: clock, network, randomness, compression. Default: the platform's own. */
+  /**
+   * Replaces the platform altogether: clock, network, randomness, compression. Default: the
+   * platform's own.
+   */
   readonly runtime?: ClientRuntime | undefined;
   /**
    * TLS settings for `wss://` addresses. Default: Node's certificate authorities. Browsers refuse
    * this option.
    */
   readonly tls?: TlsOptions | undefined;
-  /** `openTelemetry()` of `millrace/opentelemetry`: spans for what is sent and processed. Default: none. */
+  /**
+   * `openTelemetry()` of `millrace/opentelemetry`: spans for what is sent and processed. Default:
+   * none.
+   */
   readonly tracing?: Tracing | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Millrace for applications on Node.js: producers, consumers, admin. Browsers get `browser.ts`, with the same
- * names.
+ * Millrace for applications on Node.js: producers, consumers, admin. Browsers get `browser.ts`,
+ * with the same names.
  * @packageDocumentation
  */
 

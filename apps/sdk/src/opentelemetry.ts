@@ -1,7 +1,8 @@
 /**
- * Tracing with OpenTelemetry: `new Millrace({ bootstrap, tracing: openTelemetry() })`. Needs `@opentelemetry/api`, and a tracer
- * provider that the application registers. The spans follow
- * [the conventions for messaging](https://opentelemetry.io/docs/specs/semconv/messaging/messaging-spans/), version 1.45.
+ * Tracing with OpenTelemetry: `new Millrace({ bootstrap, tracing: openTelemetry()
+ * })`. Needs `@opentelemetry/api`, and a tracer provider that the application registers. The spans
+ * follow [the conventions for
+ * messaging](https://opentelemetry.io/docs/specs/semconv/messaging/messaging-spans/), version 1.45.
  * @packageDocumentation
  */
 
@@ -68,7 +69,8 @@ export class OpenTelemetryTracing implements Tracing {
       // The producer says what is wrong with them.
       return send(input);
     }
-    // A record may carry a context already: it was read elsewhere, or its sender knows better. That context stays.
+    // A record may carry a context already: it was read elsewhere, or its sender knows better. That
+    // context stays.
     const fields = propagation.fields();
     const contexts = records.map(({ headers = [] }) =>
       headers.some(({ key }) => fields.includes(key)) ? contextIn(headers) : undefined,
@@ -112,9 +114,10 @@ export class OpenTelemetryTracing implements Tracing {
   }
 
   /**
-   * Does `work` in a span `process TOPIC`: for a record that a `for await` loop reads, where nothing else can tell what belongs to
-   * it. The span continues the trace that the record was sent in. For a list of records, or a batch, it links to the trace of
-   * each. `consumer.run` needs no such call.
+   * Does `work` in a span `process TOPIC`: for a record that a `for await` loop reads, where
+   * nothing else can tell what belongs to it. The span continues the trace that the record was sent
+   * in. For a list of records, or a batch, it links to the trace of each. `consumer.run` needs no
+   * such call.
    */
   process<T>(
     records: ReceivedRecord | Iterable<ReceivedRecord>,
@@ -177,7 +180,10 @@ export class OpenTelemetryTracing implements Tracing {
   }
 }
 
-/** For the option `tracing` of `new Millrace({ ... })`. Keep it if you read with `for await`: see `process`. */
+/**
+ * For the option `tracing` of `new Millrace({ ... })`. Keep it if you read with `for await`: see
+ * `process`.
+ */
 export function openTelemetry(): OpenTelemetryTracing {
   return new OpenTelemetryTracing();
 }

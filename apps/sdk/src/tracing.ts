@@ -1,4 +1,5 @@
-// How a client is traced. Whatever knows a tracing system implements `Tracing`; `millrace/opentelemetry` does for OpenTelemetry.
+// How a client is traced. Whatever knows a tracing system implements `Tracing`;
+// `millrace/opentelemetry` does for OpenTelemetry.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import { objectWith, parseBootstrap } from "@millrace/client-core";
@@ -24,7 +25,9 @@ export interface TracedClient {
 
 /** One call of `producer.send`. */
 export interface TracedSend extends TracedClient {
-  /** A consumer sends a record that failed for the last time: what it does belongs to that record. */
+  /**
+   * A consumer sends a record that failed for the last time: what it does belongs to that record.
+   */
   readonly isDeadLetter: boolean;
 }
 

@@ -1,7 +1,8 @@
-// A broker's own configuration: dotted keys, Kafka's where Kafka has the setting, with type, range, default and
-// documentation in one table, and the parser that turns entries into a `BrokerConfig`. Where entries come from
-// (file, environment, flags) is the server's business. Defaults of topics (`log.*`, `message.max.bytes`)
-// are kept as topic entries, so that storage's own parser judges them.
+// A broker's own configuration: dotted keys, Kafka's where Kafka has the setting, with type, range,
+// default and documentation in one table, and the parser that turns entries into a `BrokerConfig`.
+// Where entries come from (file, environment, flags) is the server's business. Defaults of topics
+// (`log.*`, `message.max.bytes`) are kept as topic entries, so that storage's own parser judges
+// them.
 
 import { type GroupsConfig, groupsConfigDefaults } from "@millrace/groups";
 import {
@@ -258,8 +259,8 @@ export const brokerConfigKeys = {
 export type BrokerConfigKeyName = keyof typeof brokerConfigKeys;
 
 /**
- * For brokers that only a developer or a test uses: applications on Kafka's clients count on the first there, and should not
- * wait for the others.
+ * For brokers that only a developer or a test uses: applications on Kafka's clients count on the
+ * first there, and should not wait for the others.
  */
 export const developmentConfig: Readonly<Partial<Record<BrokerConfigKeyName, string>>> = {
   "auto.create.topics.enable": "true",
@@ -286,8 +287,8 @@ export function isBrokerConfigKey(name: string): boolean {
 
 /**
  * The given entries over the defaults.
- * @throws MillraceError `INVALID_CONFIG` naming the key: unknown, not a whole number, out of range, or in
- *   conflict with another.
+ * @throws MillraceError `INVALID_CONFIG` naming the key: unknown, not a whole number, out of range,
+ *   or in conflict with another.
  */
 export function parseBrokerConfig(given: Readonly<Record<string, string>> = {}): BrokerConfig {
   // Plain JavaScript passes numbers and booleans too, and describeConfigs reports text.

@@ -1,4 +1,5 @@
-// A broker's keys that set a topic key for all topics, and the hint for a user who wrote a key that no broker has.
+// A broker's keys that set a topic key for all topics, and the hint for a user who wrote a key that
+// no broker has.
 
 import { nearestOf } from "@millrace/client-core";
 import { isTopicConfigKey } from "@millrace/storage";

@@ -4,8 +4,8 @@ import { MillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 
 /**
- * The outcome of `work`, if it comes within `timeoutMs`. The work is not stopped; an outcome that comes too
- * late is dropped.
+ * The outcome of `work`, if it comes within `timeoutMs`. The work is not stopped; an outcome that
+ * comes too late is dropped.
  * @throws MillraceError `REQUEST_TIMED_OUT`, or what `work` rejects with.
  */
 export function within<T>(clock: Clock, timeoutMs: number, work: Promise<T>): Promise<T> {

@@ -1,5 +1,6 @@
-// A broker in a process of its own: `millrace start` with these parameters, asked to stop, killed when it does not listen to
-// that. It ends when this process does. Also tells the CPU time it used, where the system says so (Linux).
+// A broker in a process of its own: `millrace start` with these parameters, asked to stop, killed
+// when it does not listen to that. It ends when this process does. Also tells the CPU time it used,
+// where the system says so (Linux).
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";

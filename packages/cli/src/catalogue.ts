@@ -1,5 +1,6 @@
-// Every command by its path, with the line that lists it, and how to load it. A command line loads the one command it
-// names: `topics list` does not wait for a server, a histogram or a log reader to be read from disk.
+// Every command by its path, with the line that lists it, and how to load it. A command line loads
+// the one command it names: `topics list` does not wait for a server, a histogram or a log reader
+// to be read from disk.
 
 import type { CatalogueEntry } from "./catalogue-entry.js";
 import { aclsEntries } from "./commands/acls/entries.js";

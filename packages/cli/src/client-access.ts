@@ -1,5 +1,5 @@
-// How commands that are clients reach a broker: a silent runtime that trusts whom the command line or the profile names, and the
-// user to log in as.
+// How commands that are clients reach a broker: a silent runtime that trusts whom the command line
+// or the profile names, and the user to log in as.
 
 import type { Auth } from "@millrace/client-core";
 import { type ClientRuntime, silentLogger } from "@millrace/runtime";

@@ -1,5 +1,5 @@
-// How a command gets to a broker: one cluster client, a first response (so that a missing broker is told at once, not after
-// many retries), a word about what it waits for, and an orderly end.
+// How a command gets to a broker: one cluster client, a first response (so that a missing broker is
+// told at once, not after many retries), a word about what it waits for, and an orderly end.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClusterClient, nearestOf } from "@millrace/client-core";
@@ -23,7 +23,10 @@ export interface Connection {
   readonly json?: boolean | undefined;
 }
 
-/** Connects, runs `use`, and closes the client, whatever happens. `waiting` tells why a request is repeated. */
+/**
+ * Connects, runs `use`, and closes the client, whatever happens. `waiting` tells why a request is
+ * repeated.
+ */
 export async function withClient<Result>(
   context: CommandContext,
   { bootstrap, json }: Connection,
@@ -56,7 +59,9 @@ export async function withClient<Result>(
   return withClient(withTrimmedPassword(context), { bootstrap, json }, use);
 }
 
-/** Spaces around a password may be part of it, or left there by an editor or by `echo` in cmd.exe. */
+/**
+ * Spaces around a password may be part of it, or left there by an editor or by `echo` in cmd.exe.
+ */
 function isSpacedPasswordRefused({ defaults: { auth } }: CommandContext, error: unknown): boolean {
   const isRefused = isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED";
   return isRefused && auth !== undefined && "password" in auth && /^ | $/.test(auth.password);
@@ -68,7 +73,10 @@ function withTrimmedPassword(context: CommandContext): CommandContext {
   return { ...context, defaults: { ...context.defaults, auth: trimmed } };
 }
 
-/** A broker that is there but does not serve yet is waited for; one that is not there is told at once. */
+/**
+ * A broker that is there but does not serve yet is waited for; one that is not there is told at
+ * once.
+ */
 async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<void> {
   const untilMs = performance.now() + STARTING_MS_MAX;
   for (;;) {
@@ -96,7 +104,10 @@ async function firstAnswer(client: ClusterClient, signal: AbortSignal): Promise<
 const isUnready = (error: unknown): boolean =>
   isMillraceError(error) && error.cause instanceof DialError && error.cause.status === 503;
 
-/** An unknown topic or group is told with the one that was probably meant; any other error stays as it is. */
+/**
+ * An unknown topic or group is told with the one that was probably meant; any other error stays as
+ * it is.
+ */
 export async function withSuggestion(client: ClusterClient, error: unknown): Promise<unknown> {
   if (!isMillraceError(error)) {
     return error;

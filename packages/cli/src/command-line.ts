@@ -75,7 +75,10 @@ async function execute(context: CommandContext, argv: readonly string[]): Promis
   }
 }
 
-/** Help and version end with 0; everything else was a usage mistake, which commander has printed for people. */
+/**
+ * Help and version end with 0; everything else was a usage mistake, which commander has printed for
+ * people.
+ */
 function toldByCommander(context: CommandContext, error: CommanderError, asJson: boolean): number {
   if (error.exitCode === 0) {
     return exitCodes.OK;

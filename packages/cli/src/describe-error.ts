@@ -16,7 +16,10 @@ export interface ErrorDescription {
   readonly exitCode: ExitCode;
 }
 
-/** The code of a failure in the runtime's own words: a file's, or that of a port that cannot be bound. */
+/**
+ * The code of a failure in the runtime's own words: a file's, or that of a port that cannot be
+ * bound.
+ */
 function portErrorCode(error: unknown): string | undefined {
   if (error instanceof FileError) {
     return error.code;

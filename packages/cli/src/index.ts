@@ -1,5 +1,6 @@
 /**
- * The `millrace` command as a library: the command tree and the exit codes. Most people want the binary.
+ * The `millrace` command as a library: the command tree and the exit codes. Most people want the
+ * binary.
  * @packageDocumentation
  */
 

@@ -36,7 +36,10 @@ export function addJsonOption(
     .addOption(new Option("--no-json", "print for people, whatever the profile says"));
 }
 
-/** Read before the commands are built (profile-defaults.ts); here so that `--help` shows them and parsing accepts them. */
+/**
+ * Read before the commands are built (profile-defaults.ts); here so that `--help` shows them and
+ * parsing accepts them.
+ */
 function addEarlyOptions(command: Command): Command {
   return command
     .option("--profile <name>", "take defaults from this profile")
@@ -56,8 +59,8 @@ export function addClientOptions(command: Command, context: CommandContext): Com
 }
 
 /**
- * As `addClientOptions`, for commands that start a broker of their own when none is named. The profile in use does not
- * name one: what loads a broker should hit one that was meant.
+ * As `addClientOptions`, for commands that start a broker of their own when none is named. The
+ * profile in use does not name one: what loads a broker should hit one that was meant.
  */
 export function addOptionalClientOptions(
   command: Command,

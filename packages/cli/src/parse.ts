@@ -1,5 +1,6 @@
-// Values as people type them on a command line: counts, sizes, durations, positions, key=value. Pure; a value
-// that cannot be one throws commander's InvalidArgumentError, which becomes a usage error naming the option.
+// Values as people type them on a command line: counts, sizes, durations, positions, key=value.
+// Pure; a value that cannot be one throws commander's InvalidArgumentError, which becomes a usage
+// error naming the option.
 
 import {
   InputError,
@@ -148,16 +149,22 @@ export interface ParsedHeader {
   readonly value: string | null;
 }
 
-/** `name: value` as in HTTP. `name:value` counts only without `=`, since a name may have a colon. */
+/**
+ * `name: value` as in HTTP. `name:value` counts only without `=`, since a name may have a colon.
+ */
 const HTTP_HEADER = /^\s*([^\s=,:\\]+):(?:\s+|(?=[^=]*$))(.*)$/s;
 
-/** Whether an item after a comma looks like the rest of the previous value, as in `a=text/html,text/xml`. */
+/**
+ * Whether an item after a comma looks like the rest of the previous value, as in
+ * `a=text/html,text/xml`.
+ */
 const isRestOfValue = (name: string, hasValue: boolean): boolean =>
   hasValue ? name.includes(";") : !/^[\w.-]+$/.test(name);
 
 /**
- * `a=b,c=d`, or one `name: value`. A backslash escapes a `,`, `=` or backslash, and else stays. A name
- * without `=` has no value. @returns undefined when it cannot be that
+ * `a=b,c=d`, or one `name: value`. A backslash escapes a `,`, `=` or backslash, and else stays. A
+ * name without `=` has no value.
+ * @returns undefined when it cannot be that
  */
 export function tryParseHeaders(text: string): ParsedHeader[] | undefined {
   const [, name, value] = HTTP_HEADER.exec(text) ?? [];

@@ -1,5 +1,5 @@
-// Runs the program inside a process: signals, closed pipes, errors and exit codes. The commands below it know
-// nothing of a process.
+// Runs the program inside a process: signals, closed pipes, errors and exit codes. The commands
+// below it know nothing of a process.
 
 import { CliError } from "./cli-error.js";
 import { printError, runCommandLine } from "./command-line.js";

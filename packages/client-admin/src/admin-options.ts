@@ -10,7 +10,9 @@ export interface AdminOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`). */
+/**
+ * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
+ */
 export type AdminConstructorOptions = AdminOptions &
   ({ readonly client: ClusterPort } | ClusterClientOptions);
 

@@ -138,7 +138,8 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Adds partitions until there are `totalCount` in all. Keyed records may go elsewhere from then on.
+   * Adds partitions until there are `totalCount` in all. Keyed records may go elsewhere from then
+   * on.
    * @throws MillraceError `INVALID_PARTITIONS` when there are as many or more, ...
    */
   async createPartitions(

@@ -1,4 +1,5 @@
-// A cluster's traffic as one: what each node says of itself, added up, and what changed since the time before.
+// A cluster's traffic as one: what each node says of itself, added up, and what changed since the
+// time before.
 
 import type { NodeId } from "@millrace/protocol";
 import type { Admin } from "./admin.js";
@@ -21,8 +22,8 @@ export interface ClusterTraffic {
   readonly topics: readonly TopicTraffic[];
   readonly groups: readonly GroupStats[];
   /**
-   * A series of all nodes: sums of rates and sizes, the worst of latencies (`...Us`). `NaN` where no node ran. Names as in
-   * `NodeStats.series`.
+   * A series of all nodes: sums of rates and sizes, the worst of latencies (`...Us`). `NaN` where
+   * no node ran. Names as in `NodeStats.series`.
    */
   series(name: string): readonly number[];
 }
@@ -50,7 +51,10 @@ export class ClusterWatch {
     this.#admin = admin;
   }
 
-  /** Waits at most a second for a node while others answer. @throws MillraceError when no node answers */
+  /**
+   * Waits at most a second for a node while others answer.
+   * @throws MillraceError when no node answers
+   */
   async read(options: Omit<NodeStatsOptions, "nodeId"> = {}): Promise<ClusterTraffic> {
     const cluster = await this.#admin.describeCluster(
       options.signal === undefined ? {} : { signal: options.signal },
@@ -67,7 +71,10 @@ export class ClusterWatch {
     };
   }
 
-  /** Waits for the nodes that answered the last time. When none of them does, each node gets its full time. */
+  /**
+   * Waits for the nodes that answered the last time. When none of them does, each node gets its
+   * full time.
+   */
   async #ask(
     brokers: readonly BrokerDescription[],
     options: Omit<NodeStatsOptions, "nodeId">,

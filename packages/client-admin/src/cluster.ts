@@ -25,8 +25,8 @@ export interface BrokerDescription {
 /** Something that is wrong with the cluster. */
 export interface ClusterProblem {
   /**
-   * `error`: clients cannot do something. `warning`: one more failure may be too many. `notice`: nothing to do, or not at
-   * once.
+   * `error`: clients cannot do something. `warning`: one more failure may be too many. `notice`:
+   * nothing to do, or not at once.
    */
   readonly severity: "error" | "warning" | "notice";
   /** The problem and its remedy. */

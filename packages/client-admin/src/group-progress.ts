@@ -1,4 +1,5 @@
-// How far a group is, and where it would be moved to: committed offsets beside the ends of the partitions.
+// How far a group is, and where it would be moved to: committed offsets beside the ends of the
+// partitions.
 
 import type { Offset } from "@millrace/protocol";
 import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
@@ -18,13 +19,18 @@ export interface GroupLag {
   readonly memberId: string | null;
   /** The metadata that the consumer committed with the offset; null for none. */
   readonly metadata: string | null;
-  /** Set with `allowOffline`: the partition has no leader, so `endOffset` and `lag` are lower bounds. */
+  /**
+   * Set with `allowOffline`: the partition has no leader, so `endOffset` and `lag` are lower
+   * bounds.
+   */
   readonly isOffline?: true;
 }
 
 /** Options of `Admin.groupLag`. */
 export interface GroupLagOptions extends CallOptions {
-  /** Marks partitions without a leader as `isOffline`. By default the call waits for their leaders. */
+  /**
+   * Marks partitions without a leader as `isOffline`. By default the call waits for their leaders.
+   */
   readonly allowOffline?: boolean | undefined;
 }
 
@@ -130,7 +136,9 @@ interface PartitionRange {
   readonly isOffline?: true;
 }
 
-/** A leader that has just died is still in the metadata. Each further attempt waits twice as long. */
+/**
+ * A leader that has just died is still in the metadata. Each further attempt waits twice as long.
+ */
 const FIRST_ATTEMPT_MS = 1_000;
 
 /** Asks only the partitions that have a leader. */

@@ -1,4 +1,5 @@
-// Consumer groups: who is in them, how far they are, and moving them elsewhere. Each group is asked at its coordinator.
+// Consumer groups: who is in them, how far they are, and moving them elsewhere. Each group is asked
+// at its coordinator.
 
 import { errorFromItem } from "@millrace/client-core";
 import type { NodeId, Offset, TimestampMs } from "@millrace/protocol";
@@ -11,7 +12,9 @@ export interface GroupListing {
   readonly groupId: string;
   /** `"consumer"`, or `"classic"` for members that speak Kafka's older protocol. */
   readonly type: string;
-  /** `"empty"`, `"assigning"` (members changed), `"reconciling"` (partitions move) or `"stable"`. */
+  /**
+   * `"empty"`, `"assigning"` (members changed), `"reconciling"` (partitions move) or `"stable"`.
+   */
   readonly state: string;
   readonly memberCount: number;
 }

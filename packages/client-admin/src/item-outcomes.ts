@@ -1,5 +1,6 @@
-// Requests about several things at once (topics, partitions, configurations) fail or succeed for each alone.
-// Items that failed with a retriable error are asked for again, the others are left in peace.
+// Requests about several things at once (topics, partitions, configurations) fail or succeed for
+// each alone. Items that failed with a retriable error are asked for again, the others are left in
+// peace.
 
 import { errorFromItem, unknownTopicError } from "@millrace/client-core";
 import { isMillraceError, MillraceError, NAMES_MAX } from "@millrace/protocol";
@@ -72,8 +73,8 @@ function isOutcomeUnknown(error: unknown): boolean {
 }
 
 /**
- * Calls `send` with the items that have no final outcome yet. Items still failing when the time is over keep
- * their last error; only a request that failed as a whole throws.
+ * Calls `send` with the items that have no final outcome yet. Items still failing when the time is
+ * over keep their last error; only a request that failed as a whole throws.
  */
 export async function callForEach<Item, Value>(
   context: AdminContext,

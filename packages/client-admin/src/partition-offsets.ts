@@ -1,5 +1,5 @@
-// Offsets of partitions: finding them by time, and deleting what lies before them. Each partition is asked at
-// its leader; leaders that moved are found again.
+// Offsets of partitions: finding them by time, and deleting what lies before them. Each partition
+// is asked at its leader; leaders that moved are found again.
 
 import type { TopicMetadata } from "@millrace/client-core";
 import {
@@ -26,8 +26,8 @@ import {
 } from "./item-outcomes.js";
 
 /**
- * `"earliest"`: the log start; `"latest"`: the end as consumers see it; `"maxTimestamp"`: the record with the
- * largest timestamp; `{ timestamp }`: the first record not older than that.
+ * `"earliest"`: the log start; `"latest"`: the end as consumers see it; `"maxTimestamp"`: the
+ * record with the largest timestamp; `{ timestamp }`: the first record not older than that.
  */
 export type OffsetSpec =
   | "earliest"
@@ -273,7 +273,9 @@ function leaderError(
     : new MillraceError("LEADER_NOT_AVAILABLE", undefined, { details });
 }
 
-/** The topic was deleted and created again since its id was cached: the name is asked for once more. */
+/**
+ * The topic was deleted and created again since its id was cached: the name is asked for once more.
+ */
 function retriedWhenRecreated<Value>(outcome: Outcome<Value>): Outcome<Value> {
   if (outcome.ok || outcome.error.code !== "UNKNOWN_TOPIC_ID") {
     return outcome;

@@ -25,8 +25,9 @@ export interface QuotaTarget {
 }
 
 /**
- * Limits for each broker alone: `producer_byte_rate` and `consumer_byte_rate` in bytes per second, `request_percentage` of the broker's
- * time, `connection_byte_rate` for each connection alone, `max_connections`.
+ * Limits for each broker alone: `producer_byte_rate` and `consumer_byte_rate` in bytes per second,
+ * `request_percentage` of the broker's time, `connection_byte_rate` for each connection alone,
+ * `max_connections`.
  */
 export type QuotaLimits = { readonly [K in QuotaKey]?: number };
 

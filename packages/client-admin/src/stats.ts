@@ -30,8 +30,9 @@ export type TopicStats = Answer["topics"][number];
 /** One node's statistics, by its own clock. */
 export interface NodeStats extends Omit<Answer, "series"> {
   /**
-   * By name, oldest point first; -1: the node did not run then. `appendedRecords`, `appendedBytes`, `fetchedBytes`, `requests` and
-   * `errors` are per second, names that end in `Us` are microseconds, in `Permille` thousandths, in `Bytes` levels.
+   * By name, oldest point first; -1: the node did not run then. `appendedRecords`, `appendedBytes`,
+   * `fetchedBytes`, `requests` and `errors` are per second, names that end in `Us` are
+   * microseconds, in `Permille` thousandths, in `Bytes` levels.
    */
   readonly series: Readonly<Record<string, readonly number[]>>;
 }

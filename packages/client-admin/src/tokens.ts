@@ -1,4 +1,5 @@
-// Tokens that act for users. Like a password, a token never leaves this process: the broker gets what it checks it by (RFC 5802).
+// Tokens that act for users. Like a password, a token never leaves this process: the broker gets
+// what it checks it by (RFC 5802).
 
 import {
   listOf,
@@ -29,7 +30,10 @@ export interface TokenOptions extends CallOptions {
   readonly owner?: string | undefined;
   /** From a second to a year. Default an hour. */
   readonly lifetimeMs?: number | undefined;
-  /** The most that it may do. It never may do what its owner may not. Default: all that; an empty list: nothing. */
+  /**
+   * The most that it may do. It never may do what its owner may not. Default: all that; an empty
+   * list: nothing.
+   */
   readonly rights?: readonly TokenRight[] | undefined;
 }
 

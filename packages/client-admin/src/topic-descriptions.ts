@@ -46,7 +46,10 @@ type Figures = ReadonlyMap<string, Partition>;
 
 const keyOf = (topic: Topic, { partition }: Partition): string => `${topic.topicId}-${partition}`;
 
-/** Those that the first response lacks, because other nodes lead. Where a leader does not answer, the partition is `unreachable`. */
+/**
+ * Those that the first response lacks, because other nodes lead. Where a leader does not answer,
+ * the partition is `unreachable`.
+ */
 async function leadersFigures(
   context: AdminContext,
   topics: readonly Topic[],

@@ -1,4 +1,5 @@
-// Creating, deleting, listing, describing and extending topics: what is asked and how the responses read.
+// Creating, deleting, listing, describing and extending topics: what is asked and how the responses
+// read.
 
 import type {
   NodeId,
@@ -43,8 +44,9 @@ export interface NewTopic extends TopicSettings {
 
 export interface CreateTopicsOptions extends CallOptions {
   /**
-   * A topic of that name is fine, and stays as it is: `partitions`, `replicationFactor` and `config` are for a new one. The
-   * result then says `created: false`, and how many partitions the topic has.
+   * A topic of that name is fine, and stays as it is: `partitions`, `replicationFactor` and
+   * `config` are for a new one. The result then says `created: false`, and how many partitions the
+   * topic has.
    */
   readonly ifNotExists?: boolean | undefined;
   /** Checks everything and creates nothing. */
@@ -85,7 +87,10 @@ export interface TopicConfigEntry {
   readonly source: string;
 }
 
-/** The oldest transaction that has not ended in the partition. Readers of committed records stand in front of it. */
+/**
+ * The oldest transaction that has not ended in the partition. Readers of committed records stand in
+ * front of it.
+ */
 export interface OpenTransaction {
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
@@ -199,7 +204,10 @@ async function sendCreateTopics(
   );
 }
 
-/** A topic whose logs the broker's disk refused is created all the same: asked again, it would exist already. */
+/**
+ * A topic whose logs the broker's disk refused is created all the same: asked again, it would exist
+ * already.
+ */
 function withoutRetry(outcome: Outcome<CreatedTopic>): Outcome<CreatedTopic> {
   if (outcome.ok || outcome.error.code !== "KAFKA_STORAGE_ERROR") {
     return outcome;
@@ -262,7 +270,10 @@ export async function deleteTopics(
   return outcomes;
 }
 
-/** A topic that a repeated attempt does not find was deleted by the one before, whose answer got lost. */
+/**
+ * A topic that a repeated attempt does not find was deleted by the one before, whose answer got
+ * lost.
+ */
 function goneIsDeleted(
   answered: ReadonlyMap<string, Outcome<DeletedTopic>>,
 ): ReadonlyMap<string, Outcome<DeletedTopic>> {

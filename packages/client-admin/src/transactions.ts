@@ -41,7 +41,10 @@ export interface TransactionListing extends TransactionName {
 
 /** Options of `transactions.list()`. */
 export interface ListTransactionsOptions extends CallOptions {
-  /** Only those of these producers, each by its id (as a string) or its transactional id. Default: of all. */
+  /**
+   * Only those of these producers, each by its id (as a string) or its transactional id. Default:
+   * of all.
+   */
   readonly producers?: readonly string[] | undefined;
 }
 

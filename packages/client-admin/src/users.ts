@@ -1,4 +1,5 @@
-// The cluster's users. A password never leaves this process: the broker gets what it checks one by (RFC 5802).
+// The cluster's users. A password never leaves this process: the broker gets what it checks one by
+// (RFC 5802).
 
 import {
   errorFromItem,
@@ -22,8 +23,8 @@ export interface UserListing {
 type Change = RequestOf<"alterUsers">["users"][number];
 
 /**
- * NIST SP 800-63B-4, section 3.1.1.2, for passwords that nothing else stands beside. It asks for length, and for no kinds of
- * characters.
+ * NIST SP 800-63B-4, section 3.1.1.2, for passwords that nothing else stands beside. It asks for
+ * length, and for no kinds of characters.
  */
 const PASSWORD_LENGTH_MIN = 15;
 

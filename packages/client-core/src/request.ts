@@ -9,9 +9,14 @@ import type { AbortSignalLike } from "@millrace/runtime";
 export type Target = { readonly nodeId: NodeId } | "any" | "controller";
 
 export interface RequestOptions {
-  /** Record batches that travel behind the body; not copied, so they must not change until the response. */
+  /**
+   * Record batches that travel behind the body; not copied, so they must not change until the
+   * response.
+   */
   readonly records?: readonly Uint8Array[] | undefined;
-  /** From the call to the response, connecting included. Default: the client's `requestTimeoutMs`. */
+  /**
+   * From the call to the response, connecting included. Default: the client's `requestTimeoutMs`.
+   */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
   /**

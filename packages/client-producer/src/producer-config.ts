@@ -1,5 +1,5 @@
-// Options of a producer: what they mean, their defaults, and the check that refuses bad ones with words that say
-// what would be right.
+// Options of a producer: what they mean, their defaults, and the check that refuses bad ones with
+// words that say what would be right.
 
 import {
   type ClusterClientOptions,
@@ -29,7 +29,9 @@ export interface ProducerOptions {
    * broker is in flight. Without such a request a record leaves immediately. Default 5.
    */
   readonly lingerMs?: number | undefined;
-  /** A batch of this size, in bytes before compression, leaves without lingering. Default 65,536. */
+  /**
+   * A batch of this size, in bytes before compression, leaves without lingering. Default 65,536.
+   */
   readonly batchBytes?: number | undefined;
   /** Bytes of batches in one request (a single larger batch still goes). Default 1 MiB. */
   readonly maxRequestBytes?: number | undefined;
@@ -142,7 +144,9 @@ interface Dependent {
   readonly requestTimeoutMs: number;
 }
 
-/** With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`). */
+/**
+ * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
+ */
 export type ProducerConstructorOptions = ProducerOptions &
   ({ readonly client: ClusterPort } | ClusterClientOptions);
 
@@ -155,7 +159,8 @@ export interface ProducerSetup {
 
 /**
  * Checks each option, then how they fit together, and fills in the defaults.
- * @throws MillraceError `INVALID_CONFIG_VALUE`, `UNSUPPORTED_COMPRESSION_TYPE`; `INVALID_ARGUMENT` for an address
+ * @throws MillraceError `INVALID_CONFIG_VALUE`, `UNSUPPORTED_COMPRESSION_TYPE`; `INVALID_ARGUMENT`
+ *   for an address
  */
 export function readProducerOptions(options: ProducerConstructorOptions): ProducerSetup {
   const {

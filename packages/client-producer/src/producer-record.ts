@@ -8,9 +8,14 @@ export type { ProducerRecord } from "@millrace/client-core";
 export interface RecordMetadata {
   readonly topic: string;
   readonly partition: number;
-  /** -1 with `acks: 0`, or when the broker knows only that it has the record (written before, long ago). */
+  /**
+   * -1 with `acks: 0`, or when the broker knows only that it has the record (written before, long
+   * ago).
+   */
   readonly offset: Offset;
-  /** The record's own, or the broker's when the topic says `message.timestamp.type=LogAppendTime`. */
+  /**
+   * The record's own, or the broker's when the topic says `message.timestamp.type=LogAppendTime`.
+   */
   readonly timestamp: TimestampMs;
   /** On how many replicas the record was when it was acknowledged; 0 with `acks: 0`. */
   readonly replicas: number;

@@ -132,11 +132,11 @@ export class Producer implements AsyncDisposable {
    */
   send(records: readonly ProducerRecord[], options?: SendOptions): Promise<SentRecords>;
   /**
-   * Sends one record; resolves when it is acknowledged as `acks` asks. Waits, at most `maxBlockMs`, while the
-   * buffer is full.
-   * @throws MillraceError `isDefinite(error)` tells whether the record may still be stored. `RECORD_TOO_LARGE`,
-   *   `INVALID_ARGUMENT`, `UNKNOWN_TOPIC_OR_PARTITION`, `BUFFER_FULL`, `DELIVERY_TIMEOUT`, `ABORTED`, `CLOSED`,
-   *   or what the broker answered.
+   * Sends one record; resolves when it is acknowledged as `acks` asks. Waits, at most `maxBlockMs`,
+   * while the buffer is full.
+   * @throws MillraceError `isDefinite(error)` tells whether the record may still be stored.
+   *   `RECORD_TOO_LARGE`, `INVALID_ARGUMENT`, `UNKNOWN_TOPIC_OR_PARTITION`, `BUFFER_FULL`,
+   *   `DELIVERY_TIMEOUT`, `ABORTED`, `CLOSED`, or what the broker answered.
    */
   send(record: ProducerRecord, options?: SendOptions): Promise<RecordMetadata>;
   send(

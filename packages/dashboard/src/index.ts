@@ -1,5 +1,6 @@
 /**
- * The dashboard that a broker serves, as built files. `@millrace/server` hands them to its listener.
+ * The dashboard that a broker serves, as built files. `@millrace/server` hands them to its
+ * listener.
  * @packageDocumentation
  */
 

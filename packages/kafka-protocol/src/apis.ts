@@ -1,4 +1,5 @@
-// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka 4.4.0. Do not edit.
+// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka 4.4.0. Do not
+// edit.
 
 import { addOffsetsToTxn } from "./messages/add-offsets-to-txn.js";
 import { addPartitionsToTxn } from "./messages/add-partitions-to-txn.js";

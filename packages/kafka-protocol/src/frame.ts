@@ -1,4 +1,5 @@
-// Whole messages: header and body. The size in front of each (an int32 that does not count itself) is the transport's.
+// Whole messages: header and body. The size in front of each (an int32 that does not count itself)
+// is the transport's.
 
 import { ProtocolError } from "@millrace/protocol";
 import type { Api } from "./api.js";
@@ -97,7 +98,10 @@ function start(end: Reader | Writer, api: AnyApi, version: number): void {
   end.isFlexible = version >= api.flexibleFrom;
 }
 
-/** Answers of ApiVersions never have one: their reader may not know the version that it gets (KIP-511). */
+/**
+ * Answers of ApiVersions never have one: their reader may not know the version that it gets
+ * (KIP-511).
+ */
 function hasTaggedHeader(api: AnyApi, version: number): boolean {
   return version >= api.flexibleFrom && api.key !== apis.apiVersions.key;
 }

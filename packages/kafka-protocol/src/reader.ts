@@ -5,7 +5,9 @@
 import { ProtocolError } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 
-/** Elements of all arrays in one message: each takes memory, however few bytes it has on the wire. */
+/**
+ * Elements of all arrays in one message: each takes memory, however few bytes it has on the wire.
+ */
 export const ELEMENTS_MAX = 40_000;
 const VARINT_BYTES_MAX = 5;
 const TWO_32 = 0x100000000;
@@ -52,7 +54,10 @@ export class Reader {
     return this.#view.getInt32(this.#take(4));
   }
 
-  /** Exact within the safe integers; outside them the result is not a safe integer either, so callers can tell. */
+  /**
+   * Exact within the safe integers; outside them the result is not a safe integer either, so
+   * callers can tell.
+   */
   int64(): number {
     const at = this.#take(8);
     return this.#view.getInt32(at) * TWO_32 + this.#view.getUint32(at + 4);

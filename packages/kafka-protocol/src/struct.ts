@@ -1,10 +1,14 @@
-// Structs: fields in order, each in some versions of the message, and tagged fields at the end of flexible ones.
+// Structs: fields in order, each in some versions of the message, and tagged fields at the end of
+// flexible ones.
 
 import type { Reader } from "./reader.js";
 import type { NullableType, Type } from "./types.js";
 import { Writer } from "./writer.js";
 
-/** A field that only some versions have, or that has a default: it may be left out when it is written. */
+/**
+ * A field that only some versions have, or that has a default: it may be left out when it is
+ * written.
+ */
 export interface Field<Out, In> {
   readonly type: Type<Out, In>;
   readonly from: number;
@@ -139,7 +143,8 @@ function readTagged(reader: Reader, known: ReadonlyMap<number, NamedField>, valu
     if (one !== undefined) {
       value[one.name] = one.type.read(reader);
     }
-    // Unknown ones are skipped, and what a newer peer added to a known one. A field that went too far is refused.
+    // Unknown ones are skipped, and what a newer peer added to a known one. A field that went too
+    // far is refused.
     reader.bytes(end - reader.at);
   }
 }

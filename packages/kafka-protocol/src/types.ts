@@ -149,7 +149,10 @@ export const bytes: NullableType<Uint8Array> = nullable(noBytes, {
   absent: noBytes,
 });
 
-/** Record batches, in as many chunks as they come in; read as one view of the message. Written without copying. */
+/**
+ * Record batches, in as many chunks as they come in; read as one view of the message. Written
+ * without copying.
+ */
 export const records: NullableType<readonly Uint8Array[]> = nullable<
   readonly Uint8Array[],
   readonly Uint8Array[]

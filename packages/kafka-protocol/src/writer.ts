@@ -1,4 +1,5 @@
-// Writes the fields of one message into pieces of memory. Record batches become pieces as they are, without copying.
+// Writes the fields of one message into pieces of memory. Record batches become pieces as they are,
+// without copying.
 
 import { createTextEncoder } from "@millrace/runtime";
 

@@ -21,6 +21,9 @@ export interface AuditEvent {
   readonly request: string;
   /** The requested changes, in words. */
   readonly changes: readonly string[];
-  /** "NONE": it took effect. A request whose changes had several outcomes has an event for each, as has one with many changes. */
+  /**
+   * "NONE": it took effect. A request whose changes had several outcomes has an event for each, as
+   * has one with many changes.
+   */
   readonly error: WireErrorName;
 }

@@ -1,5 +1,5 @@
-// Fixed-width big-endian integers in a Uint8Array. Plain byte arithmetic: for a field or two it beats creating
-// a DataView. Callers have checked the bounds.
+// Fixed-width big-endian integers in a Uint8Array. Plain byte arithmetic: for a field or two it
+// beats creating a DataView. Callers have checked the bounds.
 
 const TWO_32 = 0x100000000;
 
@@ -20,7 +20,10 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) >>> 0;
 }
 
-/** Exact within the safe integers; outside them the result is not a safe integer either, so callers can tell. */
+/**
+ * Exact within the safe integers; outside them the result is not a safe integer either, so callers
+ * can tell.
+ */
 export function readInt64(bytes: Uint8Array, at: number): number {
   return readInt32(bytes, at) * TWO_32 + readUint32(bytes, at + 4);
 }

@@ -1,4 +1,5 @@
-// The one table of wire errors (Kafka's codes and names) and the error every Millrace client throws.
+// The one table of wire errors (Kafka's codes and names) and the error every Millrace client
+// throws.
 
 interface WireErrorRow {
   readonly code: number;
@@ -24,10 +25,11 @@ const retriable = { retriable: true } as const;
 const stale = { retriable: true, refreshMetadata: true } as const;
 
 /**
- * Kafka's numbers where Kafka has the error; Millrace's own from 1000. The flags are Kafka's too, except where
- * Millrace promises something else: an unknown topic, topic id or corrupt batch fails at once (nothing is created
- * by being mentioned, and a batch that is corrupt stays so), a broker that shuts down is worth another try, and
- * whatever points to a node that is no longer the right one asks for fresh metadata.
+ * Kafka's numbers where Kafka has the error; Millrace's own from 1000. The flags are Kafka's too,
+ * except where Millrace promises something else: an unknown topic, topic id or corrupt batch fails
+ * at once (nothing is created by being mentioned, and a batch that is corrupt stays so), a broker
+ * that shuts down is worth another try, and whatever points to a node that is no longer the right
+ * one asks for fresh metadata.
  */
 export const wireErrors = {
   NONE: row(0, "Success."),
@@ -194,7 +196,9 @@ export const wireErrors = {
   ),
   UNSUPPORTED_ASSIGNOR: row(112, "The broker does not know this assignor."),
   TRANSACTION_ABORTABLE: row(120, "The transaction was rolled back; run it again."),
-  /** The broker's queues are full: the connection exceeded its credits, or all of them together did. */
+  /**
+   * The broker's queues are full: the connection exceeded its credits, or all of them together did.
+   */
   BROKER_OVERLOADED: row(1000, "The broker is at its limit of queued bytes; try again.", retriable),
   /** No space left on the broker's disk; reads go on. */
   STORAGE_FULL: row(
@@ -260,11 +264,14 @@ export interface MillraceErrorOptions {
 }
 
 /**
- * Every error Millrace throws. `code` is from a closed set; `retriable`: the same call may succeed later;
- * `fatal`: the producer, consumer or iterator that threw it cannot go on.
+ * Every error Millrace throws. `code` is from a closed set; `retriable`: the same call may succeed
+ * later; `fatal`: the producer, consumer or iterator that threw it cannot go on.
  */
 export class MillraceError extends Error {
-  /** `"AbortError"` where the caller's signal ended the wait, as platforms name it; else `"MillraceError"`. */
+  /**
+   * `"AbortError"` where the caller's signal ended the wait, as platforms name it; else
+   * `"MillraceError"`.
+   */
   override readonly name: string;
   readonly code: ErrorName;
   readonly retriable: boolean;
@@ -319,7 +326,9 @@ export function reasonOf(error: unknown): string {
   }
 }
 
-/** Something that does not follow the protocol or a format; carries the wire error to answer with. */
+/**
+ * Something that does not follow the protocol or a format; carries the wire error to answer with.
+ */
 export class ProtocolError extends MillraceError {
   override readonly name = "ProtocolError";
 }

@@ -1,6 +1,6 @@
-// The envelope of every WebSocket message. Request: `[apiKey, apiVersion, correlationId, body, records?]`,
-// response: `[correlationId, errorCode, body, records?]`. Written as a list of chunks, so that records are never
-// copied; read as a checked head with the records as a view.
+// The envelope of every WebSocket message. Request: `[apiKey, apiVersion, correlationId, body,
+// records?]`, response: `[correlationId, errorCode, body, records?]`. Written as a list of chunks,
+// so that records are never copied; read as a checked head with the records as a view.
 
 import { type ApiName, apis, type RequestOf, type ResponseOf } from "./apis.js";
 import { CborChecker, type CborLimits } from "./cbor/check.js";
@@ -15,7 +15,10 @@ export interface RequestFrame {
   readonly apiKey: number;
   readonly apiVersion: number;
   readonly correlationId: number;
-  /** For `body.as(apis[name].request, "body")`. It is read from the message, which must still be there then. */
+  /**
+   * For `body.as(apis[name].request, "body")`. It is read from the message, which must still be
+   * there then.
+   */
   readonly body: CborItem;
   /** View of the record batches; empty when there are none. */
   readonly records: Uint8Array;
@@ -33,10 +36,11 @@ const CORRELATION_ID_MAX = 2 ** 31 - 1;
 const noRecords = new Uint8Array(0);
 
 /**
- * The message as chunks: the head, then the record chunks as they were given. `records` are all partitions' batches
- * in the order of the body's list; an API that carries records always has the element, if empty. `version` is what
- * `commonVersions` says of the receiver; default: the highest.
- * @throws MillraceError `INVALID_ARGUMENT` naming a field that cannot be written (NaN, -0, out of range).
+ * The message as chunks: the head, then the record chunks as they were given. `records` are all
+ * partitions' batches in the order of the body's list; an API that carries records always has the
+ * element, if empty. `version` is what `commonVersions` says of the receiver; default: the highest.
+ * @throws MillraceError `INVALID_ARGUMENT` naming a field that cannot be written (NaN, -0, out of
+ *   range).
  */
 export function encodeRequest<N extends ApiName>(
   api: N,
@@ -69,8 +73,8 @@ export function encodeResponse<N extends ApiName>(
 }
 
 /**
- * Like `encodeResponse`, for a body that ends with a list of maps that are encoded already, by `encodeCbor`. `body` has
- * that list, and it is empty.
+ * Like `encodeResponse`, for a body that ends with a list of maps that are encoded already, by
+ * `encodeCbor`. `body` has that list, and it is empty.
  */
 export function encodeResponseWithItems<N extends ApiName>(
   api: N,
@@ -159,7 +163,10 @@ export function decodeRequestFrame(message: Uint8Array, limits: CborLimits = {})
 
 const isCorrelationId = (value: number): boolean => value >= 0 && value <= CORRELATION_ID_MAX;
 
-/** The correlation id of a request that `decodeRequestFrame` refused; undefined when not even that can be read. */
+/**
+ * The correlation id of a request that `decodeRequestFrame` refused; undefined when not even that
+ * can be read.
+ */
 export function correlationIdOf(message: Uint8Array): number | undefined {
   try {
     const checker = new CborChecker(message, {}, "INVALID_REQUEST");

@@ -29,9 +29,10 @@ export const encodeGroupRecord = (record: GroupRecord): EncodedInternalRecord =>
   encodeInternalRecord(kinds, record);
 
 /**
- * Undefined for a record of another kind: not only groups live on this log. Byte strings are views of `value`.
- * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no record at all, `UNSUPPORTED_VERSION` when a newer version
- *   of Millrace wrote it: to skip it would be to guess.
+ * Undefined for a record of another kind: not only groups live on this log. Byte strings are views
+ * of `value`.
+ * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no record at all,
+ *   `UNSUPPORTED_VERSION` when a newer version of Millrace wrote it: to skip it would be to guess.
  */
 export const decodeGroupRecord = (
   key: Uint8Array | null,

@@ -1,5 +1,5 @@
-// The vocabulary's numbers and names. A flavoured type accepts a plain number, but not a number of another
-// flavour: an offset never passes for an epoch.
+// The vocabulary's numbers and names. A flavoured type accepts a plain number, but not a number of
+// another flavour: an offset never passes for an epoch.
 
 declare const flavour: unique symbol;
 export type Flavoured<T, Name extends string> = T & { readonly [flavour]?: Name };

@@ -1,5 +1,6 @@
 /**
- * Millrace's wire protocol: frames, API schemas, record batches, errors, limits. Pure; runs anywhere.
+ * Millrace's wire protocol: frames, API schemas, record batches, errors, limits. Pure; runs
+ * anywhere.
  * @packageDocumentation
  */
 

@@ -1,5 +1,6 @@
-// Records of the metadata log and of internal topics as bytes: a value is `[type, version, body]`, and a key, which the metadata log has
-// not, `[type, ...]`. Each state machine has kinds of its own, told apart by their types.
+// Records of the metadata log and of internal topics as bytes: a value is `[type, version, body]`,
+// and a key, which the metadata log has not, `[type, ...]`. Each state machine has kinds of its
+// own, told apart by their types.
 
 import { checkCbor } from "./cbor/check.js";
 import { decodeCbor, encodeCbor } from "./cbor/codec.js";
@@ -26,7 +27,10 @@ export function encodeRecordValue<Body>(
   });
 }
 
-/** A record's value, whose body is not yet read. @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are none. */
+/**
+ * A record's value, whose body is not yet read.
+ * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are none.
+ */
 export function openRecordValue(bytes: Uint8Array): {
   readonly type: number;
   readonly version: number;
@@ -81,9 +85,10 @@ export function encodeInternalRecord(
 }
 
 /**
- * Undefined for a record of another kind: several machines live on one log. Byte strings are views of `value`.
- * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no record at all, `UNSUPPORTED_VERSION` when a newer version
- *   of Millrace wrote it: to skip it would be to guess.
+ * Undefined for a record of another kind: several machines live on one log. Byte strings are views
+ * of `value`.
+ * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no record at all,
+ *   `UNSUPPORTED_VERSION` when a newer version of Millrace wrote it: to skip it would be to guess.
  */
 export function decodeInternalRecord(
   kinds: RecordKinds,

@@ -1,5 +1,5 @@
-// Kafka's partitioner for keyed records: the 32-bit MurmurHash2 variant of `Utils.murmur2`, seed 0x9747b28c.
-// The same key lands on the same partition whichever Kafka or Millrace client sends it.
+// Kafka's partitioner for keyed records: the 32-bit MurmurHash2 variant of `Utils.murmur2`, seed
+// 0x9747b28c. The same key lands on the same partition whichever Kafka or Millrace client sends it.
 
 const SEED = 0x9747b28c;
 const M = 0x5bd1e995;

@@ -1,7 +1,7 @@
-// Schemas of message bodies and internal records. Each converts a typed value to the wire value that
-// cbor-x encodes, and back, and names the path of the first field that does not fit. Unknown keys and
-// trailing elements are ignored, so an optional field needs no new version. The same schemas print
-// the CDDL.
+// Schemas of message bodies and internal records. Each converts a typed value to the wire value
+// that cbor-x encodes, and back, and names the path of the first field that does not fit. Unknown
+// keys and trailing elements are ignored, so an optional field needs no new version. The same
+// schemas print the CDDL.
 
 import { type CborCodec, plain } from "./cbor/codec.js";
 import { CborItem } from "./cbor/reader.js";

@@ -1,5 +1,6 @@
-// Tokens that a cluster issues: `mrt_ID_SECRET`, which needs no quotes anywhere and is found by those who search for secrets in
-// code. `mrt_ID` is the token's name. No user has such a name: an underscore is none of their characters.
+// Tokens that a cluster issues: `mrt_ID_SECRET`, which needs no quotes anywhere and is found by
+// those who search for secrets in code. `mrt_ID` is the token's name. No user has such a name: an
+// underscore is none of their characters.
 
 const ID_DIGITS = 16;
 const SECRET_DIGITS = 48;

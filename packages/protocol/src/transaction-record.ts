@@ -23,8 +23,8 @@ export const encodeTransactionRecord = (record: TransactionRecord): EncodedInter
 
 /**
  * Undefined for a record of another kind: groups live on this log, too.
- * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no record at all, `UNSUPPORTED_VERSION` when a newer version
- *   of Millrace wrote it: to skip it would be to guess.
+ * @throws ProtocolError `CORRUPT_MESSAGE` when the bytes are no record at all,
+ *   `UNSUPPORTED_VERSION` when a newer version of Millrace wrote it: to skip it would be to guess.
  */
 export const decodeTransactionRecord = (
   key: Uint8Array | null,

@@ -8,8 +8,8 @@ const SHORT_TEXT = 48;
 const encoder = createTextEncoder();
 
 /**
- * Writes `text` from `at` on, where there are three bytes for each of its UTF-16 units, and returns how many bytes it took.
- * Half of a surrogate pair without the other becomes U+FFFD.
+ * Writes `text` from `at` on, where there are three bytes for each of its UTF-16 units, and returns
+ * how many bytes it took. Half of a surrogate pair without the other becomes U+FFFD.
  */
 export function writeUtf8(bytes: Uint8Array, at: number, text: string): number {
   const { length } = text;

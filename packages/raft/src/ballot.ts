@@ -1,4 +1,5 @@
-// The term of this node and its vote in it. Both are on the disk before any message leaves that depends on them.
+// The term of this node and its vote in it. Both are on the disk before any message leaves that
+// depends on them.
 
 import type { LeaderEpoch } from "@millrace/protocol";
 import { isSameVoter } from "./log-view.js";

@@ -43,7 +43,10 @@ export class Candidacy {
     return isMajority(log, this.#promises);
   }
 
-  /** Asks whether a majority would vote for this node. Without a new term, a node that the others do not need disturbs none. */
+  /**
+   * Asks whether a majority would vote for this node. Without a new term, a node that the others do
+   * not need disturbs none.
+   */
   askAround(log: LogState, term: LeaderEpoch): Outgoing[] {
     this.#promises = [this.#self];
     return this.#ask(log, { term: term + 1, isPreVote: true, isTransfer: false });

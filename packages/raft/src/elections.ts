@@ -42,7 +42,10 @@ function grants(state: State, from: Voter, vote: VoteQuestion): boolean {
   return true;
 }
 
-/** Before a new term is begun, others are asked whether they would vote. So a node that they do not need disturbs none. */
+/**
+ * Before a new term is begun, others are asked whether they would vote. So a node that they do not
+ * need disturbs none.
+ */
 export function askAround(state: State, reason: string): void {
   if (!state.mayLead) {
     state.waitForElection();

@@ -1,4 +1,5 @@
-// A follower's side of what one leader sends in one term: what of it goes into the log, and what the leader is told.
+// A follower's side of what one leader sends in one term: what of it goes into the log, and what
+// the leader is told.
 
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 import { epochBefore, lastCommonPlace, placeAt } from "./log-view.js";
@@ -17,7 +18,10 @@ export class Following {
   readonly #term: LeaderEpoch;
   #heardAtMs: number;
   #sentAtMs = 0;
-  /** The logs are equal before it, as far as this one has it. Undefined: no place is known yet where they are. */
+  /**
+   * The logs are equal before it, as far as this one has it. Undefined: no place is known yet where
+   * they are.
+   */
   #matchedOffset: Offset | undefined;
   #leaderCommitted: Offset = 0;
   /** The logs are not equal where the leader thought. They may be here. */
@@ -66,7 +70,8 @@ export class Following {
     const endOffset = batches.at(-1)?.endOffset ?? fromOffset;
     this.#matchedOffset = Math.max(this.#matchedOffset ?? committedOffset, endOffset);
     this.#leaderCommitted = Math.max(this.#leaderCommitted, message.committedOffset);
-    // Only a batch that conflicts cuts the log: an old message may be shorter than what came after it.
+    // Only a batch that conflicts cuts the log: an old message may be shorter than what came after
+    // it.
     const news = batches.find(
       (batch) =>
         batch.endOffset > log.startOffset && epochBefore(log, batch.endOffset) !== batch.epoch,

@@ -32,7 +32,10 @@ export class Leadership {
     this.#find(from)?.answered(answer, log);
   }
 
-  /** Only an entry of the leader's own term is committed by counting, and with it all before (Raft, section 5.4.2). */
+  /**
+   * Only an entry of the leader's own term is committed by counting, and with it all before (Raft,
+   * section 5.4.2).
+   */
   committedOffset(log: LogState): Offset {
     const reached = reachedByMajority(
       votersOf(log).map((voter) => this.#find(voter)?.matchedOffset ?? log.flushedOffset),

@@ -3,7 +3,10 @@
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import type { LogEnd, LogState, Voter } from "./types.js";
 
-/** The epoch of the batch that ends at an offset; -1 at offset 0. Undefined: the log does not know, or ends before it. */
+/**
+ * The epoch of the batch that ends at an offset; -1 at offset 0. Undefined: the log does not know,
+ * or ends before it.
+ */
 export function epochBefore(log: LogState, offset: Offset): LeaderEpoch | undefined {
   if (offset === 0) {
     return -1;
@@ -23,8 +26,9 @@ export function isUpToDate(log: LogEnd, other: LogEnd): boolean {
 }
 
 /**
- * The last place of this log at which it may equal another one, which has `end` and leaves this log before it or there. Both
- * sides take turns, and each turn leaves out an epoch: there are at most as many turns as epochs.
+ * The last place of this log at which it may equal another one, which has `end` and leaves this log
+ * before it or there. Both sides take turns, and each turn leaves out an epoch: there are at most
+ * as many turns as epochs.
  */
 export function lastCommonPlace(log: LogState, end: LogEnd): LogEnd {
   let { endOffset } = log;
@@ -43,8 +47,9 @@ export function votersOf(log: LogState): readonly Voter[] {
 }
 
 /**
- * Whether a node may stand for election. One that the newest entry removes still may while that entry can be lost: of two
- * voters, only the one that is leaving may have it (Ongaro's thesis, section 4.2.2).
+ * Whether a node may stand for election. One that the newest entry removes still may while that
+ * entry can be lost: of two voters, only the one that is leaving may have it (Ongaro's thesis,
+ * section 4.2.2).
  */
 export function mayStand(log: LogState, self: Voter, committedOffset: Offset): boolean {
   const last = log.voters.at(-1);

@@ -78,7 +78,9 @@ export class Raft {
     return this.#state.leaderHeardAtMs;
   }
 
-  /** This node looks for a successor, which must have everything: its caller appends nothing more. */
+  /**
+   * This node looks for a successor, which must have everything: its caller appends nothing more.
+   */
   get isResigning(): boolean {
     return this.#state.leadership?.isResigning ?? false;
   }
@@ -279,7 +281,8 @@ export class Raft {
     state.leadership?.follow(log, state.nowMs);
     const known = Math.min(log.committedOffset ?? log.startOffset, log.writtenOffset);
     state.committedOffset = Math.max(state.committedOffset, known);
-    // The disk may have entries of a term before it has the term. A node alone may stand for the term that its log has.
+    // The disk may have entries of a term before it has the term. A node alone may stand for the
+    // term that its log has.
     const epoch = log.epochs.at(-1)?.epoch ?? -1;
     if (epoch > state.term + (state.isAlone ? 1 : 0)) {
       state.beginTerm(epoch, `the log has entries of term ${epoch}`);
@@ -297,8 +300,9 @@ export class Raft {
   }
 
   /**
-   * An entry of the leader's own term is committed, so everything is that earlier leaders had confirmed. No leader of this term
-   * counts on what this node said before its log was lost: the term is later than that.
+   * An entry of the leader's own term is committed, so everything is that earlier leaders had
+   * confirmed. No leader of this term counts on what this node said before its log was lost: the
+   * term is later than that.
    */
   #regainLog(): void {
     const { ballot, committedOffset, following, log, term } = this.#state;
@@ -316,7 +320,8 @@ export class Raft {
     const { endOffset, epoch } = snapshot;
     state.snapshotFrom = undefined;
     if (placeAt(state.log, endOffset).epoch === epoch) {
-      // The log has it all, and now it is known to be committed: as far as a full disk cannot take it back.
+      // The log has it all, and now it is known to be committed: as far as a full disk cannot take
+      // it back.
       const known = Math.min(endOffset, state.log.writtenOffset);
       state.committedOffset = Math.max(state.committedOffset, known);
     } else if (endOffset > state.committedOffset) {

@@ -33,7 +33,10 @@ export class Timing {
     return this.electionMinMs + this.#random.float() * (this.electionMaxMs - this.electionMinMs);
   }
 
-  /** Until those who know that their leader is gone ask for votes: almost at once, but not all at the same moment. */
+  /**
+   * Until those who know that their leader is gone ask for votes: almost at once, but not all at
+   * the same moment.
+   */
   get spreadMs(): number {
     return (this.#random.float() * this.heartbeatMs) / 3;
   }
@@ -43,7 +46,10 @@ export class Timing {
     this.#rounds = 0;
   }
 
-  /** Until an election is tried again. Each round is longer than the one before: slow disks may need that. */
+  /**
+   * Until an election is tried again. Each round is longer than the one before: slow disks may need
+   * that.
+   */
   nextRoundMs(): number {
     const leastMs = Math.min(this.electionMinMs, this.heartbeatMs * 2 ** this.#rounds);
     this.#rounds = Math.min(this.#rounds + 1, 10);

@@ -4,8 +4,8 @@
 import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 
 /**
- * A voter is a node together with the disk that it had when it became one (KIP-853): a node that comes back with another
- * disk has forgotten its votes, and is a voter no more.
+ * A voter is a node together with the disk that it had when it became one (KIP-853): a node that
+ * comes back with another disk has forgotten its votes, and is a voter no more.
  */
 export interface Voter {
   readonly nodeId: NodeId;
@@ -25,7 +25,10 @@ export interface EpochStart {
   readonly startOffset: Offset;
 }
 
-/** The log of this node as its caller has it. A term of Raft is the leader epoch of a batch; an index is an offset. */
+/**
+ * The log of this node as its caller has it. A term of Raft is the leader epoch of a batch; an
+ * index is an offset.
+ */
 export interface LogState {
   /** Earlier records are in a snapshot. */
   readonly startOffset: Offset;
@@ -42,7 +45,10 @@ export interface LogState {
   readonly committedOffset?: Offset | undefined;
   /** Oldest first. The first one covers `startOffset - 1`, unless that is -1. */
   readonly epochs: readonly EpochStart[];
-  /** Oldest first; the first one is in force at `startOffset`. Empty: this node knows of no voters yet. */
+  /**
+   * Oldest first; the first one is in force at `startOffset`. Empty: this node knows of no voters
+   * yet.
+   */
   readonly voters: readonly VotersEntry[];
 }
 
@@ -71,7 +77,10 @@ export interface LogEnd {
   readonly epoch: LeaderEpoch;
 }
 
-/** All messages travel one way; a response is a message of its own. They may be lost, repeated, late and out of order. */
+/**
+ * All messages travel one way; a response is a message of its own. They may be lost, repeated, late
+ * and out of order.
+ */
 export type Message =
   | {
       readonly kind: "vote";
@@ -91,8 +100,9 @@ export type Message =
     }
   | {
       /**
-       * The leader's entries. The caller reads whole batches from `fromOffset` on, as many as it likes, none that reaches
-       * past `toOffset`, and sends them behind the message. Without entries (`fromOffset` = `toOffset`) it is a heartbeat.
+       * The leader's entries. The caller reads whole batches from `fromOffset` on, as many as it
+       * likes, none that reaches past `toOffset`, and sends them behind the message. Without
+       * entries (`fromOffset` = `toOffset`) it is a heartbeat.
        */
       readonly kind: "append";
       readonly term: LeaderEpoch;
@@ -120,7 +130,10 @@ export type Message =
       /** The send time of the leader's newest received message. */
       readonly sentAtMs: number;
     }
-  /** A heartbeat, too. The leader's log begins later than the receiver's ends: the receiver needs a snapshot. */
+  /**
+   * A heartbeat, too. The leader's log begins later than the receiver's ends: the receiver needs a
+   * snapshot.
+   */
   | { readonly kind: "snapshot"; readonly term: LeaderEpoch; readonly sentAtMs: number }
   /** Leadership is handed over: begin an election at once. */
   | { readonly kind: "timeoutNow"; readonly term: LeaderEpoch };
@@ -144,7 +157,10 @@ export type Input =
   | { readonly fetched: SnapshotEnd }
   /** The connection broke, and the node refuses a new one: its process is gone. */
   | { readonly peerLost: NodeId }
-  /** Hand leadership to another voter, because this node is about to stop. Ends within an election timeout. */
+  /**
+   * Hand leadership to another voter, because this node is about to stop. Ends within an election
+   * timeout.
+   */
   | { readonly resign: true }
   /** `wakeAtMs` has come. */
   | { readonly time: true };
@@ -162,7 +178,10 @@ export interface RoleChange {
 
 /** The actions that the caller must perform now. */
 export interface Output {
-  /** To be stored durably; `{ stored }` reports it. Messages that depend on it leave by later outputs. */
+  /**
+   * To be stored durably; `{ stored }` reports it. Messages that depend on it leave by later
+   * outputs.
+   */
   readonly store?: TermAndVote | undefined;
   /** Cut the log there. */
   readonly truncateTo?: Offset | undefined;
@@ -170,7 +189,10 @@ export interface Output {
   readonly appendFrom?: Offset | undefined;
   /** Replace the log by the snapshot that was fetched: it begins at the snapshot's end. */
   readonly install?: SnapshotEnd | undefined;
-  /** As long as it is there: fetch the newest snapshot of this node, beside everything else. `{ fetched }` reports it. */
+  /**
+   * As long as it is there: fetch the newest snapshot of this node, beside everything else.
+   * `{ fetched }` reports it.
+   */
   readonly snapshotFrom?: NodeId | undefined;
   /** Everything before it is committed. Never goes back. */
   readonly committedOffset: Offset;

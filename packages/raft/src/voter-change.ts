@@ -1,4 +1,5 @@
-// When the voters may change. One at a time, so that any majority before and any majority after share a voter.
+// When the voters may change. One at a time, so that any majority before and any majority after
+// share a voter.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import { epochBefore, includesVoter, votersOf } from "./log-view.js";
@@ -16,7 +17,8 @@ export function whyNotVoters(
   next: readonly Voter[],
   { log, term, committedOffset }: Moment,
 ): string | undefined {
-  // Without this rule two leaders could each change what the other one does not know of (Ongaro, raft-dev, July 2015).
+  // Without this rule two leaders could each change what the other one does not know of (Ongaro,
+  // raft-dev, July 2015).
   if (epochBefore(log, committedOffset) !== term) {
     return "this leader has not committed an entry of its term yet";
   }

@@ -7,7 +7,10 @@
 const GRAIN_BYTES = 8 * 1024;
 /** Less is few bytes of garbage, and a buffer for it would be mostly waste. */
 const LEAST_BYTES = 2 * GRAIN_BYTES;
-/** A free buffer may be so much larger than asked for; one that was made for that length always fits. */
+/**
+ * A free buffer may be so much larger than asked for; one that was made for that length always
+ * fits.
+ */
 const WASTE_MAX = 1.5;
 /** No byte of a record batch's magic, no length and no text. */
 const SPOILED = 0xdb;

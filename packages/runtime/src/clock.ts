@@ -1,5 +1,6 @@
-// Time as the rest of Millrace sees it: a wall clock for record timestamps, a monotonic clock for every
-// duration, and timers. Nothing here knows about I/O. Implementations: Node, browser, simulated.
+// Time as the rest of Millrace sees it: a wall clock for record timestamps, a monotonic clock for
+// every duration, and timers. Nothing here knows about I/O. Implementations: Node, browser,
+// simulated.
 
 import type { AbortSignalLike } from "./platform.js";
 
@@ -17,13 +18,18 @@ export interface TimerOptions {
 }
 
 export interface Clock {
-  /** Wall-clock time in whole milliseconds since 1970 (UTC). May jump; use it for timestamps only. */
+  /**
+   * Wall-clock time in whole milliseconds since 1970 (UTC). May jump; use it for timestamps only.
+   */
   nowMs(): number;
-  /** Milliseconds, with fractions, from an arbitrary origin. Never goes back; use it for every duration. */
+  /**
+   * Milliseconds, with fractions, from an arbitrary origin. Never goes back; use it for every
+   * duration.
+   */
   monotonicMs(): number;
   /**
-   * Calls `callback` once, `delayMs` (>= 0) from now or later, never synchronously. A timer does not keep a
-   * process alive by itself, unless it is asked to.
+   * Calls `callback` once, `delayMs` (>= 0) from now or later, never synchronously. A timer does
+   * not keep a process alive by itself, unless it is asked to.
    */
   setTimer(delayMs: number, callback: () => void, options?: TimerOptions): Timer;
   /**

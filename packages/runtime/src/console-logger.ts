@@ -1,5 +1,6 @@
-// A small logger that writes one line per entry to a given function: JSON for machines, or text for a terminal.
-// It never throws, and no field can break out of its line. Rotation, files and speed are other loggers' business.
+// A small logger that writes one line per entry to a given function: JSON for machines, or text for
+// a terminal. It never throws, and no field can break out of its line. Rotation, files and speed
+// are other loggers' business.
 
 import { isError } from "./errors.js";
 import { type LogFields, type Logger, type LogLevel, printable } from "./logger.js";
@@ -7,7 +8,10 @@ import { type LogFields, type Logger, type LogLevel, printable } from "./logger.
 export interface ConsoleLoggerOptions {
   /** The least severe level that is written. Default "info". */
   readonly level?: LogLevel;
-  /** "json" (default): one object per line with `time`, `level`, `message` and the fields. "text": for people. */
+  /**
+   * "json" (default): one object per line with `time`, `level`, `message` and the fields. "text":
+   * for people.
+   */
   readonly format?: "json" | "text";
   /** Takes one line, without its line end. */
   readonly write: (line: string, level: LogLevel) => void;

@@ -1,5 +1,5 @@
-// CRC-32C (Castagnoli, reflected polynomial 0x82f63b78; RFC 3720 appendix B.4) in portable TypeScript, for
-// every platform that has no faster one. Pure.
+// CRC-32C (Castagnoli, reflected polynomial 0x82f63b78; RFC 3720 appendix B.4) in portable
+// TypeScript, for every platform that has no faster one. Pure.
 
 const POLYNOMIAL = 0x82f63b78;
 /** How many bytes one round of the main loop takes ("slicing-by-16"). */
@@ -25,15 +25,16 @@ function buildTables(): Int32Array {
 const allTables = buildTables();
 const table = (index: number): Int32Array => allTables.slice(index * 256, index * 256 + 256);
 
-// One constant per table: twice as fast here as an array of tables. `?? 0` satisfies the compiler and is free.
+// One constant per table: twice as fast here as an array of tables. `?? 0` satisfies the compiler
+// and is free.
 const [t0, t1, t2, t3] = [table(0), table(1), table(2), table(3)];
 const [t4, t5, t6, t7] = [table(4), table(5), table(6), table(7)];
 const [t8, t9, t10, t11] = [table(8), table(9), table(10), table(11)];
 const [t12, t13, t14, t15] = [table(12), table(13), table(14), table(15)];
 
 /**
- * The CRC-32C of `bytes` as an unsigned 32-bit number. `seed` is the CRC of the bytes before them (default 0).
- * About 2.2 GB/s on a current core from 256 bytes on.
+ * The CRC-32C of `bytes` as an unsigned 32-bit number. `seed` is the CRC of the bytes before them
+ * (default 0). About 2.2 GB/s on a current core from 256 bytes on.
  */
 // biome-ignore lint/complexity/noExcessiveCognitiveComplexity: it counts every `?? 0`; there are two loops.
 export function crc32c(bytes: Uint8Array, seed = 0): number {

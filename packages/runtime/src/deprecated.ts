@@ -1,6 +1,9 @@
 // Support for the deprecated names of this package.
 
-/** The frame limit of `DialOptions` or `ListenLimits`, given as `maxFrameBytes` or `maxMessageBytes`. */
+/**
+ * The frame limit of `DialOptions` or `ListenLimits`, given as `maxFrameBytes` or
+ * `maxMessageBytes`.
+ */
 export function frameLimitOf(options: {
   readonly maxFrameBytes?: number;
   readonly maxMessageBytes?: number;

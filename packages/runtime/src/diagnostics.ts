@@ -1,4 +1,5 @@
-// Named channels that tools may subscribe to (`node:diagnostics_channel` in Node, nothing in a browser).
+// Named channels that tools may subscribe to (`node:diagnostics_channel` in Node, nothing in a
+// browser).
 
 export interface DiagnosticsChannel {
   /** Check this first: without subscribers, building a message is wasted work. */

@@ -1,5 +1,5 @@
-// Recognises errors of any realm. A test runner such as Jest runs a program in a `vm` context, where
-// the errors that Node itself creates are not instances of the context's `Error`.
+// Recognises errors of any realm. A test runner such as Jest runs a program in a `vm` context,
+// where the errors that Node itself creates are not instances of the context's `Error`.
 
 /** Returns true for an `Error` of this realm or of another one. */
 export function isError(value: unknown): value is Error {

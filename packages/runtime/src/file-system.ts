@@ -1,6 +1,6 @@
-// Files as the storage engine sees them: positional reads and writes, an explicit sync, explicit directory
-// syncs, and a lock that the kernel releases. The port reports what the platform reports (short counts
-// included); what to make of it is the caller's decision.
+// Files as the storage engine sees them: positional reads and writes, an explicit sync, explicit
+// directory syncs, and a lock that the kernel releases. The port reports what the platform reports
+// (short counts included); what to make of it is the caller's decision.
 
 export type OpenMode =
   /** The file must exist; reading only. */
@@ -51,22 +51,23 @@ export class FileError extends Error {
 export interface FileHandle {
   readonly path: string;
   /**
-   * Reads up to `target.length` bytes at `position`. Returns how many were read: fewer only at the end of the
-   * file, 0 at or beyond it.
+   * Reads up to `target.length` bytes at `position`. Returns how many were read: fewer only at the
+   * end of the file, 0 at or beyond it.
    */
   read(target: Uint8Array, position: number): Promise<number>;
   /**
-   * Writes the chunks back to back at `position`. Returns how many bytes were written, which may be FEWER
-   * than given without an error when the disk fills up: the caller must compare. The chunks belong to the
-   * file until the promise settles: changing them meanwhile changes what is written.
+   * Writes the chunks back to back at `position`. Returns how many bytes were written, which may be
+   * FEWER than given without an error when the disk fills up: the caller must compare. The chunks
+   * belong to the file until the promise settles: changing them meanwhile changes what is written.
    */
   write(chunks: readonly Uint8Array[], position: number): Promise<number>;
   /** The same, synchronously: for small appends, where a trip through a thread pool costs more. */
   writeSync(chunks: readonly Uint8Array[], position: number): number;
   /**
-   * `fdatasync`: when it resolves, all bytes written before the call are durable, the size included. When it
-   * rejects, nothing is known about any of them, and a later success proves nothing (fsync-gate). `mayBlock`: the whole process
-   * may wait for the disk, which saves a trip through a thread pool.
+   * `fdatasync`: when it resolves, all bytes written before the call are durable, the size
+   * included. When it rejects, nothing is known about any of them, and a later success proves
+   * nothing (fsync-gate). `mayBlock`: the whole process may wait for the disk, which saves a trip
+   * through a thread pool.
    */
   sync(options?: { readonly mayBlock: boolean }): Promise<void>;
   truncate(size: number): Promise<void>;
@@ -75,7 +76,10 @@ export interface FileHandle {
   close(): Promise<void>;
 }
 
-/** An exclusive hold on a directory; released by `release` or by the end of the process, however it ends. */
+/**
+ * An exclusive hold on a directory; released by `release` or by the end of the process, however it
+ * ends.
+ */
 export interface DirectoryLock {
   release(): Promise<void>;
 }
@@ -103,7 +107,10 @@ export interface FileSystem {
   availableBytes(path: string): Promise<number>;
 }
 
-/** Joins path segments with "/"; the only separator Millrace uses (Node accepts it on every platform). */
+/**
+ * Joins path segments with "/"; the only separator Millrace uses (Node accepts it on every
+ * platform).
+ */
 export function joinPath(...segments: readonly string[]): string {
   return segments
     .filter((segment) => segment !== "")

@@ -1,4 +1,5 @@
-// Structured logging. Fields never hold secrets or payloads; text from outside goes through `printable`.
+// Structured logging. Fields never hold secrets or payloads; text from outside goes through
+// `printable`.
 
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error" | "fatal";
 export type LogFields = Readonly<Record<string, unknown>>;
@@ -31,7 +32,10 @@ export const silentLogger: Logger = {
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what this finds.
 const unprintable = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff"\\]/g;
 
-/** Text from outside, fit for a log line or a terminal: control and direction characters escaped, cut at `maxLength` (default 200). */
+/**
+ * Text from outside, fit for a log line or a terminal: control and direction characters escaped,
+ * cut at `maxLength` (default 200).
+ */
 export function printable(text: string, maxLength = 200): string {
   const cut = text.length > maxLength ? `${text.slice(0, maxLength)}...` : text;
   return cut.replace(unprintable, (character) => {

@@ -1,5 +1,5 @@
-// Timers of any length over a platform whose timers hold 31 bits of milliseconds (24.8 days): a longer delay
-// there fires at once.
+// Timers of any length over a platform whose timers hold 31 bits of milliseconds (24.8 days): a
+// longer delay there fires at once.
 
 import type { Timer } from "./clock.js";
 

@@ -1,5 +1,6 @@
-// The network as clients and the broker see it: message-oriented connections (one WebSocket each), dialed or
-// accepted, and the few plain HTTP requests the same port answers. Frames are opaque here.
+// The network as clients and the broker see it: message-oriented connections (one WebSocket each),
+// dialed or accepted, and the few plain HTTP requests the same port answers. Frames are opaque
+// here.
 
 import type { HttpRequest, HttpResponse } from "./http.js";
 import type { AbortSignalLike } from "./platform.js";
@@ -28,7 +29,10 @@ export interface ConnectionEvents {
   onDrain?(): void;
 }
 
-/** A client's certificate: signed by an authority that the listener knows, for clients, and valid today. */
+/**
+ * A client's certificate: signed by an authority that the listener knows, for clients, and valid
+ * today.
+ */
 export interface ClientCertificate {
   /** By kind: `cn`, `ou` and `o` of the subject, the others among its alternative names. */
   readonly names: Readonly<Record<"cn" | "ou" | "o" | "email" | "dns" | "uri", readonly string[]>>;
@@ -43,7 +47,10 @@ export interface ConnectionSecurity {
    * proof over them rules out a man in the middle. Undefined below TLS 1.3.
    */
   readonly channelBinding: Uint8Array | undefined;
-  /** The other side's certificate is valid for the name that was dialed. Always false at the accepting end. */
+  /**
+   * The other side's certificate is valid for the name that was dialed. Always false at the
+   * accepting end.
+   */
   readonly isTrusted: boolean;
   /** At the accepting end, if the client has shown one. */
   readonly clientCertificate?: ClientCertificate | undefined;
@@ -67,7 +74,10 @@ export interface Connection {
    * before `send` returns. It must not throw.
    */
   send(chunks: readonly Uint8Array[], onLeft?: () => void): void;
-  /** Stops reading from the peer (real backpressure: the socket's window closes). Browsers cannot: no effect. */
+  /**
+   * Stops reading from the peer (real backpressure: the socket's window closes). Browsers cannot:
+   * no effect.
+   */
   pauseReading(): void;
   resumeReading(): void;
   /** Closes politely: what was sent before still leaves; the peer sees `code` and `reason`. */
@@ -77,15 +87,17 @@ export interface Connection {
 }
 
 export interface DialOptions {
-  /** Largest message accepted from the peer, in bytes; a larger one closes the connection (1009). */
+  /**
+   * Largest message accepted from the peer, in bytes; a larger one closes the connection (1009).
+   */
   readonly maxFrameBytes: number;
   /** @deprecated Use `maxFrameBytes`, which takes precedence. */
   readonly maxMessageBytes?: number;
   readonly connectTimeoutMs: number;
   readonly signal?: AbortSignalLike;
   /**
-   * Takes any certificate, and leaves it to the caller to find out who answers (`Connection.security`). Browsers refuse all
-   * the same. Default: false.
+   * Takes any certificate, and leaves it to the caller to find out who answers
+   * (`Connection.security`). Browsers refuse all the same. Default: false.
    */
   readonly takesAnyCertificate?: boolean | undefined;
 }
@@ -93,8 +105,9 @@ export interface DialOptions {
 export class DialError extends Error {
   override readonly name = "DialError";
   /**
-   * `REFUSED`: nothing listens there. `REJECTED`: an HTTP answer other than 101, see `status`. `UNKNOWN_HOST`: the name
-   * leads to no address. `UNTRUSTED`: its certificate is not valid here. `UNREACHABLE`: anything else; browsers never say more.
+   * `REFUSED`: nothing listens there. `REJECTED`: an HTTP answer other than 101, see `status`.
+   * `UNKNOWN_HOST`: the name leads to no address. `UNTRUSTED`: its certificate is not valid here.
+   * `UNREACHABLE`: anything else; browsers never say more.
    */
   readonly code:
     | "REFUSED"
@@ -120,8 +133,8 @@ export class DialError extends Error {
 
 export interface Network {
   /**
-   * Opens a WebSocket to `url` (`ws:` or `wss:`) with the sub-protocol `millrace.v1`. `attach` is called once
-   * the connection is open, before any message is delivered, and returns the handlers.
+   * Opens a WebSocket to `url` (`ws:` or `wss:`) with the sub-protocol `millrace.v1`. `attach` is
+   * called once the connection is open, before any message is delivered, and returns the handlers.
    * @throws DialError
    */
   dial(
@@ -133,16 +146,23 @@ export interface Network {
 
 /** The limits that a listener enforces before any message reaches the handler. */
 export interface ListenLimits {
-  /** Largest message from one connection; may be raised per connection by `AcceptedConnection.setMaxFrameBytes`. */
+  /**
+   * Largest message from one connection; may be raised per connection by
+   * `AcceptedConnection.setMaxFrameBytes`.
+   */
   readonly maxFrameBytes: number;
   /** @deprecated Use `maxFrameBytes`, which takes precedence. */
   readonly maxMessageBytes?: number;
   /**
-   * Bytes of unfinished messages over all connections. Where they would be more, some sockets are not read until others'
-   * messages have ended; a connection is only cut when those that wait hold too much themselves.
+   * Bytes of unfinished messages over all connections. Where they would be more, some sockets are
+   * not read until others' messages have ended; a connection is only cut when those that wait hold
+   * too much themselves.
    */
   readonly maxPartialBytes: number;
-  /** An unfinished message must make progress: at least one byte per second on average over this time, or the connection is cut. */
+  /**
+   * An unfinished message must make progress: at least one byte per second on average over this
+   * time, or the connection is cut.
+   */
   readonly partialMessageTimeoutMs: number;
   /** Connections in all; further ones get HTTP 503. */
   readonly maxConnections: number;
@@ -152,7 +172,10 @@ export interface ListenLimits {
 
 export interface AcceptedConnection extends Connection {
   readonly origin: string | undefined;
-  /** The request's `Host` header; of a connection with sizes, the address and port that the peer used. */
+  /**
+   * The request's `Host` header; of a connection with sizes, the address and port that the peer
+   * used.
+   */
   readonly host: string | undefined;
   /** Raises (or lowers) the message limit of this connection, once it has said hello. */
   setMaxFrameBytes(bytes: number): void;
@@ -180,9 +203,15 @@ export interface TlsIdentity {
 }
 
 export interface ListenTls {
-  /** Asked for each connection, so that a new certificate needs no new listener: the same object as long as nothing changed. */
+  /**
+   * Asked for each connection, so that a new certificate needs no new listener: the same object as
+   * long as nothing changed.
+   */
   identity(): TlsIdentity;
-  /** Also takes connections without TLS from other machines. From this machine they are always taken: a proxy may end TLS here. */
+  /**
+   * Also takes connections without TLS from other machines. From this machine they are always
+   * taken: a proxy may end TLS here.
+   */
   readonly allowsPlain: boolean;
 }
 
@@ -191,19 +220,26 @@ export interface ListenOptions {
   /** 0 picks a free port. */
   readonly port: number;
   readonly limits: ListenLimits;
-  /** Decides about an upgrade before it happens; a string refuses it with HTTP 403 and this reason. */
+  /**
+   * Decides about an upgrade before it happens; a string refuses it with HTTP 403 and this reason.
+   */
   allowUpgrade(request: HttpRequest): true | string | UpgradeRefusal;
   onConnection(connection: AcceptedConnection): ConnectionEvents;
   /**
-   * A connection of another kind on the same port, told by its first byte: no WebSocket, but each message has its size in
-   * front, as an int32 that does not count itself (Kafka's framing). Close codes and reasons stay on this side. Absent: such
-   * connections are refused.
+   * A connection of another kind on the same port, told by its first byte: no WebSocket, but each
+   * message has its size in front, as an int32 that does not count itself (Kafka's framing). Close
+   * codes and reasons stay on this side. Absent: such connections are refused.
    */
   onSizedConnection?(connection: AcceptedConnection): ConnectionEvents;
   onHttpRequest(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
-  /** TLS on the same port, told by its first byte, with all that is served without it. Absent: none. */
+  /**
+   * TLS on the same port, told by its first byte, with all that is served without it. Absent: none.
+   */
   readonly tls?: ListenTls | undefined;
-  /** Bytes of whole messages that are still in use: they leave less room for unfinished ones. Default: none. */
+  /**
+   * Bytes of whole messages that are still in use: they leave less room for unfinished ones.
+   * Default: none.
+   */
   queuedBytes?(): number;
   /** A connection was refused or cut by the listener's own rules; for the log. */
   onViolation?(violation: { remoteAddress: string; reason: string }): void;
@@ -232,7 +268,10 @@ export interface Listener {
   readonly connectionCount: number;
   /** Stops accepting; open connections go on. Idempotent. */
   stopAccepting(): Promise<void>;
-  /** Stops accepting, closes every connection (1001) and cuts what is left after `graceMs` (default 1000). Idempotent. */
+  /**
+   * Stops accepting, closes every connection (1001) and cuts what is left after `graceMs` (default
+   * 1000). Idempotent.
+   */
   close(graceMs?: number): Promise<void>;
 }
 

@@ -1,8 +1,9 @@
 // Clients are `AsyncDisposable`: this brings its type to users whose `lib` lacks it.
 /// <reference lib="esnext.disposable" preserve="true" />
 
-// The few platform types that pure packages need, declared structurally, so that they compile without the
-// DOM's and without Node's types. Node's and the browser's own types are assignable to these.
+// The few platform types that pure packages need, declared structurally, so that they compile
+// without the DOM's and without Node's types. Node's and the browser's own types are assignable to
+// these.
 
 /** The used part of an `AbortSignal`; the platform's own fits. */
 export interface AbortSignalLike {

@@ -1,5 +1,5 @@
-// A Random over a platform's cryptographic source, which is drawn from in blocks: a call per number would cost
-// a hundred times the number itself.
+// A Random over a platform's cryptographic source, which is drawn from in blocks: a call per number
+// would cost a hundred times the number itself.
 
 import type { Random } from "./random.js";
 
@@ -45,7 +45,8 @@ export function createPooledRandom(draw: (target: Uint8Array) => void): Random {
       return (high * 2 ** 26 + low) / 2 ** 53;
     },
     below(bound) {
-      // Draws from the incomplete last stretch of 2^32 would favour small numbers: they are drawn again.
+      // Draws from the incomplete last stretch of 2^32 would favour small numbers: they are drawn
+      // again.
       const fair = 2 ** 32 - (2 ** 32 % bound);
       let value = uint32();
       while (value >= fair) {

@@ -1,5 +1,5 @@
-// Randomness as the rest of Millrace sees it. Real implementations draw from the platform's cryptographic
-// source; the simulated one from the seed.
+// Randomness as the rest of Millrace sees it. Real implementations draw from the platform's
+// cryptographic source; the simulated one from the seed.
 
 export interface Random {
   /** Fills `target` with random bytes and returns it. */

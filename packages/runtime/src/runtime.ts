@@ -1,4 +1,5 @@
-// The seam itself: everything non-deterministic that Millrace uses, as one object that is passed in.
+// The seam itself: everything non-deterministic that Millrace uses, as one object that is passed
+// in.
 
 import type { Clock } from "./clock.js";
 import type { Compute, ServerCompute } from "./compute.js";

@@ -75,7 +75,9 @@ async function plan(
   }
 }
 
-/** Returns an empty registry's response, or undefined if the request would write and needs a log. */
+/**
+ * Returns an empty registry's response, or undefined if the request would write and needs a log.
+ */
 export async function answerWithoutLog(
   request: RegistryRequest,
   runtime: RegistryRuntime,

@@ -52,13 +52,17 @@ type SummarizedItem =
   | { readonly kind: "summary"; readonly summary: VerifySummary };
 
 /**
- * Checks a data directory, or a partition's, without writing to it. Yields each log after its findings.
+ * Checks a data directory, or a partition's, without writing to it. Yields each log after its
+ * findings.
  */
 export function verifyDirectory(
   runtime: InspectRuntime,
   options: VerifyOptions,
 ): AsyncGenerator<VerifyItem, void, undefined>;
-/** @deprecated Use `verifyDirectory(runtime, { path })`. This form yields the findings, then one summary. */
+/**
+ * @deprecated Use `verifyDirectory(runtime, { path })`. This form yields the findings, then one
+ *   summary.
+ */
 export function verifyDirectory(
   fileSystem: FileSystem,
   path: string,
@@ -109,7 +113,9 @@ export function dumpSegment(
   path: string,
   options: DumpOptions,
 ): Promise<void>;
-/** @deprecated Pass `visit`. This form yields the batches, and ends at the first unreadable place. */
+/**
+ * @deprecated Pass `visit`. This form yields the batches, and ends at the first unreadable place.
+ */
 export function dumpSegment(
   fileSystem: FileSystem,
   path: string,

@@ -1,5 +1,5 @@
-// A log's configuration, and the one parser that makes it from a topic's entries. Does not know where
-// the entries come from.
+// A log's configuration, and the one parser that makes it from a topic's entries. Does not know
+// where the entries come from.
 
 import { MillraceError } from "@millrace/protocol";
 import {
@@ -43,7 +43,10 @@ export interface LogConfig {
   readonly flush: "sync" | "os";
   /** With `flush=os`: sync in the background at most this long after a write. */
   readonly flushMs: number;
-  /** With `flush=os`: sync in the background when this many records are unsynced. At least 2 then: 1 is `sync`. */
+  /**
+   * With `flush=os`: sync in the background when this many records are unsynced. At least 2 then: 1
+   * is `sync`.
+   */
   readonly flushMessages: number;
   /**
    * Its appends do not wait for other logs' turns to write and sync. Default false; no key of a
@@ -74,8 +77,8 @@ function parseEntry(name: TopicConfigKeyName, text: string): ParsedValue {
 }
 
 /**
- * Why `value` is not acceptable for `name`, or undefined. Checks one entry by itself; relations between
- * entries are `parseLogConfig`'s.
+ * Why `value` is not acceptable for `name`, or undefined. Checks one entry by itself; relations
+ * between entries are `parseLogConfig`'s.
  */
 export function topicConfigProblem(name: string, value: string): string | undefined {
   if (!isTopicConfigKey(name)) {

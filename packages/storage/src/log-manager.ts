@@ -109,7 +109,8 @@ export class LogManager {
   }
 
   /**
-   * Locks the directory and recovers every log in it. Logs come up with default configurations: call `updateConfig`.
+   * Locks the directory and recovers every log in it. Logs come up with default configurations:
+   * call `updateConfig`.
    * @throws MillraceError as `DataDirectory.open`
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
@@ -136,7 +137,10 @@ export class LogManager {
     return this.#environment.services.readBuffers;
   }
 
-  /** Resolves at the first fault after which nothing can be promised. The broker must stop: nothing more is acknowledged. */
+  /**
+   * Resolves at the first fault after which nothing can be promised. The broker must stop: nothing
+   * more is acknowledged.
+   */
   get failed(): Promise<StorageFailure> {
     return this.#firstFailure.happened;
   }
@@ -181,7 +185,8 @@ export class LogManager {
   }
 
   /**
-   * A new, empty log, durable when this resolves. An existing one of the same topic id is returned, with `config`.
+   * A new, empty log, durable when this resolves. An existing one of the same topic id is returned,
+   * with `config`.
    * @throws MillraceError `INCONSISTENT_TOPIC_ID` when the partition exists under another id
    */
   async createLog(id: LogId, config: LogConfig): Promise<Log> {
@@ -209,14 +214,18 @@ export class LogManager {
     const path = `${this.path}/${await this.#remove(log, deletedDirectoryName)}`;
     this.#removals.run(path, async () => {
       await log.closeFiles();
-      // A full disk needs the space for the checkpoints. While they name the log, its directory says that it is not lost.
+      // A full disk needs the space for the checkpoints. While they name the log, its directory
+      // says that it is not lost.
       await emptyDirectory(this.#runtime.fileSystem, path);
       await this.#checkpointer.store();
       await this.#runtime.fileSystem.removeDirectory(path);
     });
   }
 
-  /** For a log that the metadata does not know: renamed to `<topic>-<n>.<id>-stray` and never touched again. */
+  /**
+   * For a log that the metadata does not know: renamed to `<topic>-<n>.<id>-stray` and never
+   * touched again.
+   */
   async setAside(log: Log, reason: string): Promise<void> {
     const from = log.directory;
     const name = await this.#remove(log, setAsideDirectoryName);
@@ -227,7 +236,8 @@ export class LogManager {
 
   /**
    * Applies every log's retention once, and forgets idle producers. Returns the bytes removed.
-   * @param committedOffsetOf what lies behind it stays, however old. Default: all that is flushed may go.
+   * @param committedOffsetOf what lies behind it stays, however old. Default: all that is flushed
+   *   may go.
    */
   applyRetention(
     nowMs: number,
@@ -238,7 +248,10 @@ export class LogManager {
     return applyRetentionTo(this.logs(), { nowMs, idleSinceMs, committedOffsetOf, logger, stalls });
   }
 
-  /** Writes and syncs all that is queued, marks the shutdown as clean, unlocks. After a failure: only unlocks. */
+  /**
+   * Writes and syncs all that is queued, marks the shutdown as clean, unlocks. After a failure:
+   * only unlocks.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -10,14 +10,17 @@ export interface LogId {
 }
 
 /**
- * `online`: all works. `quarantined`: damage was found; writes are refused, reads that do not touch the damage
- * are served. `offline`: the log is closed or deleted, or the data directory failed.
+ * `online`: all works. `quarantined`: damage was found; writes are refused, reads that do not touch
+ * the damage are served. `offline`: the log is closed or deleted, or the data directory failed.
  */
 export type LogStatus = "online" | "quarantined" | "offline";
 
 export interface AppendOptions {
   readonly leaderEpoch: number;
-  /** The memory of the bytes is used again: the log takes copies. Default false: the log owns them from now on. */
+  /**
+   * The memory of the bytes is used again: the log takes copies. Default false: the log owns them
+   * from now on.
+   */
   readonly isBorrowed?: boolean | undefined;
   /** When the caller has parsed them already: one per batch, in order. */
   readonly headers?: readonly BatchHeader[] | undefined;

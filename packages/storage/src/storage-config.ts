@@ -15,18 +15,21 @@ export type StorageRuntime = Pick<
 
 export interface StorageConfig {
   /**
-   * How many syncs may run at once. Each occupies a thread of the platform's pool, and reads need one too:
-   * keep it below the pool's size. As many more run now and then, while the commit journal empties one of its files.
-   * Default 3 (Node's pool has 4 threads unless told otherwise; the server's has 8).
+   * How many syncs may run at once. Each occupies a thread of the platform's pool, and reads need
+   * one too: keep it below the pool's size. As many more run now and then, while the commit journal
+   * empties one of its files. Default 3 (Node's pool has 4 threads unless told otherwise; the
+   * server's has 8).
    */
   readonly syncsAtOnceMax: number;
-  /** Appended bytes not yet written, over all logs; beyond it an append is refused. Default 256 MiB. */
+  /**
+   * Appended bytes not yet written, over all logs; beyond it an append is refused. Default 256 MiB.
+   */
   readonly queuedBytesMax: number;
   /** Bytes that one write and sync of a log takes at most. Default 32 MiB. */
   readonly roundBytesMax: number;
   /**
-   * Up to this size writes and syncs are done synchronously, which is cheaper than a trip through the pool, unless one has just
-   * blocked. Default 32 KiB.
+   * Up to this size writes and syncs are done synchronously, which is cheaper than a trip through
+   * the pool, unless one has just blocked. Default 32 KiB.
    */
   readonly synchronousBytesMax: number;
   /** @deprecated Use `synchronousBytesMax`. */
@@ -43,7 +46,10 @@ export interface StorageConfig {
   readonly journalRoundBytesMax: number;
   /** Recently written batches kept in memory, over all logs. Default 64 MiB. */
   readonly tailCacheBytes: number;
-  /** Memory of reads from disk, and of batches that left the tail, that is kept to be used again. Default 16 MiB. */
+  /**
+   * Memory of reads from disk, and of batches that left the tail, that is kept to be used again.
+   * Default 16 MiB.
+   */
   readonly readBufferBytes: number;
   /** Loaded indexes of sealed segments kept in memory, over all logs. Default 64 MiB. */
   readonly indexCacheBytes: number;
@@ -51,23 +57,31 @@ export interface StorageConfig {
   readonly checkpointIntervalMs: number;
   /** ... and whenever this much was written. Default 64 MiB. */
   readonly checkpointBytes: number;
-  /** A producer that wrote nothing for so long is forgotten. Default one day (Kafka's producer.id.expiration.ms). */
+  /**
+   * A producer that wrote nothing for so long is forgotten. Default one day (Kafka's
+   * producer.id.expiration.ms).
+   */
   readonly producerIdExpirationMs: number;
   /**
-   * Bytes held back in the data directory, so that a completely full disk can still delete (at most an eighth of the
-   * free space). Records are refused while there is no room for it. 0: none. Default 4 MiB.
+   * Bytes held back in the data directory, so that a completely full disk can still delete (at most
+   * an eighth of the free space). Records are refused while there is no room for it. 0: none.
+   * Default 4 MiB.
    */
   readonly reserveBytes: number;
-  /** Producers that a log knows; beyond it those that wrote least recently are forgotten. Default 100,000. */
+  /**
+   * Producers that a log knows; beyond it those that wrote least recently are forgotten. Default
+   * 100,000.
+   */
   readonly producersPerLogMax: number;
   /**
-   * Producers that all logs know together, held to whenever recovery points are stored: 0.4 KB of memory each, or more.
-   * Beyond it the logs that know the most forget some. Default 300,000.
+   * Producers that all logs know together, held to whenever recovery points are stored: 0.4 KB of
+   * memory each, or more. Beyond it the logs that know the most forget some. Default 300,000.
    */
   readonly producersMax: number;
   /**
-   * Sealed segments are verified in the background at this rate, to find bit rot while it can still be repaired; 0: not at
-   * all. Default 1 MiB/s: a terabyte takes twelve days, and costs a thousandth of a core.
+   * Sealed segments are verified in the background at this rate, to find bit rot while it can still
+   * be repaired; 0: not at all. Default 1 MiB/s: a terabyte takes twelve days, and costs a
+   * thousandth of a core.
    */
   readonly scrubBytesPerSecond: number;
   /**
@@ -114,8 +128,9 @@ export interface LogManagerOptions {
   readonly identify?: IdentifyDirectory | undefined;
   readonly config?: Partial<StorageConfig> | undefined;
   /**
-   * The directory of a log without which the others are worth nothing, such as `__cluster_metadata-0`. When it is gone and
-   * others are not, or are known, the start fails and touches nothing. Only on the controller: others fetch it.
+   * The directory of a log without which the others are worth nothing, such as
+   * `__cluster_metadata-0`. When it is gone and others are not, or are known, the start fails and
+   * touches nothing. Only on the controller: others fetch it.
    */
   readonly indispensable?: string | undefined;
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;

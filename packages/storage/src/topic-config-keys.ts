@@ -1,5 +1,5 @@
-// Kafka's dotted topic keys as data: type, default, range and documentation. The table has every topic
-// key of Apache Kafka 4, so that topic definitions written for Kafka work unchanged.
+// Kafka's dotted topic keys as data: type, default, range and documentation. The table has every
+// topic key of Apache Kafka 4, so that topic definitions written for Kafka work unchanged.
 
 import { MAX_MESSAGE_BYTES_DEFAULT } from "@millrace/protocol";
 
@@ -117,7 +117,9 @@ const throttledReplicas = withoutEffect<ListKey>({
 
 const NO_REMOTE_STORAGE = "there is no remote storage.";
 
-/** Every topic configuration key Millrace knows, by its dotted name (Kafka's where Kafka has it). */
+/**
+ * Every topic configuration key Millrace knows, by its dotted name (Kafka's where Kafka has it).
+ */
 export const topicConfigKeys = {
   "cleanup.policy": {
     ...choice(

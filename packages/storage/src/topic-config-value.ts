@@ -1,5 +1,6 @@
-// Parses the value of a topic configuration key with the grammar of Kafka's `ConfigDef`: white space
-// around a value or a list item is ignored, booleans ignore case, and numbers are written as in Java.
+// Parses the value of a topic configuration key with the grammar of Kafka's `ConfigDef`: white
+// space around a value or a list item is ignored, booleans ignore case, and numbers are written as
+// in Java.
 
 import type { IntegerKey, ListKey, NumberKey, TopicConfigKey } from "./topic-config-keys.js";
 

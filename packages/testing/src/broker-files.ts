@@ -12,7 +12,10 @@ export interface BrokerFiles {
   readonly path: string;
   /** Another, empty disk. Its broker must be down. */
   wipe(): Promise<void>;
-  /** Takes back what was not synced. @throws MillraceError `INVALID_ARGUMENT` where that cannot be done. */
+  /**
+   * Takes back what was not synced.
+   * @throws MillraceError `INVALID_ARGUMENT` where that cannot be done.
+   */
   losePower(): void;
   remove(): Promise<void>;
 }

@@ -1,5 +1,5 @@
-// One life of a test broker, from its start to its stop or its violent end: the node, and the clock, network and file
-// system it stands on. A restart begins another one over the same files.
+// One life of a test broker, from its start to its stop or its violent end: the node, and the
+// clock, network and file system it stands on. A restart begins another one over the same files.
 
 import type { ServerRuntime } from "@millrace/runtime";
 import { type Node, type NodeConfig, startNode } from "@millrace/server";
@@ -64,7 +64,8 @@ export class BrokerLife {
     const isCut = this.#fileSystem.cut();
     await this.network.cut();
     await isCut;
-    // Only frees what the dead node holds in this process: it can neither write nor answer any more.
+    // Only frees what the dead node holds in this process: it can neither write nor answer any
+    // more.
     this.#faults.isFrozen = false;
     await this.node.stop({ timeoutMs: 0 });
   }

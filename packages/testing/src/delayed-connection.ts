@@ -1,5 +1,5 @@
-// Delays what arrives on one connection, in order. A message never overtakes an earlier one, also when the
-// delay shrinks; what has not arrived when the connection closes never does.
+// Delays what arrives on one connection, in order. A message never overtakes an earlier one, also
+// when the delay shrinks; what has not arrived when the connection closes never does.
 
 import type { Clock, ConnectionEvents, Timer } from "@millrace/runtime";
 

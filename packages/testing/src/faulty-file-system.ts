@@ -1,5 +1,6 @@
-// The file system in front of a test broker's real one, for one life of the broker: syncs that fail, a disk
-// that is full, and the end of the process, after which nothing reaches a file any more.
+// The file system in front of a test broker's real one, for one life of the broker: syncs that
+// fail, a disk that is full, and the end of the process, after which nothing reaches a file any
+// more.
 
 import {
   type DirectoryEntry,

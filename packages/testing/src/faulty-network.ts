@@ -1,5 +1,5 @@
-// The network in front of a test broker: real sockets, but new connections may be cut, all of them dropped, what arrives
-// delayed, and everything held back.
+// The network in front of a test broker: real sockets, but new connections may be cut, all of them
+// dropped, what arrives delayed, and everything held back.
 
 import {
   type AcceptedConnection,

@@ -1,4 +1,5 @@
-// Lets calls through, or holds them back while it is shut; then they come at once and in order, as in a process that was frozen.
+// Lets calls through, or holds them back while it is shut; then they come at once and in order, as
+// in a process that was frozen.
 
 export class Gate {
   readonly #held: (() => void)[] = [];

@@ -1,4 +1,5 @@
-// Time goes on behind a gate, but while it is shut no timer fires: the clock of a process that is frozen.
+// Time goes on behind a gate, but while it is shut no timer fires: the clock of a process that is
+// frozen.
 
 import type { Clock } from "@millrace/runtime";
 import type { Gate } from "./gate.js";

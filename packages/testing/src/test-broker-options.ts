@@ -18,8 +18,8 @@ export interface TestTopic {
 /** The options of a test broker; all are optional. */
 export interface TestBrokerOptions {
   /**
-   * Where the log lives: `"memory"` (default), or `"temporary"`: a directory of the operating system that is
-   * removed by `close()`, for tests of what only a real file system does.
+   * Where the log lives: `"memory"` (default), or `"temporary"`: a directory of the operating
+   * system that is removed by `close()`, for tests of what only a real file system does.
    */
   readonly dataDirectory?: "memory" | "temporary";
   /** Topics that exist from the start, by name or with settings. */

@@ -1,5 +1,6 @@
-// The broker a test holds: start, clients, faults, kill, restart, close. Real code over real sockets; only the
-// files and the faults are arranged. Nothing is global: any number of brokers live side by side.
+// The broker a test holds: start, clients, faults, kill, restart, close. Real code over real
+// sockets; only the files and the faults are arranged. Nothing is global: any number of brokers
+// live side by side.
 
 import { MillraceError } from "@millrace/protocol";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
@@ -18,11 +19,14 @@ export type TestClientOptions = Omit<MillraceOptions, "bootstrap">;
 /** How a broker is restarted. */
 export interface RestartOptions {
   /**
-   * Power is lost instead of the broker being stopped: what was written but not synced is gone. Only with files
-   * in memory. Default false.
+   * Power is lost instead of the broker being stopped: what was written but not synced is gone.
+   * Only with files in memory. Default false.
    */
   readonly loseUnsynced?: boolean;
-  /** It gets an empty disk. In a cluster it gets everything back from the others; alone it founds a new cluster. Default false. */
+  /**
+   * It gets an empty disk. In a cluster it gets everything back from the others; alone it founds a
+   * new cluster. Default false.
+   */
   readonly wipe?: boolean;
 }
 
@@ -47,7 +51,10 @@ export class TestBroker implements AsyncDisposable {
   /** `ws://127.0.0.1:PORT`; the same for as long as this object lives. */
   readonly url: string;
   readonly port: number;
-  /** `127.0.0.1:PORT`: for clients that speak Kafka's protocol. Topics come into being when such a client asks for them. */
+  /**
+   * `127.0.0.1:PORT`: for clients that speak Kafka's protocol. Topics come into being when such a
+   * client asks for them.
+   */
   readonly kafka: string;
   readonly #parts: Parts;
   readonly #clients = new Set<Millrace>();
@@ -95,7 +102,10 @@ export class TestBroker implements AsyncDisposable {
     return this.#parts.files.path;
   }
 
-  /** Resolves when the broker of this moment stopped by itself (its disk failed), after it did. Never rejects. */
+  /**
+   * Resolves when the broker of this moment stopped by itself (its disk failed), after it did.
+   * Never rejects.
+   */
   get failed(): Promise<Error> {
     return this.#life.node.failed;
   }
@@ -111,14 +121,17 @@ export class TestBroker implements AsyncDisposable {
     return client;
   }
 
-  /** @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ... */
+  /**
+   * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ...
+   */
   async createTopic(name: string, settings: TopicSettings = {}): Promise<void> {
     await this.#admission().admin().createTopic(name, settings);
   }
 
   /**
    * All records of a topic as it is now: by partition, then by offset.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `INVALID_ARGUMENT` (the broker is down or refuses)
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `INVALID_ARGUMENT` (the broker is down or
+   *   refuses)
    */
   async records(topic: string): Promise<ConsumerRecord[]> {
     return await readTopic(this.#admission(), topic);
@@ -143,34 +156,47 @@ export class TestBroker implements AsyncDisposable {
   }
 
   /**
-   * The next sync fails. To a broker that is final: it acknowledges nothing that waits for the sync, and stops.
-   * `failed` tells; `restart()` brings it back, and forgets a sync that did not come to fail.
+   * The next sync fails. To a broker that is final: it acknowledges nothing that waits for the
+   * sync, and stops. `failed` tells; `restart()` brings it back, and forgets a sync that did not
+   * come to fail.
    */
   failNextSync(): void {
     this.#parts.faults.failNextSync();
   }
 
-  /** From now on nothing can be written: producers get `STORAGE_FULL` and retry, consumers read on. */
+  /**
+   * From now on nothing can be written: producers get `STORAGE_FULL` and retry, consumers read on.
+   */
   fullDisk(): void {
     this.#parts.faults.fullDisk = true;
   }
 
-  /** As after SIGSTOP: it answers nothing and no timer of its fires, until `heal()`; then all of it comes at once. */
+  /**
+   * As after SIGSTOP: it answers nothing and no timer of its fires, until `heal()`; then all of it
+   * comes at once.
+   */
   freeze(): void {
     this.#parts.faults.isFrozen = true;
   }
 
-  /** Nothing reaches the broker and nothing leaves it, until `heal()`. It runs on meanwhile, and connections stay open. */
+  /**
+   * Nothing reaches the broker and nothing leaves it, until `heal()`. It runs on meanwhile, and
+   * connections stay open.
+   */
   cutOff(): void {
     this.#parts.faults.isCutOff = true;
   }
 
-  /** Ends `delay`, `refuse`, `fullDisk`, `freeze` and `cutOff`, and forgets a sync that was to fail. */
+  /**
+   * Ends `delay`, `refuse`, `fullDisk`, `freeze` and `cutOff`, and forgets a sync that was to fail.
+   */
   heal(): void {
     this.#parts.faults.heal();
   }
 
-  /** Like `kill -9`: what was written stays, nothing more is answered. `restart()` brings it back. */
+  /**
+   * Like `kill -9`: what was written stays, nothing more is answered. `restart()` brings it back.
+   */
   kill(): Promise<void> {
     return this.#next(async () => {
       if (this.isRunning) {
@@ -180,7 +206,8 @@ export class TestBroker implements AsyncDisposable {
   }
 
   /**
-   * Stops the broker, unless it is down, and starts it again over the same files, at the same address.
+   * Stops the broker, unless it is down, and starts it again over the same files, at the same
+   * address.
    * @throws MillraceError `CLOSED`, `INVALID_ARGUMENT`; and what a start throws
    */
   restart(options: RestartOptions = {}): Promise<void> {
@@ -242,7 +269,10 @@ export class TestBroker implements AsyncDisposable {
     files.losePower();
   }
 
-  /** The broker's own client. Faults are true for it as well, so it says so instead of waiting for ever. */
+  /**
+   * The broker's own client. Faults are true for it as well, so it says so instead of waiting for
+   * ever.
+   */
   #admission(): Millrace {
     this.#checkOpen();
     const problem = this.#problem();
@@ -280,7 +310,8 @@ export class TestBroker implements AsyncDisposable {
 /**
  * Starts a real broker in this process, on a free loopback port, with its files in memory.
  * `await using broker = await createTestBroker({ topics: ["orders"] })`
- * @throws MillraceError `INVALID_CONFIG`, `INVALID_TOPIC_EXCEPTION`; ListenError (the port is taken)
+ * @throws MillraceError `INVALID_CONFIG`, `INVALID_TOPIC_EXCEPTION`; ListenError (the port is
+ *   taken)
  */
 export function createTestBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
   return TestBroker.start(options);

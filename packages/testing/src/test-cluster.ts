@@ -1,4 +1,5 @@
-// Several test brokers as one cluster. Each is a TestBroker with faults of its own; here are the things that concern all of them.
+// Several test brokers as one cluster. Each is a TestBroker with faults of its own; here are the
+// things that concern all of them.
 
 import { MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
@@ -11,7 +12,10 @@ import type { TestBrokerOptions } from "./test-broker-options.js";
 /** The options of a test cluster; all are optional. */
 export interface TestClusterOptions
   extends Pick<TestBrokerOptions, "topics" | "config" | "logger" | "dataDirectory"> {
-  /** How many. Default 3: new topics then have a replica on each, and records survive the loss of any of them. */
+  /**
+   * How many. Default 3: new topics then have a replica on each, and records survive the loss of
+   * any of them.
+   */
   readonly brokers?: number;
 }
 
@@ -78,17 +82,25 @@ export class TestCluster implements AsyncDisposable {
     return client;
   }
 
-  /** @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ... */
+  /**
+   * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ...
+   */
   async createTopic(name: string, settings: TopicSettings = {}): Promise<void> {
     await this.#own.admin().createTopic(name, settings);
   }
 
-  /** All records of a topic as it is now: by partition, then by offset. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
+  /**
+   * All records of a topic as it is now: by partition, then by offset.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`
+   */
   async records(topic: string): Promise<ConsumerRecord[]> {
     return await readTopic(this.#own, topic);
   }
 
-  /** The broker that leads a partition; waits for one. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
+  /**
+   * The broker that leads a partition; waits for one.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`
+   */
   async leader(topic: string, partition = 0): Promise<TestBroker> {
     for (;;) {
       const { partitions } = await this.#own.admin().describeTopic(topic);
@@ -107,7 +119,10 @@ export class TestCluster implements AsyncDisposable {
     }
   }
 
-  /** Resolves when every replica of the topic is in sync: the next broker may go. @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
+  /**
+   * Resolves when every replica of the topic is in sync: the next broker may go.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`
+   */
   async inSync(topic: string): Promise<void> {
     for (;;) {
       const { partitions } = await this.#own.admin().describeTopic(topic);
@@ -152,8 +167,8 @@ const CLIENTS_GRACE_MS = 2_000;
 const pause = (ms = LOOK_MS): Promise<void> => nodeClock.sleep(ms);
 
 /**
- * Starts a cluster of real brokers in this process, on free loopback ports, with their files in memory.
- * `await using cluster = await createTestCluster({ topics: ["orders"] })`
+ * Starts a cluster of real brokers in this process, on free loopback ports, with their files in
+ * memory. `await using cluster = await createTestCluster({ topics: ["orders"] })`
  * @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG`, `INVALID_TOPIC_EXCEPTION`
  */
 export function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {

@@ -1,4 +1,5 @@
-// JSON as users write it by hand: comments and trailing commas are allowed, and errors name the line.
+// JSON as users write it by hand: comments and trailing commas are allowed, and errors name the
+// line.
 //
 // The build inlines jsonc-parser here (scripts/inline-dependency.mjs), because its main entry is a
 // UMD file whose requires a bundler cannot follow.

@@ -18,7 +18,9 @@ export interface Row<Key, Value> extends TableChange<Key, Value> {
 const decoder = createTextDecoder({ fatal: true });
 const encoder = createTextEncoder();
 
-/** Returns a map key for a serialized key. Text never contains the lone surrogate that marks bytes. */
+/**
+ * Returns a map key for a serialized key. Text never contains the lone surrogate that marks bytes.
+ */
 export function idOf(key: Uint8Array | string): string {
   if (typeof key === "string") {
     return /[\ud800-\udfff]/.test(key) ? idOf(encoder.encode(key)) : key;

@@ -47,7 +47,9 @@ export class TableReader<Key, Value> {
     this.loaded = this.#load().catch(fail);
   }
 
-  /** Resolves when all records that were committed before the call are applied, or after `close`. */
+  /**
+   * Resolves when all records that were committed before the call are applied, or after `close`.
+   */
   async catchUp(): Promise<void> {
     while (!this.#isClosed) {
       try {

@@ -158,7 +158,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
 
   /**
    * Iterates over the changes from this call on; before the table is ready, over every entry first.
-   * A loop that falls behind gets only the latest change of each key. It ends when the table closes.
+   * A loop that falls behind gets only the latest change of each key. It ends when the table
+   * closes.
    * @throws MillraceError the error that stopped the table
    */
   changes(options: TableWaitOptions = {}): AsyncIterableIterator<TableChange<KeyOut, ValueOut>> {

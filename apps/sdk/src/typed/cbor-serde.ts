@@ -15,8 +15,8 @@ const OPTIONS = {
 };
 
 /**
- * CBOR, trusted to be a `T`. Unlike JSON it keeps `Date`, `Map`, `Set`, `BigInt`, bytes, `undefined`
- * and `NaN`. An instance of another class is read as a plain object.
+ * CBOR, trusted to be a `T`. Unlike JSON it keeps `Date`, `Map`, `Set`, `BigInt`, bytes,
+ * `undefined` and `NaN`. An instance of another class is read as a plain object.
  */
 export function cbor<T>(): Serde<T>;
 /** CBOR that a Standard Schema validator checks when it is sent and when it is read. */

@@ -1,5 +1,5 @@
-// How keys and values become bytes and bytes become keys and values. A serde is synchronous, so that records keep
-// the order of their `send` calls.
+// How keys and values become bytes and bytes become keys and values. A serde is synchronous, so
+// that records keep the order of their `send` calls.
 
 import { isBytes, kindOf, rule } from "@millrace/client-core";
 import type { SchemaSerde } from "@millrace/client-schemas";

@@ -1,5 +1,5 @@
-// The interface of Standard Schema (standardschema.dev, version 1), as far as it is used: zod, valibot, arktype and
-// others implement it. Types only, so that nothing has to be installed.
+// The interface of Standard Schema (standardschema.dev, version 1), as far as it is used: zod,
+// valibot, arktype and others implement it. Types only, so that nothing has to be installed.
 
 /** A validator; `Input` is what it takes, `Output` what it makes of that. */
 export interface StandardSchema<Input = unknown, Output = Input> {

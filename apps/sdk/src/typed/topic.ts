@@ -65,7 +65,10 @@ const topicTypes = {
   idIn: optional(oneOf("header", "prefix")),
 };
 
-/** A topic whose records have types. Makes typed producers and consumers, and sends through a producer of its own. */
+/**
+ * A topic whose records have types. Makes typed producers and consumers, and sends through a
+ * producer of its own.
+ */
 export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly name: string;
   readonly #client: TopicClient;
@@ -116,8 +119,10 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   }
 
   /**
-   * Sends through a producer with default options, made at the first call and closed with the client.
-   * @throws MillraceError `INVALID_RECORD` when the record does not fit, and what `Producer.send` throws
+   * Sends through a producer with default options, made at the first call and closed with the
+   * client.
+   * @throws MillraceError `INVALID_RECORD` when the record does not fit, and what `Producer.send`
+   *   throws
    */
   send(record: TypedProducerRecord<KeyIn, ValueIn>, options?: SendOptions): Promise<RecordMetadata>;
   send(
@@ -133,7 +138,8 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   }
 
   /**
-   * Makes a record for this topic and does not send it. A transaction does: `tx.send(invoices.record({ value }))`.
+   * Makes a record for this topic and does not send it. A transaction does:
+   * `tx.send(invoices.record({ value }))`.
    * @throws MillraceError `INVALID_RECORD` when it does not fit
    */
   record(record: TypedProducerRecord<KeyIn, ValueIn>): ProducerRecord {

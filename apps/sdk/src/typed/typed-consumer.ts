@@ -1,4 +1,5 @@
-// A consumer of one typed topic: decodes, checks, and does what its user wants with records that do not fit.
+// A consumer of one typed topic: decodes, checks, and does what its user wants with records that do
+// not fit.
 
 import type {
   Consumer,
@@ -30,9 +31,9 @@ import {
 } from "./typed-record.js";
 
 /**
- * For a record whose key or value does not fit. `"fail"`: the loop ends with `INVALID_RECORD`, and the record is not
- * processed. `"skip"`: the next one. A function is called and awaited, and then the record is skipped, unless it
- * throws: the place for a dead-letter topic.
+ * For a record whose key or value does not fit. `"fail"`: the loop ends with `INVALID_RECORD`, and
+ * the record is not processed. `"skip"`: the next one. A function is called and awaited, and then
+ * the record is skipped, unless it throws: the place for a dead-letter topic.
  */
 export type OnInvalid =
   | "fail"
@@ -98,7 +99,10 @@ export class TypedConsumer<Key, Value>
     return this.records();
   }
 
-  /** @throws MillraceError `INVALID_RECORD` (with `onInvalid: "fail"`), and what ends a loop of `Consumer` */
+  /**
+   * @throws MillraceError `INVALID_RECORD` (with `onInvalid: "fail"`), and what ends a loop of
+   *   `Consumer`
+   */
   async *records(
     options: IterationOptions = {},
   ): AsyncGenerator<TypedRecord<Key, Value>, void, undefined> {
@@ -110,7 +114,10 @@ export class TypedConsumer<Key, Value>
     }
   }
 
-  /** As `Consumer.run`. A record that does not fit fails the run, or counts as handled, as `onInvalid` says. */
+  /**
+   * As `Consumer.run`. A record that does not fit fails the run, or counts as handled, as
+   * `onInvalid` says.
+   */
   run(
     handler: (record: TypedRecord<Key, Value>, tx: RecordTransaction) => unknown,
     options: TransactionalRunOptions,

@@ -33,7 +33,8 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
   }
 
   /**
-   * As `Producer.send`. A record that does not fit rejects, and with it the whole list: nothing of it is sent.
+   * As `Producer.send`. A record that does not fit rejects, and with it the whole list: nothing of
+   * it is sent.
    * @throws MillraceError `INVALID_RECORD` with `details.issues`, and what `Producer.send` throws
    */
   send(record: TypedProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata>;

@@ -1,5 +1,6 @@
-// One reading pass of a fetch: partition after partition within the byte bounds, each with its response or why it cannot
-// be read. Waits for nothing but the disk. When there is something to read is the fetch handler's.
+// One reading pass of a fetch: partition after partition within the byte bounds, each with its
+// response or why it cannot be read. Waits for nothing but the disk. When there is something to
+// read is the fetch handler's.
 
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
@@ -53,7 +54,9 @@ export function resolveTarget(
 
 const UNCOMMITTED: Isolation = 0;
 
-/** Why nothing can be read where there were records once: a wait for new ones there would never end. */
+/**
+ * Why nothing can be read where there were records once: a wait for new ones there would never end.
+ */
 function damageAt(partition: Partition, offset: number): string | undefined {
   const { damage } = partition.log;
   return damage !== undefined &&
@@ -154,7 +157,9 @@ export class FetchReader<Slice extends LogSlice> {
     return { answers: this.#answers, slices: this.#slices };
   }
 
-  /** One partition's response; a promise only when its bytes have to be waited for. Never rejects. */
+  /**
+   * One partition's response; a promise only when its bytes have to be waited for. Never rejects.
+   */
   #one(entry: FetchPartition): Promise<void> | undefined {
     const target = resolveTarget(this.#broker, entry, this.#access);
     if (!target.ok && "forbidden" in target) {

@@ -1,6 +1,6 @@
-// Incremental fetch sessions (KIP-227): the broker remembers which partitions a reader wants and what it was
-// told last, so that requests and answers carry only what changed. Pure: decides what a request means for
-// its session; reading and waiting are the fetch handler's.
+// Incremental fetch sessions (KIP-227): the broker remembers which partitions a reader wants and
+// what it was told last, so that requests and answers carry only what changed. Pure: decides what a
+// request means for its session; reading and waiting are the fetch handler's.
 
 import type { RequestOf, ResponseOf, WireErrorName } from "@millrace/protocol";
 

@@ -1,7 +1,8 @@
-// Fetches that wait for data (Kafka's fetch purgatory). A parked fetch watches its partitions and ends its wait
-// as soon as they hold enough, when its time is up, when something about them changed, when its connection
-// closes, or when the broker stops. It does not read; its handler does, a turn of the event loop later: so the producer whose
-// record woke it has its response first, however many consumers wait for the same.
+// Fetches that wait for data (Kafka's fetch purgatory). A parked fetch watches its partitions and
+// ends its wait as soon as they hold enough, when its time is up, when something about them
+// changed, when its connection closes, or when the broker stops. It does not read; its handler
+// does, a turn of the event loop later: so the producer whose record woke it has its response
+// first, however many consumers wait for the same.
 
 import type { Clock } from "@millrace/runtime";
 import type { Isolation, Partition } from "../partitions/partition.js";
@@ -22,7 +23,9 @@ export interface ParkOptions {
   readonly onCancel: (end: () => void) => () => void;
 }
 
-/** All parked fetches together watch at most this many partitions, however many clients there are. */
+/**
+ * All parked fetches together watch at most this many partitions, however many clients there are.
+ */
 const WATCHED_PARTITIONS_MAX = 500_000;
 
 export class ParkedFetches {
@@ -43,8 +46,9 @@ export class ParkedFetches {
   }
 
   /**
-   * Resolves when the wait is over, for whatever reason. Where all together would watch too many partitions, the fetch
-   * that has waited longest is over: its client gets a response without records, and asks again.
+   * Resolves when the wait is over, for whatever reason. Where all together would watch too many
+   * partitions, the fetch that has waited longest is over: its client gets a response without
+   * records, and asks again.
    */
   park(options: ParkOptions): Promise<void> {
     if (this.#isClosed || options.maxWaitMs === 0) {
@@ -89,7 +93,9 @@ export class ParkedFetches {
   }
 }
 
-/** Keeps the sum of available bytes up to date, one partition at a time, and ends when it is enough. */
+/**
+ * Keeps the sum of available bytes up to date, one partition at a time, and ends when it is enough.
+ */
 function watchAll({ isolation, watched, minBytes }: ParkOptions, end: () => void): (() => void)[] {
   let total = 0;
   return watched.map(({ partition, offset, leaderEpoch }) => {

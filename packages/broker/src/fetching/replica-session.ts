@@ -51,7 +51,10 @@ export class ReplicaSession implements FollowerSession {
   readonly brokerEpoch: number;
   readonly number: number;
   readonly #newest: NewestSession;
-  /** As it was when the last fetch was answered. The follower has had that answer when it fetches again. */
+  /**
+   * As it was when the last fetch was answered. The follower has had that answer when it fetches
+   * again.
+   */
   #newestAtAnswer = 0;
   #order: number;
   readonly #partitions: PartitionSet;
@@ -81,7 +84,10 @@ export class ReplicaSession implements FollowerSession {
     return this.#order;
   }
 
-  /** Takes in what the follower says of its logs. @throws MillraceError when it is not the request that comes next */
+  /**
+   * Takes in what the follower says of its logs.
+   * @throws MillraceError when it is not the request that comes next
+   */
   update(request: Request): void {
     this.endWait();
     if (request.sessionEpoch === 0) {
@@ -100,14 +106,20 @@ export class ReplicaSession implements FollowerSession {
     }
   }
 
-  /** How far the follower has flushed a log. Returns whether it may forget the log, which it says is damaged. */
+  /**
+   * How far the follower has flushed a log. Returns whether it may forget the log, which it says is
+   * damaged.
+   */
   flushed(place: RequestOf<"replicaProgress">["partitions"][number]): boolean {
     const lookup = this.#partitions.find(place.topicId, place.partition);
     const leader = lookup.ok ? lookup.partition.leader : undefined;
     return leader?.epoch === place.leaderEpoch && leader.flushed(this, place.flushedOffset);
   }
 
-  /** Resolves when there is something to answer, or the wait is ended; undefined: there is something now. */
+  /**
+   * Resolves when there is something to answer, or the wait is ended; undefined: there is something
+   * now.
+   */
   wait(): Promise<void> | undefined {
     if (this.#due.size > 0) {
       return undefined;
@@ -297,7 +309,10 @@ const refusal = (
 const epochProblem = (partition: Partition, { currentLeaderEpoch }: Wanted): WireErrorName =>
   partition.epochProblem(currentLeaderEpoch) ?? "NOT_LEADER_OR_FOLLOWER";
 
-/** Why the follower gets no records: its log is not the beginning of the leader's, or ends where the leader's has no more. */
+/**
+ * Why the follower gets no records: its log is not the beginning of the leader's, or ends where the
+ * leader's has no more.
+ */
 function problemOf(leader: ReplicaLeader, wanted: Wanted): Partial<Answer> | undefined {
   const { logStartOffset, logEndOffset } = leader.log;
   const { fetchOffset } = wanted;

@@ -1,6 +1,6 @@
-// Reads a partition for Kafka's clients. They get transaction markers and aborted records as the log
-// stores them, with a list of the aborted transactions (ADR 18). Batches without records are left
-// out: Kafka's log cleaner leaves gaps in their place, and several clients mishandle them.
+// Reads a partition for Kafka's clients. They get transaction markers and aborted records as the
+// log stores them, with a list of the aborted transactions (ADR 18). Batches without records are
+// left out: Kafka's log cleaner leaves gaps in their place, and several clients mishandle them.
 
 import { batchHeaders, readBatchHeader } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
@@ -21,7 +21,9 @@ export interface AbortedTransaction {
 export interface StoredSlice extends LogSlice {
   /** Empty for a reader of uncommitted records. */
   readonly aborted: readonly AbortedTransaction[];
-  /** The slice is one batch that would be left out, and the reader may read nothing behind it yet. */
+  /**
+   * The slice is one batch that would be left out, and the reader may read nothing behind it yet.
+   */
   readonly isEmptyTail: boolean;
 }
 

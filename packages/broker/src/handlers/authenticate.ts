@@ -1,4 +1,5 @@
-// A node proves that it belongs to the cluster, or a user logs in. A failure ends the connection, and a login may be renewed; a web page is never a node.
+// A node proves that it belongs to the cluster, or a user logs in. A failure ends the connection,
+// and a login may be renewed; a web page is never a node.
 
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";

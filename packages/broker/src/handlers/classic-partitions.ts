@@ -1,5 +1,5 @@
-// Which partitions the members of a classic group have. For the coordinator that is what their leader wrote, mere bytes; people want to
-// read it.
+// Which partitions the members of a classic group have. For the coordinator that is what their
+// leader wrote, mere bytes; people want to read it.
 
 import type { GroupDescription } from "@millrace/groups";
 import { decodeConsumerAssignment } from "@millrace/kafka-protocol";

@@ -1,5 +1,5 @@
-// Creating topics. The response comes when the topics are committed and their leaders have the logs, so that a produce
-// that follows finds them; or when half of the client's time is over.
+// Creating topics. The response comes when the topics are committed and their leaders have the
+// logs, so that a produce that follows finds them; or when half of the client's time is over.
 
 import type { CreatedTopic, NewTopic } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
@@ -78,7 +78,8 @@ async function ready(
     return topic;
   }
   if (problem.error === "INVALID_TOPIC_EXCEPTION") {
-    // Its directory is another topic's, where the file system ignores case: it can never have a log.
+    // Its directory is another topic's, where the file system ignores case: it can never have a
+    // log.
     await broker.controller.submit("deleteTopics", { names: [], topicIds: [topic.topicId] });
     return { ...topic, topicId: null, ...problem };
   }

@@ -1,5 +1,5 @@
-// Deleting topics. The response comes when the deletion is committed and the logs are gone from their names;
-// from the commit on the topic's id is unknown to every request.
+// Deleting topics. The response comes when the deletion is committed and the logs are gone from
+// their names; from the commit on the topic's id is unknown to every request.
 
 import type { BrokerServices } from "../broker-services.js";
 import { topicIdText, topicText } from "../requests/audit-texts.js";

@@ -1,5 +1,6 @@
-// Reading: a long poll over many partitions. First what is asked for (whole list, or the session's), then a wait
-// until enough is there, then one reading pass within the byte bounds. Records go out as the log's own chunks.
+// Reading: a long poll over many partitions. First what is asked for (whole list, or the
+// session's), then a wait until enough is there, then one reading pass within the byte bounds.
+// Records go out as the log's own chunks.
 
 import { MillraceError } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";

@@ -1,4 +1,5 @@
-// Followers on other nodes: they fetch with the ordinary `fetch`, and say how far they have flushed with `replicaProgress`.
+// Followers on other nodes: they fetch with the ordinary `fetch`, and say how far they have flushed
+// with `replicaProgress`.
 
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";

@@ -1,5 +1,5 @@
-// The first request of a connection: who both sides are, which APIs there are, and what the connection may
-// have outstanding.
+// The first request of a connection: who both sides are, which APIs there are, and what the
+// connection may have outstanding.
 
 import { apis, MillraceError } from "@millrace/protocol";
 import { isNodeName } from "../nodes/node-client.js";

@@ -1,12 +1,13 @@
-// Requests that name thousands of things are served a hundred at a time, and others have their turn between.
+// Requests that name thousands of things are served a hundred at a time, and others have their turn
+// between.
 
 import type { Caller } from "../requests/caller.js";
 
 const PART_LENGTH = 100;
 
 /**
- * The results in the order of the items. `nameOf`: items of one name are in one part, so that what is said about a name that stands
- * twice does not depend on how far apart that is.
+ * The results in the order of the items. `nameOf`: items of one name are in one part, so that what
+ * is said about a name that stands twice does not depend on how far apart that is.
  */
 export async function inParts<Item, Result>(
   items: readonly Item[],

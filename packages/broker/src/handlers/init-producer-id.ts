@@ -1,5 +1,6 @@
-// A producer id for an idempotent producer. Always a new one, as in Kafka: the producer counts its epochs by itself
-// (KIP-360), and only it knows the last one it used. One that writes transactions gets its epochs from their coordinator.
+// A producer id for an idempotent producer. Always a new one, as in Kafka: the producer counts its
+// epochs by itself (KIP-360), and only it knows the last one it used. One that writes transactions
+// gets its epochs from their coordinator.
 
 import { MillraceError } from "@millrace/protocol";
 import { onCluster } from "../requests/authorization.js";

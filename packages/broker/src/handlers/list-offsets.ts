@@ -103,7 +103,9 @@ async function list(broker: BrokerServices, wanted: Wanted, question: Question):
   }
 }
 
-/** Returns the leader epoch of the record at `offset`; at the log's end, that of the next record. */
+/**
+ * Returns the leader epoch of the record at `offset`; at the log's end, that of the next record.
+ */
 function epochAt({ leaderEpoch, log }: Partition, offset: number): number {
   if (offset >= log.logEndOffset) {
     return leaderEpoch;

@@ -31,9 +31,10 @@ function until({ controller, runtime }: Services, isSo: () => boolean): Promise<
 }
 
 /**
- * Waits until the leaders of new partitions have the logs, this node among them: only then do clients find what they were told of.
- * Thousands of logs may take longer than the client waits. So it is told after half of its time, and tries again where it comes too
- * early. Returns why this node cannot make its logs, if so.
+ * Waits until the leaders of new partitions have the logs, this node among them: only then do
+ * clients find what they were told of. Thousands of logs may take longer than the client waits. So
+ * it is told after half of its time, and tries again where it comes too early. Returns why this
+ * node cannot make its logs, if so.
  */
 export async function logsReady(
   services: Services & Pick<BrokerServices, "partitions">,

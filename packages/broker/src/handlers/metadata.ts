@@ -19,8 +19,8 @@ import type { Answer, NativeOperation } from "./handler.js";
 type TopicAnswer = ResponseOf<"metadata">["topics"][number];
 
 /**
- * Topics as `metadata` answers them, encoded. All clients ask for the same ones, again and again, and a topic of 10,000
- * partitions takes 20 ms to encode.
+ * Topics as `metadata` answers them, encoded. All clients ask for the same ones, again and again,
+ * and a topic of 10,000 partitions takes 20 ms to encode.
  */
 export class EncodedTopics {
   readonly #byId = new Map<string, Uint8Array>();
@@ -96,7 +96,8 @@ function* itemsOf(
       }
     }
   }
-  // Each once, however often it is named: the response is as large as the cluster, not as the question.
+  // Each once, however often it is named: the response is as large as the cluster, not as the
+  // question.
   for (const name of new Set(topics)) {
     const topic = image.topicsByName.get(name);
     const forbidden = access.problem("topic", name);
@@ -146,8 +147,9 @@ export function brokerEntries(
 /**
  * A caller that came by a named listener is sent to each broker's listener of that name.
  *
- * Where other callers reach a broker: this one under the address that the caller uses. A caller without TLS is sent to others
- * without it as long as they take that: it may not know the authority of their certificates yet. null: it has told none.
+ * Where other callers reach a broker: this one under the address that the caller uses. A caller
+ * without TLS is sent to others without it as long as they take that: it may not know the authority
+ * of their certificates yet. null: it has told none.
  */
 export function urlOf(
   broker: BrokerServices,

@@ -282,7 +282,10 @@ function appended(
   return new Pending(target, partition, { acks, accepted: outcome });
 }
 
-/** One wait for the whole request: until all of it is as durable as asked, or failed, or the time is over. */
+/**
+ * One wait for the whole request: until all of it is as durable as asked, or failed, or the time is
+ * over.
+ */
 function answerWhenDurable(
   broker: BrokerServices,
   started: readonly (Pending | Produced)[],

@@ -1,5 +1,5 @@
-// A request names each partition once. Without this rule a few bytes more would buy the same work again: another look
-// into the log, another watch for new records.
+// A request names each partition once. Without this rule a few bytes more would buy the same work
+// again: another look into the log, another watch for new records.
 
 import { MillraceError } from "@millrace/protocol";
 

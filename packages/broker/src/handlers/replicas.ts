@@ -1,5 +1,5 @@
-// Where replicas are, and who leads: what operators change. The controller decides; this node's metadata shows it when the
-// answer leaves.
+// Where replicas are, and who leads: what operators change. The controller decides; this node's
+// metadata shows it when the answer leaves.
 
 import { topicText } from "../requests/audit-texts.js";
 import { onCluster } from "../requests/authorization.js";

@@ -35,7 +35,9 @@ export const endTxn: NativeOperation<"endTxn"> = {
   },
 };
 
-/** Those that this node coordinates, and that have not ended. `producers`: as in `listTransactions`. */
+/**
+ * Those that this node coordinates, and that have not ended. `producers`: as in `listTransactions`.
+ */
 export async function transactionsOf(
   { groups }: Pick<BrokerServices, "groups">,
   producers: readonly string[],
@@ -73,8 +75,8 @@ export const abortTransaction: NativeOperation<"abortTransaction"> = {
 };
 
 /**
- * A partition joins a transaction before it stores the first record: true when it has, a promise when the coordinator is asked
- * (KIP-890), undefined when there is nothing to join.
+ * A partition joins a transaction before it stores the first record: true when it has, a promise
+ * when the coordinator is asked (KIP-890), undefined when there is nothing to join.
  */
 export function joinTransaction(
   broker: BrokerServices,

@@ -1,5 +1,6 @@
-// ACLs for Kafka's own tools. Users who may do everything are no rules to them, as Kafka's super users are not: no tool
-// shows them, and none takes that from them. Rules for single hosts do not exist here.
+// ACLs for Kafka's own tools. Users who may do everything are no rules to them, as Kafka's super
+// users are not: no tool shows them, and none takes that from them. Rules for single hosts do not
+// exist here.
 
 import { allAcls, type MetadataImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";

@@ -1,4 +1,5 @@
-// Where Kafka's clients reach the brokers: host and port of the addresses that Millrace's clients are told.
+// Where Kafka's clients reach the brokers: host and port of the addresses that Millrace's clients
+// are told.
 
 import type { BrokerServices } from "../broker-services.js";
 import { brokerEntries } from "../handlers/metadata.js";

@@ -12,8 +12,9 @@ const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 const REBOOTSTRAP_REQUIRED = 129;
 
 /**
- * Versions 0 to 2 of Produce are listed and not served: librdkafka tells by them whether it may compress (KAFKA-18659), and
- * no client that uses them writes records in a format that is still taken.
+ * Versions 0 to 2 of Produce are listed and not served: librdkafka tells by them whether it may
+ * compress (KAFKA-18659), and no client that uses them writes records in a format that is still
+ * taken.
  */
 const listedFrom: { readonly [name: string]: number } = { produce: 0 };
 

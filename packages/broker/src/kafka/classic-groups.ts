@@ -16,7 +16,10 @@ const NULL_PROTOCOL_FROM = 7;
 const SKIPS_ASSIGNMENT_FROM = 9;
 /** A member id is this much of the client id, and a UUID. */
 const MEMBER_PREFIX_MAX = 200;
-/** Ways to assign partitions that one member may know. Clients know one to five; the coordinator compares all members'. */
+/**
+ * Ways to assign partitions that one member may know. Clients know one to five; the coordinator
+ * compares all members'.
+ */
 const PROTOCOLS_MAX = 100;
 const noBytes = new Uint8Array(0);
 

@@ -54,7 +54,9 @@ export interface ConfigEntry {
 
 const LARGEST = String(Number.MAX_SAFE_INTEGER);
 
-/** "Never" is the largest number there is, which is another one for Kafka. Tools compare the texts. */
+/**
+ * "Never" is the largest number there is, which is another one for Kafka. Tools compare the texts.
+ */
 const synonym = (name: string, value: string, source: number): Synonym => ({
   name,
   value: value === LARGEST ? "9223372036854775807" : value,

@@ -22,7 +22,10 @@ import { loginStep } from "./sasl.js";
 import { cut, NAME_LENGTH_MAX } from "./text-limits.js";
 import { clientIdBytes } from "./unserved.js";
 
-/** Produce requests that are appended and wait for the disk. Kafka's clients have at most five under way. */
+/**
+ * Produce requests that are appended and wait for the disk. Kafka's clients have at most five under
+ * way.
+ */
 const PRODUCES_MAX = 32;
 const noBytes = new Uint8Array(0);
 const decoder = createTextDecoder();
@@ -132,7 +135,9 @@ export class KafkaConnection extends BaseConnection {
     this.facts.introduced(software);
   }
 
-  /** A request of a Kafka client holds batches of many partitions; nothing tells the client a limit. */
+  /**
+   * A request of a Kafka client holds batches of many partitions; nothing tells the client a limit.
+   */
   raiseFrameLimit(): void {
     if (this.#isKnown && !this.credentials.mustAuthenticate) {
       this.socket.setMaxFrameBytes(this.options.broker.config["connection.max.in.flight.bytes"]);

@@ -1,5 +1,5 @@
-// Groups whose partitions the coordinator assigns (KIP-848). Millrace's own members are of the same kind: the two may meet in
-// one group.
+// Groups whose partitions the coordinator assigns (KIP-848). Millrace's own members are of the same
+// kind: the two may meet in one group.
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
@@ -82,7 +82,8 @@ export const consumerGroupHeartbeat: KafkaOperation<"consumerGroupHeartbeat"> = 
         connectionOf(call),
       )
       .catch((error: unknown) => {
-        // The native protocol has one code for an unknown member and for an epoch that it never had.
+        // The native protocol has one code for an unknown member and for an epoch that it never
+        // had.
         const isUnknown = isMillraceError(error) && error.code === "UNKNOWN_MEMBER_ID";
         throw isUnknown && coordinator.subscriptionOf({ groupId, memberId }) !== undefined
           ? new MillraceError("FENCED_MEMBER_EPOCH", `${memberId} has an earlier epoch; join again`)

@@ -1,4 +1,5 @@
-// Which broker coordinates a group, or the transactions of a transactional id: they are found in the same way.
+// Which broker coordinates a group, or the transactions of a transactional id: they are found in
+// the same way.
 
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";

@@ -30,8 +30,8 @@ const isInRange = (name: ApiName, version: number): boolean =>
   version >= apis[name].versions.min && version <= apis[name].versions.max;
 
 /**
- * The API, when it is served in this version; else the connection is closed, as Kafka does: there is no error to send.
- * ApiVersions is served in every version (KIP-511).
+ * The API, when it is served in this version; else the connection is closed, as Kafka does: there
+ * is no error to send. ApiVersions is served in every version (KIP-511).
  */
 export function servedApi({ apiKey, apiVersion }: RequestHeader): ApiName | undefined {
   const name = namesByKey.get(apiKey);
@@ -94,7 +94,10 @@ export function serve<N extends ApiName>(
   });
 }
 
-/** The versions that there are, in version 0, which every client reads. The request's body is not looked at. */
+/**
+ * The versions that there are, in version 0, which every client reads. The request's body is not
+ * looked at.
+ */
 function unknownVersion({ apiKey, correlationId }: RequestHeader): readonly Uint8Array[] {
   const { min: minVersion, max: maxVersion } = apis.apiVersions.versions;
   return encodeResponse(

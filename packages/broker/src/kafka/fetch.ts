@@ -1,4 +1,5 @@
-// Fetching. Sessions (KIP-227) are never given out: clients then ask for all their partitions each time, which is legal.
+// Fetching. Sessions (KIP-227) are never given out: clients then ask for all their partitions each
+// time, which is legal.
 
 import type { RequestOf as KafkaRequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";

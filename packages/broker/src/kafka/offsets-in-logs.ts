@@ -74,7 +74,10 @@ export const listOffsets: KafkaOperation<"listOffsets"> = {
 type EpochQuestion = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
 type EpochAnswer = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
 
-/** Consumers ask it after a change of leaders: what they read beyond the response was lost (KIP-320). */
+/**
+ * Consumers ask it after a change of leaders: what they read beyond the response was lost
+ * (KIP-320).
+ */
 export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch"> = {
   authorize: {
     topic: "describe",

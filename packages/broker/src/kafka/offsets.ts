@@ -1,4 +1,5 @@
-// Committed offsets. They are those of Millrace's own consumers: a group may change from one kind of client to the other.
+// Committed offsets. They are those of Millrace's own consumers: a group may change from one kind
+// of client to the other.
 
 import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";

@@ -178,7 +178,8 @@ export const produce: KafkaOperation<"produce"> = {
     }
     const failed = responses.flatMap((one) => one.partitionResponses).find((one) => one.errorCode);
     if (failed !== undefined) {
-      // There is no response to say it in. A connection that closes makes the client look at the metadata again.
+      // There is no response to say it in. A connection that closes makes the client look at the
+      // metadata again.
       const cause = failed.errorMessage ?? errorName(failed.errorCode);
       call.disconnect(
         `a request with acks=0 failed (${cause}): with acks=1 the client gets errors`,

@@ -1,5 +1,5 @@
-// How Kafka's clients log in: they choose a mechanism, then SaslAuthenticate carries its messages. The users are those of all
-// clients.
+// How Kafka's clients log in: they choose a mechanism, then SaslAuthenticate carries its messages.
+// The users are those of all clients.
 
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { Credentials } from "../handlers/handler.js";

@@ -15,8 +15,9 @@ interface Entry {
 }
 
 /**
- * A topic is known a moment before the broker that leads its partition has the log. Resolves when it is there, or will not be;
- * undefined: there is nothing to wait for. Clients that are refused instead may send again what others have taken already.
+ * A topic is known a moment before the broker that leads its partition has the log. Resolves when
+ * it is there, or will not be; undefined: there is nothing to wait for. Clients that are refused
+ * instead may send again what others have taken already.
  */
 export function logReady(
   { partitions }: BrokerServices,
@@ -34,8 +35,8 @@ interface Named<P> {
 }
 
 /**
- * Sends all partitions whose topic exists through a native request, and sorts its responses back into the order and shape of
- * the question. `unknown` answers for the rest.
+ * Sends all partitions whose topic exists through a native request, and sorts its responses back
+ * into the order and shape of the question. `unknown` answers for the rest.
  */
 export async function translated<P, Request extends Entry, Answer extends Entry, Response>(
   broker: BrokerServices,

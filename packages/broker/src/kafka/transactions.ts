@@ -1,5 +1,6 @@
-// Transactions of Kafka's clients. They have a transactional id, by which a client takes over from a former instance of itself. Those
-// that know `transaction.version` 2 (KIP-890) get another epoch for each transaction; the others say which partitions they write to.
+// Transactions of Kafka's clients. They have a transactional id, by which a client takes over from
+// a former instance of itself. Those that know `transaction.version` 2 (KIP-890) get another epoch
+// for each transaction; the others say which partitions they write to.
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {

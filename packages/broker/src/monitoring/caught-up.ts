@@ -1,5 +1,5 @@
-// Whether a broker has caught up since its start, which a rolling update must wait for before it stops
-// the next broker.
+// Whether a broker has caught up since its start, which a rolling update must wait for before it
+// stops the next broker.
 
 import type { ClusterMetadata } from "@millrace/controller";
 

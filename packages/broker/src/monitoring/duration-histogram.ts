@@ -1,5 +1,6 @@
-// How long things took, in buckets. Ten buckets to a decade from 10 us to 10 s (Renard's series R10), so that a percentile
-// is right within an eighth, and the coarser buckets of `GET /metrics` are among them.
+// How long things took, in buckets. Ten buckets to a decade from 10 us to 10 s (Renard's series
+// R10), so that a percentile is right within an eighth, and the coarser buckets of `GET /metrics`
+// are among them.
 
 const DECADE = [1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8];
 const DECADES = 6;
@@ -36,7 +37,10 @@ export class DurationHistogram {
   }
 }
 
-/** The percentile (0 to 1) of what a histogram counted since `earlier`, in milliseconds; 0 when that is nothing. */
+/**
+ * The percentile (0 to 1) of what a histogram counted since `earlier`, in milliseconds; 0 when that
+ * is nothing.
+ */
 export function percentileSince(
   { counts }: Pick<DurationHistogram, "counts">,
   earlier: Float64Array,

@@ -1,4 +1,5 @@
-// The response to `GET /health`: what a load balancer or a person wants to know first. No names, no payload.
+// The response to `GET /health`: what a load balancer or a person wants to know first. No names, no
+// payload.
 
 import type { CleanerTotals, ScrubTotals } from "@millrace/storage";
 
@@ -12,7 +13,10 @@ export interface Health {
   readonly version: string;
   readonly topics: number;
   readonly partitions: number;
-  /** "full": records are refused until there is space again; reads go on, and a restart would not help. */
+  /**
+   * "full": records are refused until there is space again; reads go on, and a restart would not
+   * help.
+   */
   readonly disk: "ok" | "full";
   /** Partitions whose logs refuse writes because of damage, as `topic-partition`. */
   readonly quarantined: readonly string[];

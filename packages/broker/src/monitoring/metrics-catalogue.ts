@@ -1,5 +1,5 @@
-// Every metric of `GET /metrics`: what it measures and how Prometheus reads it. docs/monitoring.md, the Grafana dashboard and
-// the alert rules are held against this table by a test.
+// Every metric of `GET /metrics`: what it measures and how Prometheus reads it. docs/monitoring.md,
+// the Grafana dashboard and the alert rules are held against this table by a test.
 
 export interface MetricMeaning {
   readonly type: "counter" | "gauge" | "histogram";

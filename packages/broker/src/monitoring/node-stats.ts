@@ -1,5 +1,5 @@
-// Takes a node's figures once a second and keeps them: rates of what grew, percentiles of what took time, levels as they
-// are. `describeStats` reads them, for the dashboard and `millrace top`.
+// Takes a node's figures once a second and keeps them: rates of what grew, percentiles of what took
+// time, levels as they are. `describeStats` reads them, for the dashboard and `millrace top`.
 
 import type { Traffic } from "../partitions/traffic.js";
 import type { BrokerMetrics, ProcessFigures } from "./broker-metrics.js";

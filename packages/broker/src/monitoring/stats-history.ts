@@ -1,5 +1,6 @@
-// The last minutes, hours and day of a node, in memory that is taken once: half a megabyte. Each second brings one number
-// for each series; tens of seconds and minutes are made of them. Nothing is written to disk: an idle broker stays idle.
+// The last minutes, hours and day of a node, in memory that is taken once: half a megabyte. Each
+// second brings one number for each series; tens of seconds and minutes are made of them. Nothing
+// is written to disk: an idle broker stays idle.
 
 /** The retained history: for each level, the number of points and their distance in seconds. */
 const levels = [
@@ -51,7 +52,9 @@ export class StatsHistory {
     return this.#rings.reduce((sum, { values }) => sum + values.byteLength, 0);
   }
 
-  /** `second` counts from the start. Seconds that were missed (a busy machine) get the same sample. */
+  /**
+   * `second` counts from the start. Seconds that were missed (a busy machine) get the same sample.
+   */
   add(second: number, sample: readonly number[]): void {
     const [finest] = this.#rings as [Ring];
     const from = Math.max(this.#second + 1, second - finest.points + 1);
@@ -67,7 +70,10 @@ export class StatsHistory {
     this.#second = Math.max(this.#second, second);
   }
 
-  /** The newest whole points of each series, oldest first, and how many seconds ago the last of them ended. */
+  /**
+   * The newest whole points of each series, oldest first, and how many seconds ago the last of them
+   * ended.
+   */
   read(
     seconds: StatsInterval,
     count: number,

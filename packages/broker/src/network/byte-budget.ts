@@ -1,6 +1,7 @@
-// How many bytes all connections together may hold: of requests without a response (`queued.max.request.bytes`), and of
-// answers that clients have not taken (`queued.max.response.bytes`). Pure bookkeeping: what happens near the bound is
-// decided by those who ask.
+// How many bytes all connections together may hold: of requests without a response
+// (`queued.max.request.bytes`), and of answers that clients have not taken
+// (`queued.max.response.bytes`). Pure bookkeeping: what happens near the bound is decided by those
+// who ask.
 
 import { MillraceError } from "@millrace/protocol";
 
@@ -45,14 +46,20 @@ export class ByteBudget {
     return answerBytes <= SMALL_ANSWER_BYTES || !this.isTight;
   }
 
-  /** Before a large answer is made. @throws MillraceError `THROTTLING_QUOTA_EXCEEDED` when it could not be sent */
+  /**
+   * Before a large answer is made.
+   * @throws MillraceError `THROTTLING_QUOTA_EXCEEDED` when it could not be sent
+   */
   demandRoomFor(answerBytes: number): void {
     if (!this.hasRoomFor(answerBytes)) {
       throw noRoom();
     }
   }
 
-  /** These are held now, or (negative) no longer. Returns false beyond the bound; they count nevertheless. */
+  /**
+   * These are held now, or (negative) no longer. Returns false beyond the bound; they count
+   * nevertheless.
+   */
   count(bytes: number): boolean {
     this.#usedBytes += bytes;
     if (bytes < 0 && this.#waiting.size > 0 && !this.isTight) {

@@ -22,7 +22,10 @@ import { noRoom } from "./byte-budget.js";
 import { dispatch, errorReply, type Reply } from "./dispatch.js";
 import type { Held } from "./outstanding.js";
 
-/** Requests up to this size are served even when the broker's budget is exceeded: they free more than they hold. */
+/**
+ * Requests up to this size are served even when the broker's budget is exceeded: they free more
+ * than they hold.
+ */
 const SMALL_REQUEST_BYTES = 16 * 1024;
 /** RFC 6455, section 7.4.1. */
 const CLOSE_PROTOCOL_ERROR = 1002;

@@ -1,5 +1,6 @@
-// The broker's ports: the main one, and any named listeners. Open from the first moment of a start, so that a taken port is known before any log is
-// touched and `GET /health` answers while logs are recovered; connections are let in when the broker serves.
+// The broker's ports: the main one, and any named listeners. Open from the first moment of a start,
+// so that a taken port is known before any log is touched and `GET /health` answers while logs are
+// recovered; connections are let in when the broker serves.
 
 import { PRE_HELLO_FRAME_BYTES_MAX } from "@millrace/protocol";
 import {
@@ -61,7 +62,10 @@ export interface BrokerListenerOptions {
   readonly figures: BrokerMetrics;
   /** Whether clients that speak Kafka's protocol are served, too. Default true. */
   readonly servesKafka?: boolean | undefined;
-  /** Answers with files of the dashboard; undefined: there is none at this path. Default: no dashboard. */
+  /**
+   * Answers with files of the dashboard; undefined: there is none at this path. Default: no
+   * dashboard.
+   */
   readonly page?: ((request: HttpRequest) => HttpResponse | undefined) | undefined;
 }
 
@@ -159,7 +163,10 @@ export class BrokerListener {
     return this.#options.advertisedUrl ?? `${this.#scheme}://${bracketed(host)}:${this.port}`;
   }
 
-  /** Where other nodes reach it, as far as the address says it; undefined: it listens on all there are. */
+  /**
+   * Where other nodes reach it, as far as the address says it; undefined: it listens on all there
+   * are.
+   */
   get nodeUrl(): string | undefined {
     return wildcards.has(this.#options.host)
       ? undefined

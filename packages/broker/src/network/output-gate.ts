@@ -1,6 +1,7 @@
-// Keeps answers from piling up for a client that does not read: work that makes large answers runs one at a
-// time and only while little is buffered, and a client that takes nothing for too long is given up. Looks at
-// the connection's own count of buffered bytes; a timer stands in for drain events that never come.
+// Keeps answers from piling up for a client that does not read: work that makes large answers runs
+// one at a time and only while little is buffered, and a client that takes nothing for too long is
+// given up. Looks at the connection's own count of buffered bytes; a timer stands in for drain
+// events that never come.
 
 import type { Clock, Connection, Timer } from "@millrace/runtime";
 import type { ByteBudget } from "./byte-budget.js";
@@ -12,7 +13,9 @@ const COUNTED_FROM_BYTES = 128 * 1024;
 const CHECK_INTERVAL_MS = 50;
 /** Works of one connection that may wait for their turn. */
 const LINE_LENGTH_MAX = 4;
-/** With so much to take, a client that takes nothing is given up although there is room for more. */
+/**
+ * With so much to take, a client that takes nothing is given up although there is room for more.
+ */
 const WATCHED_FROM_BYTES = 128 * 1024;
 
 export interface OutputGateOptions {
@@ -92,7 +95,9 @@ export class OutputGate {
     }
   }
 
-  /** Runs `work` after all earlier work, when there is room: at once, when nothing is in its way. */
+  /**
+   * Runs `work` after all earlier work, when there is room: at once, when nothing is in its way.
+   */
   inTurn<T>(work: () => T | Promise<T>): T | Promise<T> {
     if (this.#turn === undefined && !this.#mustWait) {
       const result = work();

@@ -55,7 +55,10 @@ export class Outstanding {
     }
   }
 
-  /** Counts a message's bytes, until `releaseRequest`. Returns false if they exceed the broker's budget. */
+  /**
+   * Counts a message's bytes, until `releaseRequest`. Returns false if they exceed the broker's
+   * budget.
+   */
   hold(bytes: number): boolean {
     this.#bytes += bytes;
     return this.#budget.count(bytes);

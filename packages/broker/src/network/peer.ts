@@ -16,7 +16,10 @@ export interface PeerOptions {
   readonly refusal?: MillraceError | undefined;
   /** Whether one more client may come. */
   readonly hasSeat: () => boolean;
-  /** @throws MillraceError `THROTTLING_QUOTA_EXCEEDED` when this user has as many connections as allowed */
+  /**
+   * @throws MillraceError `THROTTLING_QUOTA_EXCEEDED` when this user has as many connections as
+   *   allowed
+   */
   readonly assertMayConnect: (user: string) => void;
   /** Called once it has proved who it is. */
   readonly onKnown: () => void;

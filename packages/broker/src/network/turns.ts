@@ -1,7 +1,8 @@
-// Connections take turns at the event loop. A request is served as soon as it comes, while the loop has time. Once the
-// requests of one round of the loop have taken TURN_MS, what comes waits; and of the connections that wait, the one for
-// which the least was done is served next, until the round has worked for TURN_MS again. So one connection with many or
-// dear requests, or many such connections, cost the others a turn or two.
+// Connections take turns at the event loop. A request is served as soon as it comes, while the loop
+// has time. Once the requests of one round of the loop have taken TURN_MS, what comes waits; and of
+// the connections that wait, the one for which the least was done is served next, until the round
+// has worked for TURN_MS again. So one connection with many or dear requests, or many such
+// connections, cost the others a turn or two.
 
 import type { Clock } from "@millrace/runtime";
 import type { Steps } from "../requests/caller.js";

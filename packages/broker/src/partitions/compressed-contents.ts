@@ -1,6 +1,6 @@
 // Decompresses and validates each compressed batch before it is appended. Offsets, retention and
-// look-ups by time rest on the record count and the largest timestamp in the header, and clients get
-// both wrong (ADR 11). One batch is checked at a time, which bounds the memory for decompressed
+// look-ups by time rest on the record count and the largest timestamp in the header, and clients
+// get both wrong (ADR 11). One batch is checked at a time, which bounds the memory for decompressed
 // records; clients take turns, so that one client's backlog does not delay the others.
 
 import {
@@ -52,7 +52,8 @@ export class CompressedContents {
 
   /**
    * Resolves with the largest timestamp of the records when all of them are valid.
-   * @throws ProtocolError `NETWORK_EXCEPTION` (the client is gone), `MESSAGE_TOO_LARGE`, `INVALID_RECORD`, `INVALID_TIMESTAMP`, `TOPIC_AUTHORIZATION_FAILED`
+   * @throws ProtocolError `NETWORK_EXCEPTION` (the client is gone), `MESSAGE_TOO_LARGE`,
+   *   `INVALID_RECORD`, `INVALID_TIMESTAMP`, `TOPIC_AUTHORIZATION_FAILED`
    */
   async check(look: Look): Promise<TimestampMs> {
     const { client } = look;

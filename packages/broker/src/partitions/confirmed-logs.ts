@@ -1,5 +1,5 @@
-// The metadata knows which replicas have a log. If one is missing at a start, it was lost, and the replica must not pass for
-// one that has everything.
+// The metadata knows which replicas have a log. If one is missing at a start, it was lost, and the
+// replica must not pass for one that has everything.
 
 import type { ClusterMetadata, PartitionsOfTopic } from "@millrace/controller";
 import type { StallMonitor } from "@millrace/runtime/internal";
@@ -32,7 +32,10 @@ export class ConfirmedLogs {
     this.#stopListening();
   }
 
-  /** Names the logs that the metadata does not know yet. To be called again: what fails is tried then, or with the next controller. */
+  /**
+   * Names the logs that the metadata does not know yet. To be called again: what fails is tried
+   * then, or with the next controller.
+   */
   confirm(): void {
     const { nodeId, image } = this.#controller;
     const brokerEpoch = image.brokers.get(nodeId)?.brokerEpoch;

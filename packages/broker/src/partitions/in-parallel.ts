@@ -3,7 +3,10 @@
 /** Logs created or deleted at once for one topic. */
 const PARALLEL_LOG_CHANGES = 16;
 
-/** Runs `work` over the items, a bounded number at once; rejects with the first error after all ended. */
+/**
+ * Runs `work` over the items, a bounded number at once; rejects with the first error after all
+ * ended.
+ */
 export async function inParallel<T>(
   items: readonly T[],
   work: (item: T) => Promise<void>,

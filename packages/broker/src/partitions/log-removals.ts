@@ -1,5 +1,6 @@
-// Logs that this node does not need any more: of deleted topics, and of replicas that went elsewhere. The decision is
-// committed; what fails here is tried again, at the latest by the next start.
+// Logs that this node does not need any more: of deleted topics, and of replicas that went
+// elsewhere. The decision is committed; what fails here is tried again, at the latest by the next
+// start.
 
 import type { WireErrorName } from "@millrace/protocol";
 import { FileError, type ServerRuntime } from "@millrace/runtime";

@@ -32,7 +32,8 @@ export class PartitionRole {
     const { log, image } = options;
     this.#options = options;
     this.#log = log;
-    // With others it is not known what was committed since the last word of it, before they say what they have.
+    // With others it is not known what was committed since the last word of it, before they say
+    // what they have.
     this.#current = image.replicas.length > 1 ? { highWatermark: log.committed.offset } : undefined;
     this.update(image);
   }

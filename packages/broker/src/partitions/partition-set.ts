@@ -1,6 +1,6 @@
-// The partitions this node hosts: follows the metadata, gives every partition of the image its log and its
-// leader state, and takes away what was deleted. Creating and deleting logs is slow, so each topic has a
-// chain of such work, and `whenReady` tells when a topic's is done.
+// The partitions this node hosts: follows the metadata, gives every partition of the image its log
+// and its leader state, and takes away what was deleted. Creating and deleting logs is slow, so
+// each topic has a chain of such work, and `whenReady` tells when a topic's is done.
 
 import type {
   ClusterMetadata,
@@ -154,7 +154,10 @@ export class PartitionSet {
       : { leaderId: image.leader, leaderEpoch: image.leaderEpoch };
   }
 
-  /** As `find`, for a client that changes records: one bad record in an internal topic could stop its coordinator. */
+  /**
+   * As `find`, for a client that changes records: one bad record in an internal topic could stop
+   * its coordinator.
+   */
   findWritable(topicId: string, partition: number): Lookup {
     const lookup = this.find(topicId, partition);
     return lookup.ok && lookup.isInternal ? missing("POLICY_VIOLATION") : lookup;
@@ -182,7 +185,10 @@ export class PartitionSet {
     return parseLogConfig(this.configEntries(topic));
   }
 
-  /** A topic's `max.message.bytes`; without a name the largest of all topics, as far as it may concern all connections. */
+  /**
+   * A topic's `max.message.bytes`; without a name the largest of all topics, as far as it may
+   * concern all connections.
+   */
   maxMessageBytes(topic?: string): number {
     const key = "max.message.bytes";
     const { image } = this.#options.controller;
@@ -385,14 +391,15 @@ export class PartitionSet {
   }
 
   /**
-   * Logs found on disk that are none of this node's: those of topics that were deleted, and of replicas that went elsewhere,
-   * are deleted. Others are set aside, never deleted.
+   * Logs found on disk that are none of this node's: those of topics that were deleted, and of
+   * replicas that went elsewhere, are deleted. Others are set aside, never deleted.
    */
   async #putStraysAway(): Promise<void> {
     const { logs, controller } = this.#options;
     for (const log of [...logs.logs()]) {
       const { topicsById, topicsByName } = controller.image;
-      // A log that lost its id is known by its name: to set it aside would hide acknowledged records.
+      // A log that lost its id is known by its name: to set it aside would hide acknowledged
+      // records.
       const topic = log.isTopicIdLost ? topicsByName.get(log.topic) : topicsById.get(log.topicId);
       const partition = topic?.name === log.topic ? topic.partitions[log.partition] : undefined;
       const isReplica = partition?.replicas.includes(controller.nodeId) === true;

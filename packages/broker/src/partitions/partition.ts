@@ -1,5 +1,6 @@
-// One partition on this node: a storage log, the part that this node has in it, and what consumers may see. Decides whether an
-// append or a read is in order and what an acknowledgement promises; the log assigns offsets and keeps the bytes.
+// One partition on this node: a storage log, the part that this node has in it, and what consumers
+// may see. Decides whether an append or a read is in order and what an acknowledgement promises;
+// the log assigns offsets and keeps the bytes.
 
 import type { PartitionImage } from "@millrace/controller";
 import {
@@ -29,7 +30,9 @@ import type { ProducerOwners } from "./producer-owners.js";
 import type { Sender } from "./sender.js";
 import { Traffic } from "./traffic.js";
 
-/** The low byte of a batch's attributes, whose lowest three bits name the codec (RecordBatch v2). */
+/**
+ * The low byte of a batch's attributes, whose lowest three bits name the codec (RecordBatch v2).
+ */
 const ATTRIBUTES_LOW_AT = 22;
 const CODEC_MASK = 0b111;
 
@@ -49,7 +52,10 @@ const onDisk: Durability = { replicas: 1, fsynced: true };
 const written: Durability = { replicas: 1, fsynced: false };
 
 export interface AppendRequest {
-  /** Exactly one batch. Looked at until the outcome is there; the log takes a copy if `isBorrowed`, else the bytes. */
+  /**
+   * Exactly one batch. Looked at until the outcome is there; the log takes a copy if `isBorrowed`,
+   * else the bytes.
+   */
   readonly batch: Uint8Array;
   readonly isBorrowed: boolean;
   readonly acks: Acks;
@@ -151,9 +157,9 @@ export class Partition {
   }
 
   /**
-   * All transactions that began below it have ended. A marker counts before it is durable: the coordinator's decision is, and
-   * the marker comes again until it is. A transaction whose first records were deleted holds it at
-   * the log start, as in Kafka.
+   * All transactions that began below it have ended. A marker counts before it is durable: the
+   * coordinator's decision is, and the marker comes again until it is. A transaction whose first
+   * records were deleted holds it at the log start, as in Kafka.
    */
   get lastStableOffset(): number {
     const { firstOpenOffset } = this.log.producers.transactions;
@@ -329,7 +335,10 @@ export class Partition {
       : error;
   }
 
-  /** Why nothing can be read from here, or undefined. The log end itself is readable: it is empty so far. */
+  /**
+   * Why nothing can be read from here, or undefined. The log end itself is readable: it is empty so
+   * far.
+   */
   offsetProblem(offset: number): string | undefined {
     const { logStartOffset, logEndOffset } = this.log;
     return offset < logStartOffset || offset > logEndOffset
@@ -344,8 +353,9 @@ export class Partition {
   }
 
   /**
-   * Whole batches below `readableEnd`. Batches without records stand for the markers of transactions, and for what was rolled
-   * back. @throws MillraceError
+   * Whole batches below `readableEnd`. Batches without records stand for the markers of
+   * transactions, and for what was rolled back.
+   * @throws MillraceError
    */
   read({
     isolation,

@@ -1,5 +1,5 @@
-// Producer ids for this broker's clients, drawn from the controller in blocks, so that most requests need no
-// metadata change. A block that is not used up at a stop is lost, never reused.
+// Producer ids for this broker's clients, drawn from the controller in blocks, so that most
+// requests need no metadata change. A block that is not used up at a stop is lost, never reused.
 
 import type { ClusterMetadata, ProducerIdBlock } from "@millrace/controller";
 import type { ProducerId } from "@millrace/protocol";

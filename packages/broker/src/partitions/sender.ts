@@ -1,5 +1,5 @@
-// The appends of one connection. They take effect in the order sent, though compressed batches are validated
-// first (`CompressedContents`); what other connections send does not wait for that.
+// The appends of one connection. They take effect in the order sent, though compressed batches are
+// validated first (`CompressedContents`); what other connections send does not wait for that.
 
 import { hostOf } from "../security/host.js";
 

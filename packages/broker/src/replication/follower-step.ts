@@ -1,5 +1,5 @@
-// Where a follower's log leaves its leader's, and what the follower does with each response of its leader. Leader epochs decide
-// what is cut, never a high watermark (KIP-101, KIP-595). Pure.
+// Where a follower's log leaves its leader's, and what the follower does with each response of its
+// leader. Leader epochs decide what is cut, never a high watermark (KIP-101, KIP-595). Pure.
 
 import { errorCode, type LeaderEpoch, type Offset } from "@millrace/protocol";
 import type { EpochEnd } from "@millrace/storage";
@@ -14,13 +14,18 @@ export interface ComparedLog {
   endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd;
 }
 
-/** How far a follower's log goes, and in which epoch its last record was written (-1: it has none). */
+/**
+ * How far a follower's log goes, and in which epoch its last record was written (-1: it has none).
+ */
 export interface FollowerEnd {
   readonly fetchOffset: Offset;
   readonly lastFetchedEpoch: LeaderEpoch;
 }
 
-/** Where the follower's latest epoch ends in the leader's log, when the follower's log is not the beginning of the leader's. */
+/**
+ * Where the follower's latest epoch ends in the leader's log, when the follower's log is not the
+ * beginning of the leader's.
+ */
 export function divergence(leader: ComparedLog, follower: FollowerEnd): EpochEnd | undefined {
   const { fetchOffset, lastFetchedEpoch } = follower;
   const { latestEpoch, logEndOffset } = leader;
@@ -47,7 +52,10 @@ export interface LeaderAnswer {
 export type FollowerStep =
   /** The response is from another leader, or for an outdated log end. */
   | { readonly kind: "ignore" }
-  /** The leader cannot say yet, or leads no more: ask again after a while, or when the metadata has changed. */
+  /**
+   * The leader cannot say yet, or leads no more: ask again after a while, or when the metadata has
+   * changed.
+   */
   | { readonly kind: "wait" }
   | { readonly kind: "truncate"; readonly leaderEnd: EpochEnd }
   /**

@@ -11,7 +11,10 @@ import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 export interface ReplicatedPartition {
   readonly replicas: readonly NodeId[];
   readonly isr: readonly NodeId[];
-  /** Not in sync, but with all that was acknowledged: they may lead when no replica in sync is left (KIP-966). */
+  /**
+   * Not in sync, but with all that was acknowledged: they may lead when no replica in sync is left
+   * (KIP-966).
+   */
   readonly eligibleLeaderReplicas: readonly NodeId[];
   readonly leaderEpoch: LeaderEpoch;
   readonly partitionEpoch: number;
@@ -108,16 +111,16 @@ export class Leadership {
   }
 
   /**
-   * Whether the high watermark has reached what the log held when this node began to lead. Until then an earlier leader may
-   * have shown clients more (KIP-207).
+   * Whether the high watermark has reached what the log held when this node began to lead. Until
+   * then an earlier leader may have shown clients more (KIP-207).
    */
   get isCaughtUp(): boolean {
     return this.#highWatermark >= this.#startOffset;
   }
 
   /**
-   * The leader's own log moved: forward, or back when a full disk took back what was not written. To be called before the
-   * next append after that.
+   * The leader's own log moved: forward, or back when a full disk took back what was not written.
+   * To be called before the next append after that.
    */
   ownLog({ flushedOffset, endOffset }: OwnLog): void {
     this.#flushedOffset = flushedOffset;
@@ -165,8 +168,8 @@ export class Leadership {
   }
 
   /**
-   * A follower fetched from `offset` on, and its log is the leader's up to there (`divergence`). False: something that it
-   * said on another connection may be newer. It has to say it again.
+   * A follower fetched from `offset` on, and its log is the leader's up to there (`divergence`).
+   * False: something that it said on another connection may be newer. It has to say it again.
    */
   fetched(
     session: FollowerSession,
@@ -209,8 +212,8 @@ export class Leadership {
   }
 
   /**
-   * To be called now and then. A replica is late when it has not flushed within `lagMaxMs` what was written when that time
-   * began.
+   * To be called now and then. A replica is late when it has not flushed within `lagMaxMs` what was
+   * written when that time began.
    */
   checkLag(now: {
     readonly nowMs: number;
@@ -233,21 +236,24 @@ export class Leadership {
   }
 
   /**
-   * The ISR as it should be, if the controller has to be asked for it. Ask for one at a time, and again after any failure:
-   * what became of the one before may be unknown.
-   * @param isLive whether the follower is still the broker that the cluster knows, as far as the leader can tell
+   * The ISR as it should be, if the controller has to be asked for it. Ask for one at a time, and
+   * again after any failure: what became of the one before may be unknown.
+   * @param isLive whether the follower is still the broker that the cluster knows, as far as the
+   *   leader can tell
    */
   propose(isLive: (follower: FollowerSession) => boolean): IsrProposal | undefined {
     const { isr, eligibleLeaderReplicas: eligible, partitionEpoch, replicas } = this.#partition;
     const damaged = [...isr, ...eligible].filter((nodeId) => this.#isDamagedReplica(nodeId));
     const staying = isr.filter((nodeId) => !this.#late.has(nodeId) && !damaged.includes(nodeId));
-    // Perhaps the controller has added them by now, perhaps it will. Once it has taken this one, it no longer can.
+    // Perhaps the controller has added them by now, perhaps it will. Once it has taken this one, it
+    // no longer can.
     const isUnsettled = this.#proposed.size > 0;
     const joining = isUnsettled
       ? []
       : replicas.flatMap((nodeId) => (isr.includes(nodeId) ? [] : this.#ready(nodeId, isLive)));
     const isChanged = staying.length < isr.length || damaged.length > 0 || joining.length > 0;
-    // Eligible ones have all that was committed. Without them, the last one in sync has it, or what is left of it.
+    // Eligible ones have all that was committed. Without them, the last one in sync has it, or what
+    // is left of it.
     const hasHeirs = staying.length > 0 || eligible.some((nodeId) => !damaged.includes(nodeId));
     if (!hasHeirs || !(isChanged || isUnsettled)) {
       return undefined;
@@ -259,12 +265,18 @@ export class Leadership {
     return { partitionEpoch, isr: [...members, ...joining], damaged };
   }
 
-  /** Records that a follower surely lacks or has not flushed: all from `logStartOffset` on while it has said nothing. */
+  /**
+   * Records that a follower surely lacks or has not flushed: all from `logStartOffset` on while it
+   * has said nothing.
+   */
   lagOf(nodeId: NodeId, logStartOffset: Offset): number {
     return Math.max(0, this.#endOffset - Math.max(logStartOffset, this.#countedOffset(nodeId)));
   }
 
-  /** Whether a replica that said its log is damaged may forget it: nothing counts on it, and nothing will. */
+  /**
+   * Whether a replica that said its log is damaged may forget it: nothing counts on it, and nothing
+   * will.
+   */
   mayStartAnew(nodeId: NodeId): boolean {
     const { isr, eligibleLeaderReplicas: eligible } = this.#partition;
     return (

@@ -19,7 +19,10 @@ const MAX_WAIT_MS = 500;
 const FETCH_BYTES_MAX = 10 * 1024 * 1024;
 /** Beyond the time that the leader may wait. */
 const TIMEOUT_MS = 5_000;
-/** A leader that does not know yet that it leads is asked again after this long; then after twice the time, and so on. */
+/**
+ * A leader that does not know yet that it leads is asked again after this long; then after twice
+ * the time, and so on.
+ */
 const ASK_AGAIN_MS = 10;
 const ASK_AGAIN_MAX_MS = 1_000;
 /** The longest rest between two fetches of replicas that catch up. */

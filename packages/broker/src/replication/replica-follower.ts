@@ -1,5 +1,5 @@
-// A partition's replica on a node that follows: asks for what comes next, and does with each response of the leader what
-// follower-step.ts says.
+// A partition's replica on a node that follows: asks for what comes next, and does with each
+// response of the leader what follower-step.ts says.
 
 import {
   errorName,
@@ -72,7 +72,9 @@ export class ReplicaFollower {
     return this.#truncation;
   }
 
-  /** The next start goes on with what is known to be committed. To be called when more is flushed. */
+  /**
+   * The next start goes on with what is known to be committed. To be called when more is flushed.
+   */
   remember(): void {
     this.log.committed.moveTo(this.highWatermark);
     this.#followLogStart();

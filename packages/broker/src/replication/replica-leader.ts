@@ -1,5 +1,5 @@
-// A partition with several replicas, on the node that leads it: the log, the rules of leadership over it, and who waits until
-// the replicas in sync have a record.
+// A partition with several replicas, on the node that leads it: the log, the rules of leadership
+// over it, and who waits until the replicas in sync have a record.
 
 import { type LeaderEpoch, MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import { type EpochEnd, type FlushWaiter, FlushWaiters, type Log } from "@millrace/storage";
@@ -142,7 +142,9 @@ export class ReplicaLeader {
     return divergence(this.log, follower);
   }
 
-  /** A follower whose log does not diverge fetched from `offset` on. False: it has to say it again. */
+  /**
+   * A follower whose log does not diverge fetched from `offset` on. False: it has to say it again.
+   */
   fetched(
     session: FollowerSession,
     follower: { readonly offset: Offset; readonly flushedOffset: Offset },
@@ -155,7 +157,10 @@ export class ReplicaLeader {
     return isTaken;
   }
 
-  /** A follower flushed its log up to there; -1: it is damaged. Returns whether the follower may forget it. */
+  /**
+   * A follower flushed its log up to there; -1: it is damaged. Returns whether the follower may
+   * forget it.
+   */
   flushed(session: FollowerSession, flushedOffset: Offset): boolean {
     this.#moving(() => this.#leadership.flushed(session, flushedOffset));
     if (flushedOffset < 0) {

@@ -1,4 +1,5 @@
-// All replicas of this node that have others elsewhere: which of them lead, and from which nodes the others fetch.
+// All replicas of this node that have others elsewhere: which of them lead, and from which nodes
+// the others fetch.
 
 import { type ClusterMetadata, minInsyncReplicas, type PartitionImage } from "@millrace/controller";
 import type { NodeId, Offset } from "@millrace/protocol";
@@ -47,8 +48,8 @@ export class Replication {
   }
 
   /**
-   * Whether the metadata knows this incarnation. An earlier one may have written records and lost them, and others would get
-   * their places in the same leader epoch.
+   * Whether the metadata knows this incarnation. An earlier one may have written records and lost
+   * them, and others would get their places in the same leader epoch.
    */
   get isRegistered(): boolean {
     const { controller, incarnationId } = this.#options;
@@ -123,7 +124,10 @@ export class Replication {
     this.#timer = this.#options.runtime.clock.setTimer(this.#damageCheckMs, () => this.#check());
   }
 
-  /** Those that catch up have a connection of their own: what they need is much, and would be in the way of the others. */
+  /**
+   * Those that catch up have a connection of their own: what they need is much, and would be in the
+   * way of the others.
+   */
   #fetcherOf({ leaderId, isKeepingUp }: ReplicaFollower): ReplicaFetcher {
     const channel = isKeepingUp ? "replica" : "catch-up";
     const key = `${leaderId} ${channel}`;

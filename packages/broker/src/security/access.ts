@@ -77,7 +77,10 @@ export class Access {
     return this.#caller.principal;
   }
 
-  /** Why the request may not touch this; undefined: it may. It is the same whether the resource exists or not. */
+  /**
+   * Why the request may not touch this; undefined: it may. It is the same whether the resource
+   * exists or not.
+   */
   problem(type: ResourceType, name: string): MillraceError | undefined {
     const operation = this.#operations[type];
     return operation === undefined ? undefined : this.problemOf(operation, type, name);
@@ -119,7 +122,9 @@ export class Access {
     return this.#caller.permissions === undefined;
   }
 
-  /** As `problem`. A topic that the caller may not know of is unknown: only who knew it has its id. */
+  /**
+   * As `problem`. A topic that the caller may not know of is unknown: only who knew it has its id.
+   */
   topicProblem(topicId: TopicId, operation = this.#operations.topic): MillraceError | undefined {
     if (this.isUnbound || operation === undefined) {
       return undefined;
@@ -178,7 +183,10 @@ export class Access {
 }
 
 interface Wish {
-  /** "token": it does not name the right. "owner": the token names it, but whom it acts for lacks it. */
+  /**
+   * "token": it does not name the right. "owner": the token names it, but whom it acts for lacks
+   * it.
+   */
   readonly lacking: "user" | "token" | "owner";
   readonly principal: string;
   readonly operation: AclOperation;
@@ -206,7 +214,8 @@ function lackOf({ lacking, name, operation, principal, type }: Wish): string {
   const resource = type === "cluster" ? type : `${type}:${name}`;
   const give = (right: string): string =>
     `millrace acls add ${quoted(principal)} ${right} ${quoted(resource)}`;
-  // To write or to read is what people want, and either lets them see the topic. Only they know which.
+  // To write or to read is what people want, and either lets them see the topic. Only they know
+  // which.
   const command =
     type === "topic" && operation === "describe"
       ? `to produce, ${give("write")}; to consume, ${give("read")}`

@@ -13,7 +13,10 @@ export interface Identity {
 }
 
 export interface TokenChecker {
-  /** @throws MillraceError `SASL_AUTHENTICATION_FAILED` for a bad token, `BROKER_NOT_AVAILABLE` when that cannot be told now */
+  /**
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED` for a bad token, `BROKER_NOT_AVAILABLE` when
+   *   that cannot be told now
+   */
   check(token: string): Promise<Identity>;
 }
 

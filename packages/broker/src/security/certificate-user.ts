@@ -28,7 +28,10 @@ export function certificateUserProblem(template: string): string | undefined {
     : undefined;
 }
 
-/** @throws MillraceError `SASL_AUTHENTICATION_FAILED` when the certificate does not have each of the names exactly once */
+/**
+ * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when the certificate does not have each of the
+ *   names exactly once
+ */
 export function certificateUser({ names }: ClientCertificate, template: string): string {
   const user = template.replaceAll(FIELD, (_, field: keyof ClientCertificate["names"]) => {
     const [name, ...others] = names[field];

@@ -61,7 +61,10 @@ export class ClusterSecret {
   /** This node's own dials in progress. */
   readonly #dials = new Set<DialingProof>();
 
-  /** @throws MillraceError `INVALID_CONFIG_VALUE` for a secret that is too short or not of ASCII characters */
+  /**
+   * @throws MillraceError `INVALID_CONFIG_VALUE` for a secret that is too short or not of ASCII
+   *   characters
+   */
   constructor(
     secret: string,
     runtime: { readonly compute: ServerCompute; readonly random: Random },
@@ -76,7 +79,10 @@ export class ClusterSecret {
     this.#runtime = runtime;
   }
 
-  /** For a connection that this node dialed. `binding`: as `BOUND_SECRET_MECHANISM` needs it. To be ended. */
+  /**
+   * For a connection that this node dialed. `binding`: as `BOUND_SECRET_MECHANISM` needs it. To be
+   * ended.
+   */
   dial(binding = noBinding): DialingProof {
     const proof: DialingProof = new DialingProof(this.#nonce(), {
       macOf: (...parts) => this.#macOf(binding, ...parts),
@@ -151,7 +157,8 @@ export class DialingProof {
 
   /**
    * Both steps, over `send`.
-   * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when one side has another secret, and what `send` throws
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED` when one side has another secret, and what
+   *   `send` throws
    */
   async run(send: (authBytes: Uint8Array) => Promise<Uint8Array>): Promise<void> {
     const accepting = await send(this.nonce);

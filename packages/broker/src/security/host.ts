@@ -5,7 +5,10 @@
 import { isLoopbackHost } from "./origin.js";
 
 export interface HostPolicy {
-  /** Where the listener listens. Only on loopback is there something to protect from other machines' pages. */
+  /**
+   * Where the listener listens. Only on loopback is there something to protect from other machines'
+   * pages.
+   */
   readonly listenHost: string;
   /** Names that the operator gave: advertised, or allowed as an origin. */
   readonly ownHosts: readonly string[];

@@ -41,7 +41,10 @@ export interface LoginParts {
   whenKnown(name: string): Promise<void> | undefined;
   /** @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED` */
   byPassword(message: Uint8Array): Promise<User>;
-  /** @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED`, `BROKER_NOT_AVAILABLE` */
+  /**
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED`,
+   *   `BROKER_NOT_AVAILABLE`
+   */
   byProvider(message: Uint8Array): Promise<User>;
   /** @throws MillraceError `THROTTLING_QUOTA_EXCEEDED` */
   assertMayTry(name: string): void;
@@ -65,7 +68,10 @@ export class Login {
     return this.#parts.mechanisms;
   }
 
-  /** @throws MillraceError (also as a rejection) `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED`, `UNSUPPORTED_SASL_MECHANISM`, `ILLEGAL_SASL_STATE` */
+  /**
+   * @throws MillraceError (also as a rejection) `SASL_AUTHENTICATION_FAILED`,
+   *   `THROTTLING_QUOTA_EXCEEDED`, `UNSUPPORTED_SASL_MECHANISM`, `ILLEGAL_SASL_STATE`
+   */
   step(mechanism: string, message: Uint8Array): LoginStep | Promise<LoginStep> {
     const { mechanisms } = this.#parts;
     const step = this.#step;

@@ -73,7 +73,10 @@ export interface LoginSettings {
 /** Hears of logins; of nothing secret. */
 export interface LoginWatch {
   loggedIn(user: User, remoteAddress: string): void;
-  /** @param name whom it named, if there is such a user or token: people type passwords where names belong */
+  /**
+   * @param name whom it named, if there is such a user or token: people type passwords where names
+   *   belong
+   */
   loginRefused(name: string | undefined, remoteAddress: string): void;
 }
 
@@ -201,7 +204,10 @@ export class Logins {
     return { name, loginName: name, stored: "", expiresAtMs, rights: null };
   }
 
-  /** Whether the login still holds: the user exists, with the same password, or the token that acts for it. */
+  /**
+   * Whether the login still holds: the user exists, with the same password, or the token that acts
+   * for it.
+   */
   isCurrent({ expiresAtMs, loginName, stored }: User): boolean {
     return (
       this.#storedOf(loginName) === stored && this.#options.runtime.clock.nowMs() < expiresAtMs
@@ -210,7 +216,8 @@ export class Logins {
 
   /**
    * @param message `[authorization id] NUL name NUL password`
-   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED` after too many wrong passwords
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED` after too many
+   *   wrong passwords
    */
   async byPassword(message: Uint8Array, visitor: Visitor): Promise<User> {
     const [other, name, password, ...rest] = decoder.decode(message).split("\0");
@@ -230,7 +237,8 @@ export class Logins {
 
   /**
    * Logs in with the token of an identity provider.
-   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED`, `BROKER_NOT_AVAILABLE`
+   * @throws MillraceError `SASL_AUTHENTICATION_FAILED`, `THROTTLING_QUOTA_EXCEEDED`,
+   *   `BROKER_NOT_AVAILABLE`
    */
   async byProviderToken(
     { authorizationId, token }: BearerMessage,

@@ -1,11 +1,18 @@
-// Which web pages may reach this broker. A browser says in `Origin` which page opened a WebSocket; everything
-// else says nothing and is let in. By default pages from loopback and from the listener's own host are let
-// in. The `Host` header has no say: a page that rebinds its name to 127.0.0.1 controls it. Pure.
+// Which web pages may reach this broker. A browser says in `Origin` which page opened a WebSocket;
+// everything else says nothing and is let in. By default pages from loopback and from the
+// listener's own host are let in. The `Host` header has no say: a page that rebinds its name to
+// 127.0.0.1 controls it. Pure.
 
 export interface OriginPolicy {
-  /** Hosts the operator gave the listener (listen host, advertised host); wildcard addresses do not count. */
+  /**
+   * Hosts the operator gave the listener (listen host, advertised host); wildcard addresses do not
+   * count.
+   */
   readonly ownHosts: readonly string[];
-  /** Whole origins besides: `https://console.example.com`, with a port unless it is the scheme's own. */
+  /**
+   * Whole origins besides: `https://console.example.com`, with a port unless it is the scheme's
+   * own.
+   */
   readonly allowedOrigins: readonly string[];
 }
 
@@ -16,8 +23,9 @@ interface Origin {
 }
 
 /**
- * `scheme://host[:port]` and nothing else (RFC 6454, section 6.2): user info, a path, a trailing dot, an empty
- * or impossible port, non-ASCII or escaped hosts do not match. Browsers write hosts in lower case.
+ * `scheme://host[:port]` and nothing else (RFC 6454, section 6.2): user info, a path, a trailing
+ * dot, an empty or impossible port, non-ASCII or escaped hosts do not match. Browsers write hosts
+ * in lower case.
  */
 const originPattern =
   /^(https?):\/\/(\[[0-9a-f:.]{2,45}\]|(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?)(?::([1-9]\d{0,4}))?$/;

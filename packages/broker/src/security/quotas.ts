@@ -16,7 +16,10 @@ import type { Clock, Timer } from "@millrace/runtime";
 
 /** After a pause a client may use at once what it may use in this time. */
 const BURST_MS = 1_000;
-/** Clients give up a request after 30 seconds: none waits longer than this for its quota, besides what `HELD_MAX_MS` says. */
+/**
+ * Clients give up a request after 30 seconds: none waits longer than this for its quota, besides
+ * what `HELD_MAX_MS` says.
+ */
 const WAIT_MAX_MS = 10_000;
 /** How long records wait at most before they are written. */
 const HELD_MAX_MS = 15_000;
@@ -24,7 +27,10 @@ const HELD_MAX_MS = 15_000;
 const OWED_MAX_MS = 60_000;
 /** The maximum unwritten bytes of all clients that are far beyond their quotas. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
-/** A response to a throttled consumer has at most what it may read in this time, so that many of its clients can take turns. */
+/**
+ * A response to a throttled consumer has at most what it may read in this time, so that many of its
+ * clients can take turns.
+ */
 const ANSWER_MS = 100;
 /** With more clients than this it is worth looking for those that are gone. */
 const CLIENTS_KEPT = 1_000;
@@ -41,7 +47,10 @@ interface QuotaScope {
   readonly clientId: string;
 }
 
-/** One limit of a user or client. The more it uses at once, the further in the future is the time that it has paid for. */
+/**
+ * One limit of a user or client. The more it uses at once, the further in the future is the time
+ * that it has paid for.
+ */
 class Meter {
   readonly scope: QuotaScope;
   readonly perSecond: number;
@@ -113,7 +122,9 @@ class QuotaTable {
   readonly stored: StoredQuotas;
   readonly #limits: ReadonlyMap<string, Quota["limits"]>;
   readonly #meters = new Map<string, Meter>();
-  /** By the names of clients: looking for their quotas takes longer than serving a small request. */
+  /**
+   * By the names of clients: looking for their quotas takes longer than serving a small request.
+   */
   readonly #allowances = new Map<string, Allowance>();
   #kept = CLIENTS_KEPT;
 
@@ -124,7 +135,10 @@ class QuotaTable {
     );
   }
 
-  /** As Kafka chooses it: the user's quota goes before the client id's, and one of its own before one for each. */
+  /**
+   * As Kafka chooses it: the user's quota goes before the client id's, and one of its own before
+   * one for each.
+   */
   find(
     key: QuotaKey,
     user: string,
@@ -216,7 +230,8 @@ export class Quotas {
   of(client: QuotaClient): Allowance | undefined {
     const table = this.#current();
     if (table === undefined || client.isNode) {
-      // The last quota is gone, and something still waits for it: what comes now must not overtake that.
+      // The last quota is gone, and something still waits for it: what comes now must not overtake
+      // that.
       return this.#held.has(client) ? unlimited : undefined;
     }
     const user = client.credentials.user?.name ?? ANONYMOUS;
@@ -250,7 +265,10 @@ export class Quotas {
     return Math.ceil((perSecond * ANSWER_MS) / 1_000);
   }
 
-  /** Undefined: it need not wait. Resolves early, with false, after `maxMs` or when `onCancel`'s callback is called. */
+  /**
+   * Undefined: it need not wait. Resolves early, with false, after `maxMs` or when `onCancel`'s
+   * callback is called.
+   */
   wait(
     meters: readonly (Meter | undefined)[],
     { maxMs = WAIT_MAX_MS, mayOweMs = 0, onCancel }: WaitLimit = {},
@@ -306,7 +324,8 @@ export class Quotas {
     const maxMs = isTooMuch ? WAIT_MAX_MS : HELD_MAX_MS;
     const paid = this.wait(meters, { mayOweMs: WAIT_MAX_MS, maxMs });
     if (!isTooMuch) {
-      // Already now, so that requests at the same time wait for each other, also when their clients hang up.
+      // Already now, so that requests at the same time wait for each other, also when their clients
+      // hang up.
       for (const meter of meters) {
         meter?.use(bytes, nowMs);
       }

@@ -1,5 +1,6 @@
-// The broker's side of SCRAM (RFC 5802, RFC 7677) on one connection. `client-core/src/auth/scram.ts` has the picture. It takes
-// the same steps and as long for users that do not exist.
+// The broker's side of SCRAM (RFC 5802, RFC 7677) on one connection.
+// `client-core/src/auth/scram.ts` has the picture. It takes the same steps and as long for users
+// that do not exist.
 
 import {
   fromBase64,
@@ -36,7 +37,10 @@ export interface FirstMessage {
   readonly challenge: Uint8Array;
 }
 
-/** No channel binding; no other identity than the user's own (CVE-2017-12610); no mandatory extension. */
+/**
+ * No channel binding; no other identity than the user's own (CVE-2017-12610); no mandatory
+ * extension.
+ */
 const firstShape =
   /^([ny],(?:a=([^,]*))?,)(n=((?:[^,=]|=2C|=3D)+),r=([\x21-\x2b\x2d-\x7e]{8,256})(?:,[a-zA-Z]=[^,]*)*)$/;
 const finalShape =

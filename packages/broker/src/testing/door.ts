@@ -1,5 +1,5 @@
-// Hands a simulated broker connections of the test's own making: what comes in one turn of the event loop, sockets that
-// take nothing. Only tests import it.
+// Hands a simulated broker connections of the test's own making: what comes in one turn of the
+// event loop, sockets that take nothing. Only tests import it.
 
 import type {
   AcceptedConnection,

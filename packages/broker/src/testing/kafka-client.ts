@@ -1,4 +1,5 @@
-// A client that speaks Kafka's protocol, one request at a time or many behind each other. Only tests import it.
+// A client that speaks Kafka's protocol, one request at a time or many behind each other. Only
+// tests import it.
 
 import {
   type ApiName,

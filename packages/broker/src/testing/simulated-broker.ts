@@ -30,7 +30,10 @@ export interface StartOptions {
   readonly clusterSecret?: string;
 }
 
-/** In the simulation work takes no time. With this, some passes whenever the broker looks at its clock. */
+/**
+ * In the simulation work takes no time. With this, some passes whenever the broker looks at its
+ * clock.
+ */
 export function withWork(runtime: ServerRuntime): ServerRuntime {
   const { clock } = runtime;
   let workedMs = 0;

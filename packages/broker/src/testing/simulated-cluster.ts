@@ -1,5 +1,6 @@
-// Several brokers on simulated machines that share one controller's metadata without a delay: for tests of what happens between
-// them. How nodes find and join each other is tested elsewhere. Only tests import it.
+// Several brokers on simulated machines that share one controller's metadata without a delay: for
+// tests of what happens between them. How nodes find and join each other is tested elsewhere. Only
+// tests import it.
 
 import { type ClusterMetadata, Controller } from "@millrace/controller";
 import { MillraceError, type NodeId } from "@millrace/protocol";

@@ -1,4 +1,5 @@
-// A client that sends exactly what a test wants: typed requests, raw frames, whatever. Only tests import it.
+// A client that sends exactly what a test wants: typed requests, raw frames, whatever. Only tests
+// import it.
 
 import {
   type ApiName,

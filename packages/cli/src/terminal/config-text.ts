@@ -1,4 +1,5 @@
-// Values of configurations as people read them: `604800000 (7 days)`, and "for ever" where a number stands for it. Pure.
+// Values of configurations as people read them: `604800000 (7 days)`, and "for ever" where a number
+// stands for it. Pure.
 
 import {
   type ConfigKeyMeaning,
@@ -15,7 +16,10 @@ const spans = [
   ["second", 1000],
 ] as const;
 
-/** The largest unit that leaves a whole number: `90000` -> `90 seconds`. Undefined below a second or between two. */
+/**
+ * The largest unit that leaves a whole number: `90000` -> `90 seconds`. Undefined below a second or
+ * between two.
+ */
 function wholeSpan(milliseconds: number): string | undefined {
   const found = spans.find(([, length]) => milliseconds >= length && milliseconds % length === 0);
   if (found === undefined) {
@@ -38,7 +42,10 @@ function inUnit(value: number, unit: ConfigKeyMeaning["unit"]): string | undefin
 
 type Meaning = Pick<ConfigKeyMeaning, "unit" | "unlimited">;
 
-/** A value as it is written, with what it says behind it. The largest number is only named: its digits say nothing. */
+/**
+ * A value as it is written, with what it says behind it. The largest number is only named: its
+ * digits say nothing.
+ */
 export function configText(value: string, meaning: Meaning): string {
   const number = Number(value);
   const unlimited = meaning.unlimited ?? "no limit";

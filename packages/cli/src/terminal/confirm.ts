@@ -6,7 +6,8 @@ import type { CommandContext } from "../context.js";
 import { exitCodes } from "../exit-codes.js";
 
 /**
- * True when the person at the keyboard typed y or yes. Else the command's exit code is set: 1 for no, 130 for Ctrl-C.
+ * True when the person at the keyboard typed y or yes. Else the command's exit code is set: 1 for
+ * no, 130 for Ctrl-C.
  * @throws CliError without a terminal to ask at
  */
 export async function confirm(context: CommandContext, question: string): Promise<boolean> {

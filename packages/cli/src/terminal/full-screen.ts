@@ -1,5 +1,5 @@
-// The whole terminal for one command: the alternate screen, no cursor, keys without Enter. However the command ends, the
-// terminal is as it was before.
+// The whole terminal for one command: the alternate screen, no cursor, keys without Enter. However
+// the command ends, the terminal is as it was before.
 
 import { emitKeypressEvents } from "node:readline";
 import type { Terminal } from "./terminal.js";

@@ -1,5 +1,5 @@
-// JSON output: one line per object where objects stream (`consume`, `bench`), indented where one result is read
-// by people as well. Bytes that are not UTF-8 text become `{ "base64": ... }`.
+// JSON output: one line per object where objects stream (`consume`, `bench`), indented where one
+// result is read by people as well. Bytes that are not UTF-8 text become `{ "base64": ... }`.
 
 /** One object, one line. */
 export function jsonLine(value: unknown): string {

@@ -1,5 +1,5 @@
-// Numbers for people: counts with separators, sizes in KiB, durations, rates. Pure; independent of the locale,
-// so that output looks the same everywhere.
+// Numbers for people: counts with separators, sizes in KiB, durations, rates. Pure; independent of
+// the locale, so that output looks the same everywhere.
 
 /** `1234567` -> `1,234,567`. */
 export function formatCount(value: number): string {

@@ -1,4 +1,5 @@
-// Asking for a password: typed without an echo, or the first line of a pipe. Never an argument, which others can see.
+// Asking for a password: typed without an echo, or the first line of a pipe. Never an argument,
+// which others can see.
 
 import { createInterface } from "node:readline/promises";
 import { addAbortSignal, type Readable, Writable } from "node:stream";

@@ -15,13 +15,17 @@ export interface RecordFormat {
   /** The whole text to write for a record, its end of line included. */
   print(record: PrintableRecord): string;
   /**
-   * How the text is to be written. `latin1` where bytes go through as they are: each character stands for one.
+   * How the text is to be written. `latin1` where bytes go through as they are: each character
+   * stands for one.
    */
   readonly encoding: "utf8" | "latin1";
 }
 
 export interface RecordFormatOptions {
-  /** For a terminal: text is UTF-8, and what could drive the terminal is escaped. Else bytes stay bytes. */
+  /**
+   * For a terminal: text is UTF-8, and what could drive the terminal is escaped. Else bytes stay
+   * bytes.
+   */
   readonly escapesControls: boolean;
 }
 

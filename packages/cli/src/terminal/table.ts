@@ -1,5 +1,6 @@
-// Tables as kubectl prints them: no lines, two spaces between columns, numbers to the right. They fit the
-// terminal by cutting the widest text column; in a pipe nothing is ever cut, so that grep and awk see it all.
+// Tables as kubectl prints them: no lines, two spaces between columns, numbers to the right. They
+// fit the terminal by cutting the widest text column; in a pipe nothing is ever cut, so that grep
+// and awk see it all.
 
 import stringWidth from "string-width";
 import type { Colors } from "./terminal.js";

@@ -1,5 +1,5 @@
-// The terminal as commands see it: results on standard output, everything else on standard error, colours only
-// where someone looks. Owns no cursor: bars and tables are in format/.
+// The terminal as commands see it: results on standard output, everything else on standard error,
+// colours only where someone looks. Owns no cursor: bars and tables are in format/.
 
 import { createColors } from "picocolors";
 import { truncate, withoutColours, wrapWords } from "./text.js";
@@ -21,7 +21,10 @@ export interface TerminalStreams {
   readonly stderr: OutputStream;
 }
 
-/** Colours when the stream is a terminal and neither `NO_COLOR` nor `TERM=dumb` forbids them (no-color.org). */
+/**
+ * Colours when the stream is a terminal and neither `NO_COLOR` nor `TERM=dumb` forbids them
+ * (no-color.org).
+ */
 export function wantsColor(
   isTerminal: boolean,
   env: Readonly<Record<string, string | undefined>>,

@@ -38,7 +38,10 @@ const COLOURS = /\u001b\[\d+m/g;
 /** Returns the visible text: colour codes take no columns. */
 export const withoutColours = (text: string): string => text.replace(COLOURS, "");
 
-/** Breaks between words, so that no line is longer than `width` unless one word is. Without `width`: one line. */
+/**
+ * Breaks between words, so that no line is longer than `width` unless one word is. Without `width`:
+ * one line.
+ */
 export function wrapWords(text: string, width: number | undefined): string[] {
   const lines: string[] = [];
   let length = 0;

@@ -1,7 +1,8 @@
-// How much to ask one leader for at once. A large answer costs both sides hardly more work around its records than a
-// small one; but it lies in the broker's memory until it has left, and what comes behind it waits. So a response may be as
-// large as what comes within a moment, as the last full one showed: a reader that is fast gets much; one behind a slow
-// line, or busy with what it has, little. Pure.
+// How much to ask one leader for at once. A large answer costs both sides hardly more work around
+// its records than a small one; but it lies in the broker's memory until it has left, and what
+// comes behind it waits. So a response may be as large as what comes within a moment, as the last
+// full one showed: a reader that is fast gets much; one behind a slow line, or busy with what it
+// has, little. Pure.
 
 /** A response may always have this size. */
 const LEAST_BYTES = 1024 * 1024;
@@ -40,7 +41,10 @@ export class AnswerSize {
     return Math.max(this.#leastBytes, Math.floor(this.#bytes / partitionCount));
   }
 
-  /** A response came, `elapsedMs` after it was asked for. One that is far from full says nothing: there was no more. */
+  /**
+   * A response came, `elapsedMs` after it was asked for. One that is far from full says nothing:
+   * there was no more.
+   */
   came(bytes: number, elapsedMs: number): void {
     if (bytes < this.#bytes / 2) {
       return;

@@ -53,8 +53,9 @@ export class FetchSession {
   }
 
   /**
-   * The response is lost, or the broker forgot the session: begin with a full request. It names the old session, so that
-   * the broker ends that one (and its long poll, if one is left) and does not keep a slot for it.
+   * The response is lost, or the broker forgot the session: begin with a full request. It names the
+   * old session, so that the broker ends that one (and its long poll, if one is left) and does not
+   * keep a slot for it.
    */
   reset(): void {
     this.#epoch = 0;

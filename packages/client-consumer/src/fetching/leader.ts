@@ -191,7 +191,8 @@ export class Leader {
         continue;
       }
       const error = applyFetched(asked.state, entry, bytes, this.#options.buffer);
-      // A response that names another leader needs no rest and no question: that one is asked next (KIP-951).
+      // A response that names another leader needs no rest and no question: that one is asked next
+      // (KIP-951).
       const isMoved = asked.state.follow(entry);
       if (error === undefined) {
         hasRecords ||= bytes.length > 0;

@@ -1,5 +1,5 @@
-// One consumer's part in a group, as a state machine: what to tell the coordinator, and what its responses mean for the
-// partitions. Pure; the shell sends, waits and retries.
+// One consumer's part in a group, as a state machine: what to tell the coordinator, and what its
+// responses mean for the partitions. Pure; the shell sends, waits and retries.
 
 import type { RequestOf, ResponseOf, TopicId } from "@millrace/protocol";
 import { partitionKey } from "../partitions/partition-state.js";
@@ -91,8 +91,8 @@ export class Member {
   }
 
   /**
-   * The next heartbeat. Send it as soon as the last one is answered, or there is something to tell. `isUrgent`: its response
-   * shall not wait for news.
+   * The next heartbeat. Send it as soon as the last one is answered, or there is something to tell.
+   * `isUrgent`: its response shall not wait for news.
    */
   heartbeat(isUrgent = false): HeartbeatRequest {
     const hasNews = this.#epoch === 0 || this.#areSettingsNews;
@@ -161,7 +161,8 @@ export class Member {
         wanted.add(key);
         const held = this.#owned.get(key) ?? this.#releasing.get(key);
         if (held?.epoch === epoch) {
-          // One that is being given up comes back when that is done: the next response has it still.
+          // One that is being given up comes back when that is done: the next response has it
+          // still.
           continue;
         }
         if (held !== undefined) {

@@ -1,5 +1,5 @@
-// The shell of a group's member: one heartbeat is always under way, and its responses say what the consumer reads. Which
-// partitions are whose is decided in member.ts.
+// The shell of a group's member: one heartbeat is always under way, and its responses say what the
+// consumer reads. Which partitions are whose is decided in member.ts.
 
 import { AbortSource, Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
@@ -188,7 +188,8 @@ export class Membership {
     for (let failureCount = 0; !this.#isClosed; ) {
       this.#beat = new AbortSource();
       try {
-        // The response must not wait for news when it shall say that the partitions are still the member's.
+        // The response must not wait for news when it shall say that the partitions are still the
+        // member's.
         await this.#once(failureCount > 0 || this.#isInDoubt);
         failureCount = 0;
       } catch (error) {
@@ -308,7 +309,8 @@ export class Membership {
     if (isSessionOver && hasSlept) {
       client.runtime.logger.warn({ group: member.groupId }, STOOD_STILL);
     }
-    // Elsewhere only a response that counts moves it on. Before the first one, the member would seem to have slept again and again.
+    // Elsewhere only a response that counts moves it on. Before the first one, the member would
+    // seem to have slept again and again.
     this.#awakeUntil &&= later(now, this.#graceMs);
     this.#doubt();
     return true;

@@ -13,7 +13,10 @@ interface RetryOptions {
   readonly retryBackoffMaxMs: number;
 }
 
-/** A response may be this late before its lateness counts: busy machines and slow lines are no trouble. */
+/**
+ * A response may be this late before its lateness counts: busy machines and slow lines are no
+ * trouble.
+ */
 const GRACE_MS = 1_000;
 
 export interface FetchProblem {

@@ -67,7 +67,8 @@ export function byLeader<Item>(
 
 /**
  * Asks the leaders of the queries' partitions and hands each response to `onAnswer`.
- * @throws MillraceError what a request throws, or `onAnswer`; answers of other leaders count nevertheless.
+ * @throws MillraceError what a request throws, or `onAnswer`; answers of other leaders count
+ *   nevertheless.
  */
 export async function queryOffsets<Query extends OffsetQuery>(
   client: ClusterPort,

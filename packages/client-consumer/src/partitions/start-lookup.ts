@@ -1,4 +1,5 @@
-// Where reading begins in a partition: what to ask its leader, and what follows from the responses. Pure.
+// Where reading begins in a partition: what to ask its leader, and what follows from the responses.
+// Pure.
 
 import {
   EARLIEST_TIMESTAMP,

@@ -231,8 +231,8 @@ export class BrokerConnection implements RequestHolder {
   }
 
   /**
-   * The caller gave up a request that was written. Its response may still come, so it stays in the table. But a
-   * peer that said nothing at all since it was asked is taken for dead.
+   * The caller gave up a request that was written. Its response may still come, so it stays in the
+   * table. But a peer that said nothing at all since it was asked is taken for dead.
    */
   givenUp(request: PendingRequest, cause: "timeout" | "abort"): void {
     if (cause === "timeout" && this.#lastMessageAtMs <= request.sentAtMs) {

@@ -1,6 +1,6 @@
-// Correlation ids, and the table of requests that were written to a connection and have no response yet. A
-// request that its caller gave up stays in the table: its response will come, and the broker counts it until
-// then. Pure.
+// Correlation ids, and the table of requests that were written to a connection and have no response
+// yet. A request that its caller gave up stays in the table: its response will come, and the broker
+// counts it until then. Pure.
 
 const CORRELATION_ID_MAX = 0x7fffffff;
 

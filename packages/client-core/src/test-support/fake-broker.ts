@@ -1,5 +1,5 @@
-// A broker that does what a test says: it speaks the protocol's frames over the simulated network, and each
-// API's response is a function of the test's. Only tests import it.
+// A broker that does what a test says: it speaks the protocol's frames over the simulated network,
+// and each API's response is a function of the test's. Only tests import it.
 
 import {
   type ApiName,

@@ -1,5 +1,5 @@
-// All partitions' queues: takes records, says which batches go into the next request to each leader, and when to
-// ask again. Pure: time, leaders and failures are told to it.
+// All partitions' queues: takes records, says which batches go into the next request to each
+// leader, and when to ask again. Pure: time, leaders and failures are told to it.
 
 import {
   MAX_MESSAGE_BYTES_DEFAULT,
@@ -123,7 +123,10 @@ export class Accumulator {
     }
   }
 
-  /** The next request to each node that may get one; each partition at most once in it. Call again until empty. */
+  /**
+   * The next request to each node that may get one; each partition at most once in it. Call again
+   * until empty.
+   */
   drain(nowMs: number, leaders: Leaders): ReadonlyMap<number, NodeRequest> {
     if (!this.#hasUnsent) {
       return nothing;
@@ -231,9 +234,10 @@ export class Accumulator {
   }
 
   /**
-   * Takes a record out of its batch. Returns whether it is certain that the record will not be stored: its batch has not left, or no
-   * attempt reached a broker and the senders of all its other records gave up, too. When they all did while a request is out, and that
-   * attempt surely stored nothing, the batch is not sent again. `error` is what a batch that is given up fails with.
+   * Takes a record out of its batch. Returns whether it is certain that the record will not be
+   * stored: its batch has not left, or no attempt reached a broker and the senders of all its other
+   * records gave up, too. When they all did while a request is out, and that attempt surely stored
+   * nothing, the batch is not sent again. `error` is what a batch that is given up fails with.
    */
   withdraw(batch: ProducerBatch, delta: number, error: () => MillraceError): boolean {
     if (batch.isSettled || batch.state === "done" || batch.hasUncertainAttempt) {
@@ -250,7 +254,10 @@ export class Accumulator {
     return batch.attempts === 0;
   }
 
-  /** Gives up all batches of a topic, or all there are. Batches whose request is out are reported, too. */
+  /**
+   * Gives up all batches of a topic, or all there are. Batches whose request is out are reported,
+   * too.
+   */
   failAll(error: (batch: ProducerBatch) => MillraceError, topic?: string): void {
     for (const queue of [...this.#active]) {
       if (topic === undefined || queue.topic === topic) {

@@ -1,7 +1,8 @@
-// The memory of batches that are done, for those to come. Fresh memory has to be cleared by the system, page by page,
-// V8 marks its whole heap again for every few MiB of buffers that it believes alive, and each buffer, however small, is
-// an allocation of the system's and work for the collector: with a thousand partitions that is one for each record or two.
-// Kept by size, so that taking one is quick however many there are. Pure.
+// The memory of batches that are done, for those to come. Fresh memory has to be cleared by the
+// system, page by page, V8 marks its whole heap again for every few MiB of buffers that it believes
+// alive, and each buffer, however small, is an allocation of the system's and work for the
+// collector: with a thousand partitions that is one for each record or two. Kept by size, so that
+// taking one is quick however many there are. Pure.
 
 /** Smaller buffers are of no batch: its header alone takes 61 bytes. */
 const WORTH_KEEPING_BYTES = 96;

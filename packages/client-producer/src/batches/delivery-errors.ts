@@ -1,12 +1,13 @@
-// Why a record was not delivered, and above all: is it certain that it was not? A definite error means "not
-// stored, send it again if you like"; an indefinite one means "perhaps stored".
+// Why a record was not delivered, and above all: is it certain that it was not? A definite error
+// means "not stored, send it again if you like"; an indefinite one means "perhaps stored".
 
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 import { type AbortSignalLike, printable } from "@millrace/runtime";
 
 /**
- * Answers that prove that nothing was appended. Everything else leaves it open: a leader that loses its role
- * while it waits for replicas answers `NOT_LEADER_OR_FOLLOWER` about a batch that it did write.
+ * Answers that prove that nothing was appended. Everything else leaves it open: a leader that loses
+ * its role while it waits for replicas answers `NOT_LEADER_OR_FOLLOWER` about a batch that it did
+ * write.
  */
 const definiteCodes: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "UNKNOWN_TOPIC_OR_PARTITION",
@@ -46,8 +47,9 @@ export function provesNotAppended(code: ErrorName): boolean {
 }
 
 /**
- * True when `error`, thrown by `send`, proves that the record is not stored: sending it again cannot make a
- * duplicate. False when it may be stored, and for every error that is not Millrace's own.
+ * True when `error`, thrown by `send`, proves that the record is not stored: sending it again
+ * cannot make a duplicate. False when it may be stored, and for every error that is not Millrace's
+ * own.
  */
 export function isDefinite(error: unknown): boolean {
   return isMillraceError(error) && error.details["definite"] === true;
@@ -64,7 +66,10 @@ export interface DeliveryFailure {
   readonly retriable?: boolean | undefined;
 }
 
-/** The broker does not know where a producer wants to write when it refuses it an id. The command that it advises gets the name here. */
+/**
+ * The broker does not know where a producer wants to write when it refuses it an id. The command
+ * that it advises gets the name here.
+ */
 export const withTopicName = (reason: string, topic: string): string =>
   reason.replace(/\btopic:NAME\b/, () => `topic:${topic}`);
 
@@ -102,7 +107,10 @@ export function closedError(topic: string): MillraceError {
   });
 }
 
-/** The cause is the signal's reason. After a timeout the same call may succeed later, after an abort it is not wanted. */
+/**
+ * The cause is the signal's reason. After a timeout the same call may succeed later, after an abort
+ * it is not wanted.
+ */
 export function abortedError(
   topic: string,
   definite: boolean,

@@ -1,13 +1,15 @@
 // The batches of one partition, from the first record to the last word about them. Pure.
 //
-// Waiting batches leave in the order of their records; those that left and are not done keep that order too:
+// Waiting batches leave in the order of their records; those that left and are not done keep that
+// order too:
 //
 //   waiting:   [closed closed open]   not numbered yet
 //   in flight: [sent retry sent ...]  numbered; the newest less than maxInFlight behind the oldest
 //
-// Rules. A batch to be retried goes before any new one. Without idempotence one batch is out at a time, since the
-// broker could not tell a retry from a new batch. After a gap in the sequence nothing new leaves until all that
-// is in flight has been decided; then the next epoch starts, first with the batches that have to be renumbered.
+// Rules. A batch to be retried goes before any new one. Without idempotence one batch is out at a
+// time, since the broker could not tell a retry from a new batch. After a gap in the sequence
+// nothing new leaves until all that is in flight has been decided; then the next epoch starts,
+// first with the batches that have to be renumbered.
 
 import {
   type ErrorName,
@@ -20,10 +22,16 @@ import { ProducerBatch } from "./producer-batch.js";
 import { judgeFailure, SequenceCounter, type Verdict } from "./sequence.js";
 
 const FIRST_BATCH_BYTES = 1024;
-/** Far below the day after which a broker forgets a producer that wrote nothing (producer.id.expiration.ms). */
+/**
+ * Far below the day after which a broker forgets a producer that wrote nothing
+ * (producer.id.expiration.ms).
+ */
 const FORGOTTEN_AFTER_MS = 3_600_000;
 
-/** No epoch of the present producer id is any good: another producer took it over, or the cluster never gave it out. */
+/**
+ * No epoch of the present producer id is any good: another producer took it over, or the cluster
+ * never gave it out.
+ */
 const meansAnotherId: ReadonlySet<ErrorName> = new Set([
   "INVALID_PRODUCER_EPOCH",
   "UNKNOWN_PRODUCER_ID",
@@ -70,7 +78,9 @@ export class PartitionQueue {
   #hasGap = false;
   /** An attempt failed since the partition was last at rest. */
   #mayRetry = false;
-  /** Invariant: no batch numbered after this one was or will be appended under the present epoch. */
+  /**
+   * Invariant: no batch numbered after this one was or will be appended under the present epoch.
+   */
   #definiteGapOrdinal = Number.POSITIVE_INFINITY;
   #needsNewIdentity = false;
   /** The producer id of the last batch that the present leader acknowledged: it knows it. */
@@ -205,7 +215,10 @@ export class PartitionQueue {
     this.#startNextEpochIfDecided();
   }
 
-  /** An attempt failed; `fail` means that the batch is done, `split` that two others have taken its place. */
+  /**
+   * An attempt failed; `fail` means that the batch is done, `split` that two others have taken its
+   * place.
+   */
   attemptFailed(batch: ProducerBatch, failure: AttemptFailure): Verdict {
     if (!provesNotAppended(failure.code)) {
       batch.hasUncertainAttempt = true;
@@ -231,7 +244,9 @@ export class PartitionQueue {
     return verdict;
   }
 
-  /** Removes a batch whose time is over, unless its request is out. Returns whether it was removed. */
+  /**
+   * Removes a batch whose time is over, unless its request is out. Returns whether it was removed.
+   */
   expire(batch: ProducerBatch): boolean {
     if (batch.state === "sent") {
       return false;
@@ -242,11 +257,12 @@ export class PartitionQueue {
   }
 
   /**
-   * Counted from the oldest batch without a response, not by their number: answers overtake each other, and the
-   * broker only knows the last five batches again. A sixth one would make it forget the oldest. One at a time until
-   * the leader knows the producer id: it takes any sequence from a producer it does not know (as in Kafka), so when it
-   * refused the first batch for a moment (overload, a full disk) it would put the second one before it. A new leader
-   * knows what was replicated to it.
+   * Counted from the oldest batch without a response, not by their number: answers overtake each
+   * other, and the broker only knows the last five batches again. A sixth one would make it forget
+   * the oldest. One at a time until the leader knows the producer id: it takes any sequence from a
+   * producer it does not know (as in Kafka), so when it refused the first batch for a moment
+   * (overload, a full disk) it would put the second one before it. A new leader knows what was
+   * replicated to it.
    */
   #isWindowFull(maxInFlight: number): boolean {
     const oldest = this.#inFlight[0];
@@ -270,7 +286,9 @@ export class PartitionQueue {
     this.#restsUntilMs = 0;
   }
 
-  /** The oldest batch that is to be sent again. Only a partition that had a failure can have one. */
+  /**
+   * The oldest batch that is to be sent again. Only a partition that had a failure can have one.
+   */
   #nextRetry(): ProducerBatch | undefined {
     return this.#mayRetry ? this.#inFlight.find((batch) => batch.state === "retry") : undefined;
   }
@@ -302,8 +320,8 @@ export class PartitionQueue {
   }
 
   /**
-   * Puts two halves in the place of a batch that is too large for the topic. Its sequence is missing at the broker,
-   * so they leave under the next epoch; without idempotence they leave next.
+   * Puts two halves in the place of a batch that is too large for the topic. Its sequence is
+   * missing at the broker, so they leave under the next epoch; without idempotence they leave next.
    */
   #split(batch: ProducerBatch): boolean {
     const halves = batch.split();

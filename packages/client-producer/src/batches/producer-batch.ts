@@ -14,7 +14,8 @@ import type { BatchSequence } from "./sequence.js";
 
 /**
  * - `open`: takes records. `closed`: waits for its turn.
- * - `sent`: a request with it is out. `retry`: to be sent again as it is. `renumber`: waits for the next epoch.
+ * - `sent`: a request with it is out. `retry`: to be sent again as it is. `renumber`: waits for the
+ *   next epoch.
  * - `done`: acknowledged or given up.
  */
 export type BatchState = "open" | "closed" | "sent" | "retry" | "renumber" | "done";
@@ -63,7 +64,10 @@ export class ProducerBatch {
   /** The delivery timeout counts from here. */
   readonly sendTimes = new SendTimes();
   builder: RecordBatchBuilder;
-  /** The first records, which are still in the batch, but those who sent them have been told that they are late. */
+  /**
+   * The first records, which are still in the batch, but those who sent them have been told that
+   * they are late.
+   */
   lateCount = 0;
   /** Late and withdrawn records that were taken out. */
   droppedCount = 0;
@@ -82,7 +86,10 @@ export class ProducerBatch {
   hasUncertainAttempt = false;
   /** Takes the last attempt back while it waits for a connection; false: it has left. */
   recall: (() => boolean) | undefined;
-  /** When the last attempt left, a batch before this one was undecided: the broker may have met a gap. */
+  /**
+   * When the last attempt left, a batch before this one was undecided: the broker may have met a
+   * gap.
+   */
   leftBehindUnresolved = false;
   /** Those who wait have been told; the delivery itself may still be open. */
   isSettled = false;
@@ -144,7 +151,10 @@ export class ProducerBatch {
     this.#singles.push(waiter);
   }
 
-  /** Neighbouring records of one receiver are kept as one run, whatever lies between them in its list. */
+  /**
+   * Neighbouring records of one receiver are kept as one run, whatever lies between them in its
+   * list.
+   */
   addBulk(receiver: BulkReceiver, index: number, delta: number): void {
     const last = this.#runs.at(-1);
     if (
@@ -165,8 +175,9 @@ export class ProducerBatch {
   }
 
   /**
-   * Two batches with the records of this one, which is too large for the topic, and with those who wait for them;
-   * undefined when it cannot be split. This batch is over: it settles when both have.
+   * Two batches with the records of this one, which is too large for the topic, and with those who
+   * wait for them; undefined when it cannot be split. This batch is over: it settles when both
+   * have.
    */
   split(): readonly [ProducerBatch, ProducerBatch] | undefined {
     const { bytes, recordCount } = this;
@@ -192,7 +203,10 @@ export class ProducerBatch {
     return [first, second];
   }
 
-  /** Returns a new builder with the same records, since a builder builds once. `built` is its result. */
+  /**
+   * Returns a new builder with the same records, since a builder builds once. `built` is its
+   * result.
+   */
   copyBuilder(built: Uint8Array): RecordBatchBuilder {
     const copy = new RecordBatchBuilder({ initialBytes: this.builder.sizeBytes });
     for (const record of recordsOf(built, this.builder)) {
@@ -247,7 +261,10 @@ export class ProducerBatch {
     return this.lateCount + this.#withdrawn.size === this.recordCount;
   }
 
-  /** Takes late and withdrawn records out of a batch that never left: they were reported as not stored. */
+  /**
+   * Takes late and withdrawn records out of a batch that never left: they were reported as not
+   * stored.
+   */
   dropUnwanted(): void {
     const { attempts, builder, lateCount } = this;
     const isUnwanted = (delta: number): boolean => delta < lateCount || this.#withdrawn.has(delta);

@@ -1,7 +1,10 @@
-// When the records of one batch were sent. Each has its own delivery timeout, also when it joined a batch that had waited
-// for long. Pure.
+// When the records of one batch were sent. Each has its own delivery timeout, also when it joined a
+// batch that had waited for long. Pure.
 
-/** Records that were sent within this time of each other share the time of the first: that is one entry, not thousands. */
+/**
+ * Records that were sent within this time of each other share the time of the first: that is one
+ * entry, not thousands.
+ */
 const SHARED_MS = 100;
 
 interface Step {
@@ -36,7 +39,9 @@ export class SendTimes {
     return this.#steps.findLast(({ firstDelta }) => firstDelta <= delta)?.sentMs ?? this.oldestMs;
   }
 
-  /** Counts the records whose time is late, and forgets their times. The last records always stay. */
+  /**
+   * Counts the records whose time is late, and forgets their times. The last records always stay.
+   */
   passLate(isLate: (sentMs: number) => boolean): number {
     while (this.#steps.length > 1 && isLate(this.oldestMs)) {
       this.#steps.shift();

@@ -1,7 +1,8 @@
-// Producer id, epoch and sequence of one partition (KIP-98), and what a failed attempt means for them. Sequences
-// are given to batches as they leave, in order; a retry keeps its sequence, so that the broker can tell it from
-// a new batch. When a numbered batch is given up, its sequence is missing at the broker: the partition then goes
-// on under the next epoch from sequence 0 (KIP-360), which also shuts out late copies of the old epoch.
+// Producer id, epoch and sequence of one partition (KIP-98), and what a failed attempt means for
+// them. Sequences are given to batches as they leave, in order; a retry keeps its sequence, so that
+// the broker can tell it from a new batch. When a numbered batch is given up, its sequence is
+// missing at the broker: the partition then goes on under the next epoch from sequence 0 (KIP-360),
+// which also shuts out late copies of the old epoch.
 
 import type { ErrorName, ProducerEpoch, ProducerId } from "@millrace/protocol";
 
@@ -86,11 +87,13 @@ export interface FailedAttempt {
   /** An attempt, this one included, may have appended the batch. */
   readonly hasUncertainAttempt: boolean;
   /**
-   * A batch with a lower sequence was undecided when this one left, or still is, which explains a gap: answers
-   * may overtake each other, so the other may have arrived meanwhile.
+   * A batch with a lower sequence was undecided when this one left, or still is, which explains a
+   * gap: answers may overtake each other, so the other may have arrived meanwhile.
    */
   readonly hasEarlierUnresolved: boolean;
-  /** A batch with a lower sequence surely never got there and never will: then neither did this one. */
+  /**
+   * A batch with a lower sequence surely never got there and never will: then neither did this one.
+   */
   readonly isBehindDefiniteGap: boolean;
 }
 
@@ -101,8 +104,8 @@ export function judgeFailure(attempt: FailedAttempt): Verdict {
     case "UNKNOWN_PRODUCER_ID":
     case "INVALID_PRODUCER_EPOCH":
       return judgeSequenceError(attempt);
-    // The topic may have been deleted, created again, or not be known to this broker yet: metadata tells, and
-    // fails the topic's batches if it is gone.
+    // The topic may have been deleted, created again, or not be known to this broker yet: metadata
+    // tells, and fails the topic's batches if it is gone.
     case "UNKNOWN_TOPIC_ID":
     case "UNKNOWN_TOPIC_OR_PARTITION":
       return "retry";
@@ -126,7 +129,7 @@ function judgeSequenceError(attempt: FailedAttempt): Verdict {
   if (attempt.hasEarlierUnresolved && attempt.code !== "INVALID_PRODUCER_EPOCH") {
     return "retry";
   }
-  // A copy of an uncertain attempt may still lie in a socket of the broker: under a new number it could be
-  // stored twice.
+  // A copy of an uncertain attempt may still lie in a socket of the broker: under a new number it
+  // could be stored twice.
   return attempt.hasUncertainAttempt ? "fail" : "renumber";
 }

@@ -1,6 +1,6 @@
-// The producer's memory: how many bytes of records it holds, and the line of calls that wait for room. First come, first
-// served: a small record never overtakes a large one, and a call keeps its place until its last record has room. Counts
-// only; the bytes are in the batches.
+// The producer's memory: how many bytes of records it holds, and the line of calls that wait for
+// room. First come, first served: a small record never overtakes a large one, and a call keeps its
+// place until its last record has room. Counts only; the bytes are in the batches.
 
 export interface SpaceWaiter {
   /** The bytes that it needs next; undefined when it leaves the queue. */
@@ -28,7 +28,9 @@ export class BufferSpace {
     return this.#waiters.size;
   }
 
-  /** Reserves `bytes` unless there is no room, or a call waits already. A lone record always fits. */
+  /**
+   * Reserves `bytes` unless there is no room, or a call waits already. A lone record always fits.
+   */
   tryReserve(bytes: number): boolean {
     if (this.#waiters.size > 0 || !this.#fits(bytes)) {
       return false;

@@ -1,13 +1,13 @@
-// Which partition a record goes to. Keyed records follow Kafka's murmur2, so that the same key lands on the same
-// partition whichever client sends it.
+// Which partition a record goes to. Keyed records follow Kafka's murmur2, so that the same key
+// lands on the same partition whichever client sends it.
 
 import { MillraceError, partitionForKey } from "@millrace/protocol";
 import { createTextEncoder, type Random } from "@millrace/runtime";
 import type { ProducerRecord } from "../producer-record.js";
 
 /**
- * Picks 0 to `partitionCount` - 1. Called once for each record that names no partition. With `onNewBatch` it is
- * told when a batch of the topic was full, so that it can move on.
+ * Picks 0 to `partitionCount` - 1. Called once for each record that names no partition. With
+ * `onNewBatch` it is told when a batch of the topic was full, so that it can move on.
  */
 export interface Partitioner {
   /** The partition of a record that names none: 0 to `partitionCount - 1`. */
@@ -30,8 +30,8 @@ function byKey(key: Uint8Array | string, partitionCount: number): number {
 }
 
 /**
- * The default. Keyed records by murmur2; those without a key stay on one partition until its batch is full, then
- * move to another at random (KIP-480): few, full batches instead of many small ones.
+ * The default. Keyed records by murmur2; those without a key stay on one partition until its batch
+ * is full, then move to another at random (KIP-480): few, full batches instead of many small ones.
  */
 export class StickyPartitioner implements Partitioner {
   readonly #random: Random;

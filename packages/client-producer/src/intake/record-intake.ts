@@ -1,5 +1,6 @@
-// The way of a call's records into their batches: topic metadata, partition, size, room in the buffer. With all at hand
-// it is one synchronous step; else the call waits in line, first come, first served within its topic.
+// The way of a call's records into their batches: topic metadata, partition, size, room in the
+// buffer. With all at hand it is one synchronous step; else the call waits in line, first come,
+// first served within its topic.
 
 import { AbortSource, type TopicMetadata } from "@millrace/client-core";
 import {
@@ -56,7 +57,9 @@ interface TopicLine {
 }
 
 interface Waiting {
-  /** Monotonic time at which `send` was called; for a list, at which its next record's turn came. */
+  /**
+   * Monotonic time at which `send` was called; for a list, at which its next record's turn came.
+   */
   readonly sinceMs: number;
   leaveLine(): void;
   /** Returns the reason why the wait failed. */
@@ -101,7 +104,9 @@ export class RecordIntake {
     }
   }
 
-  /** Takes a call out of its line. Returns false when it waits nowhere: its records are in batches. */
+  /**
+   * Takes a call out of its line. Returns false when it waits nowhere: its records are in batches.
+   */
   withdraw(call: SendCall): boolean {
     const waiting = this.#waiting.get(call);
     if (waiting === undefined) {
@@ -198,7 +203,10 @@ export class RecordIntake {
     }
   }
 
-  /** At most this many bytes the next record takes that fits the topic; those that do not are refused. */
+  /**
+   * At most this many bytes the next record takes that fits the topic; those that do not are
+   * refused.
+   */
   #nextBytes(call: SendCall, topic: TopicMetadata): number | undefined {
     for (let { record } = call; record !== undefined; { record } = call) {
       const bytes = RecordBatchBuilder.estimateBytes(record);

@@ -1,5 +1,6 @@
-// Calls of `send` as the intake sees them: records of one topic that follow each other. A list that names several topics
-// makes one call for each: order counts within a topic only, and topics do not wait for each other.
+// Calls of `send` as the intake sees them: records of one topic that follow each other. A list that
+// names several topics makes one call for each: order counts within a topic only, and topics do not
+// wait for each other.
 
 import type { MillraceError } from "@millrace/protocol";
 import type { ProducerBatch } from "../batches/producer-batch.js";
@@ -17,7 +18,10 @@ export interface SendCall {
   appended(batch: ProducerBatch): void;
   /** `record` was not buffered, and never will be. The next one's turn. */
   refused(error: MillraceError): void;
-  /** Ends the wait for records in batches. `withdraw` takes one back, if it can; those of a list go their way. */
+  /**
+   * Ends the wait for records in batches. `withdraw` takes one back, if it can; those of a list go
+   * their way.
+   */
   giveUp(
     error: (definite: boolean) => MillraceError,
     withdraw: (batch: ProducerBatch, delta: number) => boolean,
@@ -119,7 +123,9 @@ class ListCall implements SendCall {
   }
 }
 
-/** Takes the records as they are now. One that does not fit is refused, and the others go their way. */
+/**
+ * Takes the records as they are now. One that does not fit is refused, and the others go their way.
+ */
 export function listCalls(
   records: readonly ProducerRecord[],
   nowMs: number,

@@ -1,5 +1,5 @@
-// A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's reach. Everything
-// behind this file relies on the types.
+// A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's
+// reach. Everything behind this file relies on the types.
 
 import { isBytes, kindOf } from "@millrace/client-core";
 import { nearMissOf } from "@millrace/client-core/internal";
@@ -7,7 +7,10 @@ import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@m
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 
-/** The caller may change its objects from now on; bytes are copied when the record gets into its batch. */
+/**
+ * The caller may change its objects from now on; bytes are copied when the record gets into its
+ * batch.
+ */
 export interface TakenRecord extends RecordInput {
   readonly topic: string;
   readonly partition: number | undefined;
@@ -54,7 +57,10 @@ export function takeRecord(input: ProducerRecord, nowMs: number, index?: number)
 /** A misspelling of these optional fields would otherwise go unnoticed. */
 const optionalFields = ["key", "partition", "headers", "timestamp"] as const;
 
-/** More than its fields is fine: a record that was read has an offset, too. But a misspelt key would be lost in silence. */
+/**
+ * More than its fields is fine: a record that was read has an offset, too. But a misspelt key would
+ * be lost in silence.
+ */
 function checkNames(input: ProducerRecord): void {
   for (const name in input) {
     switch (name) {

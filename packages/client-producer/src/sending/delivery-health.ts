@@ -1,11 +1,14 @@
-// Whether records get to where they belong; if not, since when and why. Keeps the last error of each partition until a
-// batch of it is acknowledged. Pure: time comes in as an argument.
+// Whether records get to where they belong; if not, since when and why. Keeps the last error of
+// each partition until a batch of it is acknowledged. Pure: time comes in as an argument.
 
 import { type ErrorName, isMillraceError, reasonOf } from "@millrace/protocol";
 
 /** The producer's health. */
 export interface ProducerHealth {
-  /** For how many milliseconds the records that have waited longest could not be delivered; 0: all is well. */
+  /**
+   * For how many milliseconds the records that have waited longest could not be delivered; 0: all
+   * is well.
+   */
   readonly stalledMs: number;
   /** Where attempts fail. They are repeated until `deliveryTimeoutMs` is over. */
   readonly partitions: readonly StalledDelivery[];

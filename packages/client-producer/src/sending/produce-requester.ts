@@ -1,5 +1,6 @@
-// One produce request and its response: builds the batches' bytes, keeps requests to a node in order even while a
-// batch is being compressed, and turns a response, or the lack of one, into an outcome per batch.
+// One produce request and its response: builds the batches' bytes, keeps requests to a node in
+// order even while a batch is being compressed, and turns a response, or the lack of one, into an
+// outcome per batch.
 
 import {
   type ErrorName,

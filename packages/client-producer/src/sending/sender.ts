@@ -1,6 +1,7 @@
-// Moves batches: drains the accumulator into produce requests to the leaders, and tells it what came back. Keeps
-// the metadata of its topics and the producer id fresh. Everything that happens - a new record, a response, new
-// metadata, time - ends in `wake`, and one drain serves all that came up meanwhile.
+// Moves batches: drains the accumulator into produce requests to the leaders, and tells it what
+// came back. Keeps the metadata of its topics and the producer id fresh. Everything that happens -
+// a new record, a response, new metadata, time - ends in `wake`, and one drain serves all that came
+// up meanwhile.
 
 import { Backoff, type TopicMetadata } from "@millrace/client-core";
 import { logRetry } from "@millrace/client-core/internal";
@@ -89,7 +90,10 @@ export class Sender {
     this.#health.forget(topic, null);
   }
 
-  /** Looks after the batches soon: after the code that runs now, so that what it sends travels together. */
+  /**
+   * Looks after the batches soon: after the code that runs now, so that what it sends travels
+   * together.
+   */
   wake(): void {
     if (!this.#isDrainPlanned) {
       this.#isDrainPlanned = true;
@@ -219,7 +223,10 @@ export class Sender {
     }
   }
 
-  /** Until the topic's metadata is there, or nothing of the topic waits any more. One at a time per topic. */
+  /**
+   * Until the topic's metadata is there, or nothing of the topic waits any more. One at a time per
+   * topic.
+   */
   async #refreshTopic(topic: string): Promise<void> {
     if (this.#refreshing.has(topic)) {
       return;

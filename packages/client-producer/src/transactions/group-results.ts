@@ -19,7 +19,9 @@ export class GroupResults {
   readonly #client: ClusterPort;
   readonly #store: TransactionStore;
 
-  /** @throws MillraceError `INVALID_CONFIG_VALUE` when the consumer's runs cannot be transactional */
+  /**
+   * @throws MillraceError `INVALID_CONFIG_VALUE` when the consumer's runs cannot be transactional
+   */
   constructor(client: ClusterPort, { autoCommit, groupId, isolation }: GroupReader) {
     const problem =
       groupId === undefined
@@ -56,7 +58,8 @@ export class GroupResults {
 
   /**
    * Stores all results and the group's offsets, or nothing. Goes on until it is known which.
-   * @throws MillraceError as `Transactions.run`; `FENCED_MEMBER_EPOCH`, `UNKNOWN_MEMBER_ID`: another member has the partitions
+   * @throws MillraceError as `Transactions.run`; `FENCED_MEMBER_EPOCH`, `UNKNOWN_MEMBER_ID`:
+   *   another member has the partitions
    */
   async commit(results: readonly HeldRecords[], offsets: GroupOffsets): Promise<void> {
     const records = results.flatMap((each) => each.records);

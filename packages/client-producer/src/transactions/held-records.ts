@@ -11,7 +11,10 @@ const BYTES_MAX = 16 * 1024 * 1024;
 
 const encoder = createTextEncoder();
 
-/** As bytes, a text counts as what it takes. As a text it would count as the most that it could take. */
+/**
+ * As bytes, a text counts as what it takes. As a text it would count as the most that it could
+ * take.
+ */
 const encoded = <Content>(content: Content): Exclude<Content, string> | Uint8Array =>
   typeof content === "string" ? encoder.encode(content) : (content as Exclude<Content, string>);
 

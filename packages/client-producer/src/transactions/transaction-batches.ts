@@ -1,4 +1,5 @@
-// The records of one transaction as batches: by partition, in the order of the calls, each as large as its topic takes.
+// The records of one transaction as batches: by partition, in the order of the calls, each as large
+// as its topic takes.
 
 import type { TopicMetadata } from "@millrace/client-core";
 import { RECORD_BATCH_HEADER_BYTES, RecordBatchBuilder } from "@millrace/protocol";
@@ -15,7 +16,8 @@ export interface PartitionBatches {
 }
 
 /**
- * @throws MillraceError `RECORD_TOO_LARGE`, and `INVALID_ARGUMENT` for a partition that does not exist
+ * @throws MillraceError `RECORD_TOO_LARGE`, and `INVALID_ARGUMENT` for a partition that does not
+ *   exist
  */
 export function batchesOf(
   records: readonly TakenRecord[],

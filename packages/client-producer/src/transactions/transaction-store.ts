@@ -1,5 +1,5 @@
-// How the records of one transaction get stored and committed: each partition's leader gets its batches, then the coordinator
-// decides. Producer ids are used again and again.
+// How the records of one transaction get stored and committed: each partition's leader gets its
+// batches, then the coordinator decides. Producer ids are used again and again.
 
 import { errorFromItem, type TopicMetadata, throwIfAborted } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
@@ -13,7 +13,10 @@ import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-b
 
 /** The time limit for retrying the end of a transaction, after which its outcome is unknown. */
 const END_TIMEOUT_MS = 120_000;
-/** How long topics are waited for that the client does not know yet: as long as `send` does by its defaults. */
+/**
+ * How long topics are waited for that the client does not know yet: as long as `send` does by its
+ * defaults.
+ */
 const TOPICS_TIMEOUT_MS = 60_000;
 
 /** Positions of a consumer group, committed with the records. */
@@ -37,8 +40,8 @@ interface Identity {
 }
 
 /**
- * For one transaction: all that are idle may be forgotten after an hour, and a new one when its connection breaks before anything is
- * written.
+ * For one transaction: all that are idle may be forgotten after an hour, and a new one when its
+ * connection breaks before anything is written.
  */
 const PRODUCERS_MAX = 100;
 
@@ -47,7 +50,10 @@ export class TransactionStore {
   readonly #partitioner: Partitioner;
   /** The group whose offsets the transactions commit; null for none. */
   readonly #groupId: string | null;
-  /** Those that write none at the moment, the longest unused first: its partitions know best how its last one ended. */
+  /**
+   * Those that write none at the moment, the longest unused first: its partitions know best how its
+   * last one ended.
+   */
   #idle: Identity[] = [];
 
   constructor(client: ClusterPort, groupId: string | null = null) {
@@ -77,7 +83,10 @@ export class TransactionStore {
     }
   }
 
-  /** @throws MillraceError why the records can never be stored: no such topic, no such partition, too large */
+  /**
+   * @throws MillraceError why the records can never be stored: no such topic, no such partition,
+   *   too large
+   */
   async check(records: readonly TakenRecord[], options: StoreOptions): Promise<void> {
     batchesOf(records, await this.#topicsOf(records, options), this.#partitioner);
   }
@@ -264,7 +273,10 @@ export class TransactionStore {
   }
 }
 
-/** The coordinator forgets a producer that wrote nothing for an hour, or has gone. Nothing was stored: a new one takes its place. */
+/**
+ * The coordinator forgets a producer that wrote nothing for an hour, or has gone. Nothing was
+ * stored: a new one takes its place.
+ */
 const isForgotten = (error: unknown): boolean =>
   isMillraceError(error) &&
   error.code === "INVALID_PRODUCER_ID_MAPPING" &&

@@ -1,5 +1,5 @@
-// Transactions: what a callback sends is held until it returns, then stored, then committed. So a transaction is open for
-// milliseconds, and a callback that throws leaves nothing behind.
+// Transactions: what a callback sends is held until it returns, then stored, then committed. So a
+// transaction is open for milliseconds, and a callback that throws leaves nothing behind.
 
 import {
   abortedError,
@@ -63,9 +63,11 @@ export class Transactions {
   }
 
   /**
-   * Runs `callback` and commits what it sent: readers see all of it, or nothing. Resolves with what the callback returned.
-   * @throws what the callback throws; nothing is sent then. MillraceError as `Producer.send`; `isDefinite(error)` tells whether
-   *   the transaction is surely rolled back. `TRANSACTION_ABORTABLE`: the brokers did that; run it again.
+   * Runs `callback` and commits what it sent: readers see all of it, or nothing. Resolves with what
+   * the callback returned.
+   * @throws what the callback throws; nothing is sent then. MillraceError as `Producer.send`;
+   *   `isDefinite(error)` tells whether the transaction is surely rolled back.
+   *   `TRANSACTION_ABORTABLE`: the brokers did that; run it again.
    */
   async run<T>(
     callback: (transaction: Transaction) => T | Promise<T>,

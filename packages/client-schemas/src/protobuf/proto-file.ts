@@ -31,7 +31,9 @@ const KEEP_NAMES = { keepCase: true };
 const messagesIn = (parent: protobuf.NamespaceBase): protobuf.Type[] =>
   parent.nestedArray.filter((each) => each instanceof protobuf.Type);
 
-/** Returns whether a scalar without a label has no presence: in proto3, or by an edition's option. */
+/**
+ * Returns whether a scalar without a label has no presence: in proto3, or by an edition's option.
+ */
 function isImplicit(field: protobuf.Field): boolean {
   for (let at: protobuf.ReflectionObject | null = field; at !== null; at = at.parent) {
     const presence = at.options?.["features"]?.field_presence;

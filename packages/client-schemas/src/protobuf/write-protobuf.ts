@@ -42,7 +42,9 @@ function forEach<Key extends string | number, Item>(
   }
 }
 
-/** Converts a property name to a map's key. A name of the wrong form stays, and is refused later. */
+/**
+ * Converts a property name to a map's key. A name of the wrong form stays, and is refused later.
+ */
 function mapKey({ zero }: Scalar, name: string): unknown {
   if (typeof zero === "boolean") {
     return name === "true" || name === "false" ? name === "true" : name;

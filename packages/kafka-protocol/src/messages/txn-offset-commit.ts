@@ -1,4 +1,5 @@
-// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka 4.4.0. Do not edit.
+// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka 4.4.0. Do not
+// edit.
 
 import { api } from "../api.js";
 import { field, struct } from "../struct.js";

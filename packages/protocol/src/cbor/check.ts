@@ -1,8 +1,9 @@
-// Walks a CBOR item (RFC 8949) before anything reads it and refuses whatever Millrace does not use, so that the
-// reader meets nothing but small, well-formed, boring input: definite lengths, no tags, no floats, no simple
-// values but false, true and null, integers within +-(2^53-1), text keys without duplicates, valid UTF-8.
-// Every length is held against the bytes that are there, depth and number of items are bounded, and a byte
-// string is stepped over without being touched: the walk costs nothing for records, however large.
+// Walks a CBOR item (RFC 8949) before anything reads it and refuses whatever Millrace does not use,
+// so that the reader meets nothing but small, well-formed, boring input: definite lengths, no tags,
+// no floats, no simple values but false, true and null, integers within +-(2^53-1), text keys
+// without duplicates, valid UTF-8. Every length is held against the bytes that are there, depth and
+// number of items are bounded, and a byte string is stepped over without being touched: the walk
+// costs nothing for records, however large.
 
 import { type ErrorName, ProtocolError } from "../errors.js";
 import { CBOR_DEPTH_MAX, CBOR_ITEMS_MAX, CBOR_KEY_BYTES_MAX } from "../limits.js";
@@ -35,14 +36,18 @@ const DOUBLE_FLOAT = 0xfb;
 const COMPARED_KEYS_MAX = 24;
 
 /**
- * Begin and end of the keys of each map under way, those of a map within another behind the other's. For all messages, since one
- * at a time is walked: lists of their own would be half of a small message's garbage.
+ * Begin and end of the keys of each map under way, those of a map within another behind the
+ * other's. For all messages, since one at a time is walked: lists of their own would be half of a
+ * small message's garbage.
  */
 const keyPlaces: number[] = [];
 
 const dangerousKeys: readonly string[] = ["__proto__", "constructor", "prototype"];
 
-/** Whether a receiver takes this text as a map's key, before it is sent. A UTF-16 unit counts as the three bytes that it may take. */
+/**
+ * Whether a receiver takes this text as a map's key, before it is sent. A UTF-16 unit counts as the
+ * three bytes that it may take.
+ */
 export const isKey = (text: string): boolean =>
   text.length * 3 <= CBOR_KEY_BYTES_MAX && !dangerousKeys.includes(text);
 
@@ -105,7 +110,10 @@ export class CborChecker {
     }
   }
 
-  /** Reads the head of an array and returns its length, which fits into the bytes and the items left. */
+  /**
+   * Reads the head of an array and returns its length, which fits into the bytes and the items
+   * left.
+   */
   openArray(expected: string): number {
     const at = this.position;
     const initial = this.#byte();
@@ -262,7 +270,10 @@ export class CborChecker {
     }
   }
 
-  /** Whether the key that begins at `start` and ends here is one of those whose places are kept from `placesAt` on. */
+  /**
+   * Whether the key that begins at `start` and ends here is one of those whose places are kept from
+   * `placesAt` on.
+   */
   #isAmong(placesAt: number, start: number): boolean {
     const length = this.position - start;
     for (let index = placesAt; index < this.#placesEnd; index += 2) {

@@ -1,4 +1,5 @@
-// CBOR of whole messages: written by a schema, or as the plain value that it is; read back only after `check.ts` has accepted it.
+// CBOR of whole messages: written by a schema, or as the plain value that it is; read back only
+// after `check.ts` has accepted it.
 
 import { type CborLimits, checkCbor } from "./check.js";
 import { CborItem, type CborReader } from "./reader.js";
@@ -18,14 +19,17 @@ const writer = new CborWriter();
 /** The writer of all messages, one at a time: to be written to at once, up to its `finish`. */
 export const beginMessage = (): CborWriter => writer.begin();
 
-/** Maps, lists, texts, safe integers, byte strings, `true`, `false` and `null`, each as what it is. */
+/**
+ * Maps, lists, texts, safe integers, byte strings, `true`, `false` and `null`, each as what it is.
+ */
 export const plain: CborCodec<unknown> = {
   write: (to, value) => writeWire(to, plainToWire(value)),
   read: (from) => plainFromWire(readWire(from)),
 };
 
 /**
- * One item, for CBOR outside frames. Without a codec a plain value, whose `undefined` fields are left out.
+ * One item, for CBOR outside frames. Without a codec a plain value, whose `undefined` fields are
+ * left out.
  * @throws MillraceError `INVALID_ARGUMENT` when it cannot be written.
  */
 export function encodeCbor<T>(value: T, codec: Pick<CborCodec<T>, "write"> = plain): Uint8Array {
@@ -43,7 +47,8 @@ export function checkedItem(bytes: Uint8Array, limits?: CborLimits): CborItem {
 }
 
 /**
- * Checks and reads one item, for CBOR outside frames, as the plain value that it is. Byte strings are views.
+ * Checks and reads one item, for CBOR outside frames, as the plain value that it is. Byte strings
+ * are views.
  * @throws ProtocolError `INVALID_REQUEST`
  */
 export const decodeCbor = (bytes: Uint8Array, limits?: CborLimits): unknown =>

@@ -1,5 +1,6 @@
-// The direct path of produce and fetch: it writes and reads the same bytes as cbor-x, without a wire
-// value in between. The codec is derived from the schema, and tests compare it with cbor-x (ADR 21).
+// The direct path of produce and fetch: it writes and reads the same bytes as cbor-x, without a
+// wire value in between. The codec is derived from the schema, and tests compare it with cbor-x
+// (ADR 21).
 
 import type { Schema } from "../schema.js";
 import { below, mismatch, unwritable } from "../schema-mismatch.js";

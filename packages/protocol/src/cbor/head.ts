@@ -1,4 +1,5 @@
-// The head of a CBOR item (RFC 8949, section 3): its type, and an argument, which is a number or the length of what follows.
+// The head of a CBOR item (RFC 8949, section 3): its type, and an argument, which is a number or
+// the length of what follows.
 
 import {
   readInt16,
@@ -38,7 +39,10 @@ export function headSize(argument: number): number {
   return argument < 2 ** 32 ? 5 : 9;
 }
 
-/** Writes it in the fewest bytes and returns the position behind it. `argument` is a safe integer from 0 on. */
+/**
+ * Writes it in the fewest bytes and returns the position behind it. `argument` is a safe integer
+ * from 0 on.
+ */
 export function writeHead(bytes: Uint8Array, at: number, type: number, argument: number): number {
   const first = type << 5;
   if (argument < 24) {
@@ -65,11 +69,17 @@ export function writeHead(bytes: Uint8Array, at: number, type: number, argument:
   return at + 9;
 }
 
-/** Bytes of the argument behind an initial byte; `information` is the byte's lower five bits, at most 27. */
+/**
+ * Bytes of the argument behind an initial byte; `information` is the byte's lower five bits, at
+ * most 27.
+ */
 export const argumentSize = (information: number): number =>
   information < 24 ? 0 : 1 << (information - 24);
 
-/** The argument whose bytes begin at `at`. Beyond 2^53-1 it reads as something else than a safe integer from 0 on. */
+/**
+ * The argument whose bytes begin at `at`. Beyond 2^53-1 it reads as something else than a safe
+ * integer from 0 on.
+ */
 export function readArgument(bytes: Uint8Array, at: number, information: number): number {
   switch (information) {
     case 24:

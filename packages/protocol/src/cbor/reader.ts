@@ -1,5 +1,6 @@
-// Reads CBOR that `check.ts` has accepted, and no other: it holds no length and no text against the rules again. Each method asks for
-// one kind of item. When the next item is of another kind, the method answers `undefined`, and the item is still the next.
+// Reads CBOR that `check.ts` has accepted, and no other: it holds no length and no text against the
+// rules again. Each method asks for one kind of item. When the next item is of another kind, the
+// method answers `undefined`, and the item is still the next.
 
 import { createTextDecoder } from "@millrace/runtime";
 import { below } from "../schema-mismatch.js";
@@ -161,7 +162,8 @@ export class CborReader {
   }
 }
 
-// Functions, not private methods: those look at their receiver at each call until the caller is compiled.
+// Functions, not private methods: those look at their receiver at each call until the caller is
+// compiled.
 
 const typeOf = ({ bytes, position }: CborReader): number => (bytes[position] as number) >> 5;
 
@@ -189,7 +191,9 @@ function asciiText(bytes: Uint8Array, start: number, length: number): string | u
   return String.fromCharCode(...codes);
 }
 
-/** One item that `check.ts` has accepted, not yet read. It is a view of the bytes that it came in. */
+/**
+ * One item that `check.ts` has accepted, not yet read. It is a view of the bytes that it came in.
+ */
 export class CborItem {
   readonly #bytes: Uint8Array;
   readonly #position: number;
@@ -199,7 +203,10 @@ export class CborItem {
     this.#position = position;
   }
 
-  /** @throws ProtocolError `INVALID_REQUEST` naming the first field that does not fit, by its path from `path` on. */
+  /**
+   * @throws ProtocolError `INVALID_REQUEST` naming the first field that does not fit, by its path
+   *   from `path` on.
+   */
   as<Codec extends { read(reader: CborReader): unknown }>(
     codec: Codec,
     path: string,

@@ -1,7 +1,8 @@
 // UUIDs as CBOR items: byte strings of 16 bytes, and canonical text in memory.
 //
-// A message names topics that the one before it named, too. So what was read is remembered with its text: one text for
-// many messages is no garbage, and a map that has it as a key need not look at its characters again.
+// A message names topics that the one before it named, too. So what was read is remembered with its
+// text: one text for many messages is no garbage, and a map that has it as a key need not look at
+// its characters again.
 
 import { byteOfUuid, uuidFromBytes, uuidToBytes } from "../uuid.js";
 import type { CborReader } from "./reader.js";

@@ -1,5 +1,6 @@
-// Writes CBOR items, each in the fewest bytes (RFC 8949, section 4.2.1): equal lists of numbers, texts and byte strings have equal
-// bytes in every version. Keys of records in compacted topics rely on it, since compaction compares their bytes.
+// Writes CBOR items, each in the fewest bytes (RFC 8949, section 4.2.1): equal lists of numbers,
+// texts and byte strings have equal bytes in every version. Keys of records in compacted topics
+// rely on it, since compaction compares their bytes.
 
 import { unwritable } from "../schema-mismatch.js";
 import { writeUtf8 } from "../utf8.js";

@@ -17,7 +17,9 @@ import type { RecordInput } from "./record.js";
 import { varintSize, writeVarint } from "./varint.js";
 
 const INITIAL_BYTES_DEFAULT = 4096;
-/** Length, attributes, timestamp and offset deltas, two lengths, header count: each at its largest. */
+/**
+ * Length, attributes, timestamp and offset deltas, two lengths, header count: each at its largest.
+ */
 const RECORD_OVERHEAD_BYTES_MAX = 5 + 1 + 10 + 5 + 5 + 5 + 5;
 const HEADER_OVERHEAD_BYTES_MAX = 10;
 /** Up to here copying byte by byte beats the call of a built-in. */
@@ -31,7 +33,10 @@ export class RecordBatchBuilder {
   #maxTimestamp = NO_TIMESTAMP;
   #isBuilt = false;
 
-  /** `buffer`, whatever it holds, is written to instead of fresh memory; the builder owns it from now on. */
+  /**
+   * `buffer`, whatever it holds, is written to instead of fresh memory; the builder owns it from
+   * now on.
+   */
   constructor(options: { readonly initialBytes?: number; readonly buffer?: Uint8Array } = {}) {
     const size = Math.max(RECORDS_AT, options.initialBytes ?? INITIAL_BYTES_DEFAULT);
     const { buffer } = options;
@@ -65,9 +70,10 @@ export class RecordBatchBuilder {
   }
 
   /**
-   * Encodes the record and returns its offset delta (0, 1, 2, ...). The record's bytes are copied: the caller may
-   * reuse them.
-   * @throws MillraceError `INVALID_ARGUMENT` for a timestamp that is not a safe integer of at least -1.
+   * Encodes the record and returns its offset delta (0, 1, 2, ...). The record's bytes are copied:
+   * the caller may reuse them.
+   * @throws MillraceError `INVALID_ARGUMENT` for a timestamp that is not a safe integer of at least
+   *   -1.
    */
   append(record: RecordInput): number {
     this.#assertOpen();
@@ -102,7 +108,10 @@ export class RecordBatchBuilder {
     return this.#finish(whole, options, "none");
   }
 
-  /** Like `build`, with the records compressed: always by the codec asked for, also when that gains nothing. */
+  /**
+   * Like `build`, with the records compressed: always by the codec asked for, also when that gains
+   * nothing.
+   */
   async buildCompressed(
     options: BuildOptions & {
       readonly compute: Compute;
@@ -173,8 +182,8 @@ export class RecordBatchBuilder {
   }
 
   /**
-   * Writes the record behind the last one. Its length comes first but is known last: room is left for the length
-   * of an ASCII record, and in the rare other case the body moves by a byte or two.
+   * Writes the record behind the last one. Its length comes first but is known last: room is left
+   * for the length of an ASCII record, and in the rare other case the body moves by a byte or two.
    */
   #encode(record: RecordInput, timestampDelta: number): number {
     const start = this.#position;

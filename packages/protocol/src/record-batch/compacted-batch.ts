@@ -27,7 +27,9 @@ type Checksum = Pick<Compute, "crc32c">;
 /** A length and a timestamp delta at their largest. */
 const RECORD_GROWTH_BYTES_MAX = 15;
 
-/** When the batch's tombstones may go (KIP-534); undefined when the cleaner has not seen them yet. */
+/**
+ * When the batch's tombstones may go (KIP-534); undefined when the cleaner has not seen them yet.
+ */
 export function deleteHorizonMs(
   header: Pick<BatchHeader, "attributes" | "baseTimestamp">,
 ): TimestampMs | undefined {
@@ -35,7 +37,8 @@ export function deleteHorizonMs(
 }
 
 /**
- * The payload's records counted from another base timestamp (a delete horizon takes its place in the header).
+ * The payload's records counted from another base timestamp (a delete horizon takes its place in
+ * the header).
  * @throws ProtocolError `CORRUPT_MESSAGE`
  */
 export function rebaseTimestamps(
@@ -90,7 +93,10 @@ export function compactedBatch(
   return whole;
 }
 
-/** The batch without any record: it says which offsets and sequence numbers were its own (as Kafka's cleaner writes it). */
+/**
+ * The batch without any record: it says which offsets and sequence numbers were its own (as Kafka's
+ * cleaner writes it).
+ */
 export function emptiedBatch(batch: Uint8Array, compute: Checksum): Uint8Array {
   const whole = batch.slice(0, RECORDS_AT);
   const kept = ~(CODEC_MASK | DELETE_HORIZON_BIT);

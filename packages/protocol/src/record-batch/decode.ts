@@ -1,5 +1,5 @@
-// Reading records as objects. Decoding is lazy: stepping from record to record reads a few varints and skips the rest;
-// keys, values and headers become views when they are asked for.
+// Reading records as objects. Decoding is lazy: stepping from record to record reads a few varints
+// and skips the rest; keys, values and headers become views when they are asked for.
 
 import { type Compute, ComputeError, createTextDecoder } from "@millrace/runtime";
 import { ProtocolError } from "../errors.js";
@@ -129,8 +129,8 @@ class RecordIterator implements IterableIterator<DecodedRecord> {
 }
 
 /**
- * The records of a batch, from its (decompressed) payload: what follows the header. Can be iterated again and
- * again; each pass yields fresh views.
+ * The records of a batch, from its (decompressed) payload: what follows the header. Can be iterated
+ * again and again; each pass yields fresh views.
  * @throws ProtocolError `CORRUPT_MESSAGE` while iterating, with the offset in `details`.
  */
 export function decodeRecords(header: BatchHeader, payload: Uint8Array): Iterable<DecodedRecord> {

@@ -1,4 +1,5 @@
-// Writing the header of a batch whose records are known. The CRC comes last and is not written here.
+// Writing the header of a batch whose records are known. The CRC comes last and is not written
+// here.
 
 import type { CompressionCodec } from "@millrace/runtime";
 import { writeInt16, writeInt32, writeInt64 } from "../big-endian.js";

@@ -1,5 +1,5 @@
-// Reading the 61 bytes of a batch's header, of one batch or of all in a row. Nothing here looks at records or
-// verifies the CRC.
+// Reading the 61 bytes of a batch's header, of one batch or of all in a row. Nothing here looks at
+// records or verifies the CRC.
 
 import type { CompressionCodec } from "@millrace/runtime";
 import { readInt16, readInt32, readInt64, readUint32 } from "../big-endian.js";
@@ -87,8 +87,8 @@ export function readBatchSize(bytes: Uint8Array, position: number): number {
 
 /**
  * Reads the header at `position`. The records behind it need not be there.
- * @throws ProtocolError `CORRUPT_MESSAGE` when it cannot be a header: too short, not magic 2, counts or offsets
- *   out of range, an unknown codec.
+ * @throws ProtocolError `CORRUPT_MESSAGE` when it cannot be a header: too short, not magic 2,
+ *   counts or offsets out of range, an unknown codec.
  */
 export function readBatchHeader(bytes: Uint8Array, position = 0): BatchHeader {
   const sizeBytes = readBatchSize(bytes, position);
@@ -150,8 +150,8 @@ export interface BatchAt {
 }
 
 /**
- * The headers of batches back to back, stopping before a partial batch at the end (as a read bounded by bytes
- * leaves one).
+ * The headers of batches back to back, stopping before a partial batch at the end (as a read
+ * bounded by bytes leaves one).
  * @throws ProtocolError `CORRUPT_MESSAGE` as `readBatchHeader`.
  */
 export function* batchHeaders(bytes: Uint8Array): Generator<BatchAt, void, undefined> {

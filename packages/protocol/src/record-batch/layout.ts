@@ -1,6 +1,6 @@
 // Kafka's RecordBatch v2 (magic 2): where each header field lies, and what the attribute bits mean.
-// Big-endian throughout; lengths in bytes. The CRC covers everything from `attributes` to the end, so base
-// offset and leader epoch can be patched without touching it.
+// Big-endian throughout; lengths in bytes. The CRC covers everything from `attributes` to the end,
+// so base offset and leader epoch can be patched without touching it.
 //
 //    0  baseOffset            int64      23  lastOffsetDelta   int32
 //    8  batchLength           int32      27  baseTimestamp     int64

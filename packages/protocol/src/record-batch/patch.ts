@@ -1,5 +1,5 @@
-// Changing header fields of a finished batch in place. Base offset and leader epoch lie outside the CRC;
-// everything else needs a new one.
+// Changing header fields of a finished batch in place. Base offset and leader epoch lie outside the
+// CRC; everything else needs a new one.
 
 import type { Compute } from "@millrace/runtime";
 import {
@@ -50,7 +50,10 @@ export function patchBatchPosition(
   writeInt32(bytes, position + LEADER_EPOCH_AT, fields.leaderEpoch);
 }
 
-/** Stamps all records with the broker's time (`message.timestamp.type=LogAppendTime`); writes a new CRC. */
+/**
+ * Stamps all records with the broker's time (`message.timestamp.type=LogAppendTime`); writes a new
+ * CRC.
+ */
 export function patchLogAppendTime(
   bytes: Uint8Array,
   position: number,
@@ -96,7 +99,10 @@ export interface ProducerFields {
   readonly baseSequence: number;
 }
 
-/** Gives the batch at the start of `bytes` another producer id, epoch and sequence; writes a new CRC. */
+/**
+ * Gives the batch at the start of `bytes` another producer id, epoch and sequence; writes a new
+ * CRC.
+ */
 export function rewriteProducer(
   bytes: Uint8Array,
   fields: ProducerFields,

@@ -1,5 +1,5 @@
-// The walk over the records that a client sent: lengths, deltas and timestamps, no values. In as many steps as the caller
-// likes, since a small compressed batch may hold millions of records.
+// The walk over the records that a client sent: lengths, deltas and timestamps, no values. In as
+// many steps as the caller likes, since a small compressed batch may hold millions of records.
 
 import { ProtocolError, type WireErrorName } from "../errors.js";
 import type { TimestampMs } from "../ids.js";
@@ -14,7 +14,9 @@ export interface RecordLimits {
   /** Bounds of CreateTime timestamps, inclusive; absent: none. */
   readonly minTimestampMs?: TimestampMs | undefined;
   readonly maxTimestampMs?: TimestampMs | undefined;
-  /** The broker's time, if the topic replaces the producer's timestamps. Those may then be anything. */
+  /**
+   * The broker's time, if the topic replaces the producer's timestamps. Those may then be anything.
+   */
   readonly logAppendTimeMs?: TimestampMs | undefined;
 }
 

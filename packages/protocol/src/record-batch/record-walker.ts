@@ -1,6 +1,6 @@
-// A cursor over the records of a batch's payload that makes no object per record: where each record, its key and its
-// value lie. Everything that reads records goes by it: who wants objects makes them from it, the log cleaner needs none.
-// Keys, values and headers are not read.
+// A cursor over the records of a batch's payload that makes no object per record: where each
+// record, its key and its value lie. Everything that reads records goes by it: who wants objects
+// makes them from it, the log cleaner needs none. Keys, values and headers are not read.
 
 import { ProtocolError } from "../errors.js";
 import type { Offset, TimestampMs } from "../ids.js";

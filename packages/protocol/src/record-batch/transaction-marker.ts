@@ -1,5 +1,6 @@
-// The control batch that ends a transaction in a partition, in Kafka's format: one record, whose key says how
-// (version int16 0, type int16: 0 rolled back, 1 committed), and whose value is version int16 0, coordinator epoch int32.
+// The control batch that ends a transaction in a partition, in Kafka's format: one record, whose
+// key says how (version int16 0, type int16: 0 rolled back, 1 committed), and whose value is
+// version int16 0, coordinator epoch int32.
 
 import type { Compute } from "@millrace/runtime";
 import { readInt16, writeInt16, writeInt32 } from "../big-endian.js";
@@ -41,7 +42,10 @@ export function transactionMarker(
   });
 }
 
-/** Whether the control batch at `position` commits its transaction. False for every other control batch. */
+/**
+ * Whether the control batch at `position` commits its transaction. False for every other control
+ * batch.
+ */
 export function isCommitMarker(bytes: Uint8Array, position: number, header: BatchHeader): boolean {
   const payload = bytes.subarray(position + RECORDS_AT, position + header.sizeBytes);
   const record = new RecordWalker(header, payload);

@@ -31,10 +31,11 @@ export interface ProducedBatchLimits extends RecordLimits {
 }
 
 /**
- * Checks the batch at `position` and returns its header, whose largest timestamp it corrects. A compressed batch still needs
- * `RecordCheck` over its decompressed records, and its largest timestamp is unverified until then.
- * @throws ProtocolError `CORRUPT_MESSAGE` (size, magic, CRC), `MESSAGE_TOO_LARGE`, `UNSUPPORTED_COMPRESSION_TYPE`,
- *   `INVALID_TIMESTAMP`, `INVALID_RECORD` (everything else).
+ * Checks the batch at `position` and returns its header, whose largest timestamp it corrects. A
+ * compressed batch still needs `RecordCheck` over its decompressed records, and its largest
+ * timestamp is unverified until then.
+ * @throws ProtocolError `CORRUPT_MESSAGE` (size, magic, CRC), `MESSAGE_TOO_LARGE`,
+ *   `UNSUPPORTED_COMPRESSION_TYPE`, `INVALID_TIMESTAMP`, `INVALID_RECORD` (everything else).
  */
 export function validateProducedBatch(
   bytes: Uint8Array,
@@ -142,7 +143,8 @@ function checkProducer(header: BatchHeader, limits: ProducedBatchLimits): void {
   if (header.producerId >= 0 && (header.producerEpoch < 0 || header.baseSequence < 0)) {
     throw refuse("INVALID_RECORD", "names a producer id without an epoch and a sequence number");
   }
-  // Without a coordinator that knows of it, the transaction would be open for ever, with readers waiting in front of it.
+  // Without a coordinator that knows of it, the transaction would be open for ever, with readers
+  // waiting in front of it.
   if (header.isTransactional && (limits.mayBeTransactional !== true || header.producerId < 0)) {
     throw refuse("INVALID_RECORD", "is transactional, and belongs to no transaction");
   }

@@ -1,5 +1,6 @@
-// Zigzag varints as in RecordBatch v2 (and Protocol Buffers' sint32/sint64): 7 bits a byte, least significant
-// first, the top bit says that more follow. 64-bit values are safe integers; others are refused.
+// Zigzag varints as in RecordBatch v2 (and Protocol Buffers' sint32/sint64): 7 bits a byte, least
+// significant first, the top bit says that more follow. 64-bit values are safe integers; others are
+// refused.
 
 const TWO_32 = 0x100000000;
 const VARLONG_BYTES_MAX = 10;
@@ -49,8 +50,9 @@ function writeVarlong(bytes: Uint8Array, at: number, value: number): number {
 }
 
 /**
- * Reads varints one after another. `position` moves behind each; a varint that is truncated, too long or too
- * large sets `isMalformed` and reads as 0, so that a walk checks once a record and not at each field.
+ * Reads varints one after another. `position` moves behind each; a varint that is truncated, too
+ * long or too large sets `isMalformed` and reads as 0, so that a walk checks once a record and not
+ * at each field.
  */
 export class VarintReader {
   readonly bytes: Uint8Array;

@@ -1,5 +1,6 @@
-// Prints `millrace.cddl` from the schemas: a named rule for every exported schema and every nested map or
-// tuple, the fields' TSDoc as comments. What is not a schema (the envelope) is written out in the prelude.
+// Prints `millrace.cddl` from the schemas: a named rule for every exported schema and every nested
+// map or tuple, the fields' TSDoc as comments. What is not a schema (the envelope) is written out
+// in the prelude.
 
 import type { ApiDefinition } from "../apis.js";
 import type { Schema, SchemaNode } from "../schema.js";
@@ -137,7 +138,9 @@ export class CddlPrinter {
     return [open, ...lines, `  ${rest},`, close].join("\n");
   }
 
-  /** A type inside another: by name where it has one, or where it is a map or tuple and gets one. */
+  /**
+   * A type inside another: by name where it has one, or where it is a map or tuple and gets one.
+   */
   #reference(node: SchemaNode, path: string, rule: string): string {
     const known = this.#ruleNames.get(node);
     if (known !== undefined) {

@@ -1,5 +1,5 @@
-// The tables of `docs/protocol.md`: of fields, one row each, nested ones with their path; and of errors, which clients in
-// other languages read as JSON.
+// The tables of `docs/protocol.md`: of fields, one row each, nested ones with their path; and of
+// errors, which clients in other languages read as JSON.
 
 import { wireErrors } from "../errors.js";
 import { type Schema, type SchemaNode, usualLengths } from "../schema.js";

@@ -1,5 +1,6 @@
-// What schemas mean, in the plainest words there are: a value as another implementation's encoder would get it, and back from what its
-// decoder gave. cbor-x does the bytes. Tests hold `schema.ts` and the direct path against it.
+// What schemas mean, in the plainest words there are: a value as another implementation's encoder
+// would get it, and back from what its decoder gave. cbor-x does the bytes. Tests hold `schema.ts`
+// and the direct path against it.
 
 import { Encoder } from "cbor-x/index-no-eval";
 import fc from "fast-check";

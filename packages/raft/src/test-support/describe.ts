@@ -54,7 +54,10 @@ export function describeStep({ nodeId }: ModelNode, output: Output): string[] {
   return lines;
 }
 
-/** As in the paper's figures: the term of each entry. What is before the bar is committed, as the node knows. */
+/**
+ * As in the paper's figures: the term of each entry. What is before the bar is committed, as the
+ * node knows.
+ */
 export function describeLog({ nodeId, log, applied, raft }: ModelNode): string {
   const { endOffset } = log.snapshot;
   const snapshot = endOffset === 0 ? "" : ` [${endOffset} in a snapshot]`;

@@ -1,4 +1,5 @@
-// A log with a snapshot in memory, and everything that disks do to one: write late, sync late, refuse, forget.
+// A log with a snapshot in memory, and everything that disks do to one: write late, sync late,
+// refuse, forget.
 
 import type { LeaderEpoch, Offset } from "@millrace/protocol";
 import { epochBefore } from "../log-view.js";

@@ -1,4 +1,5 @@
-// A node around the core that owes what `raft.ts` asks for, over a disk in memory. When things happen is left to the test.
+// A node around the core that owes what `raft.ts` asks for, over a disk in memory. When things
+// happen is left to the test.
 
 import type { NodeId, Offset } from "@millrace/protocol";
 import type { Random } from "@millrace/runtime";
@@ -154,7 +155,10 @@ export class ModelNode {
     this.step({ fetched: { endOffset, epoch } }, nowMs);
   }
 
-  /** The next message to leave, with at most this many batches; undefined when there is none, or it must not leave. */
+  /**
+   * The next message to leave, with at most this many batches; undefined when there is none, or it
+   * must not leave.
+   */
   send(batchesMax = Number.POSITIVE_INFINITY): Letter | undefined {
     const [next, ...others] = this.outbox;
     this.outbox = others;

@@ -1,4 +1,5 @@
-// A browser's clock. Timers of hidden tabs are throttled there: nothing may depend on their being punctual.
+// A browser's clock. Timers of hidden tabs are throttled there: nothing may depend on their being
+// punctual.
 
 import type { Clock } from "../clock.js";
 import { startLongTimer } from "../long-timer.js";

@@ -1,6 +1,6 @@
-// CRC-32C in TypeScript, gzip by the Compression Streams of the platform, where it has them. The other codecs are
-// imported when they are first needed, so that a bundler can leave them out of the page's first script; zstd only
-// reads, since a compressor would be 240 KiB.
+// CRC-32C in TypeScript, gzip by the Compression Streams of the platform, where it has them. The
+// other codecs are imported when they are first needed, so that a bundler can leave them out of the
+// page's first script; zstd only reads, since a compressor would be 240 KiB.
 
 import { malformed, tooLarge } from "../codecs/codec-errors.js";
 import { atOnce } from "../codecs/steps.js";
@@ -20,7 +20,9 @@ function join(chunks: readonly Uint8Array[], totalBytes: number): Uint8Array {
   return joined;
 }
 
-/** Sends `bytes` through `stream` and collects at most `maxBytes`; rejects with `TOO_LARGE` beyond. */
+/**
+ * Sends `bytes` through `stream` and collects at most `maxBytes`; rejects with `TOO_LARGE` beyond.
+ */
 async function pipe(
   stream: GenericTransformStream,
   bytes: Uint8Array,

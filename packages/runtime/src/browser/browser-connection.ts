@@ -1,5 +1,6 @@
-// One WebSocket of a browser as a Connection. A browser tells nothing of its buffers but `bufferedAmount`, so
-// drains are found by polling, only while something is buffered; and it cannot stop reading.
+// One WebSocket of a browser as a Connection. A browser tells nothing of its buffers but
+// `bufferedAmount`, so drains are found by polling, only while something is buffered; and it cannot
+// stop reading.
 
 import type { Clock, Timer } from "../clock.js";
 import { closeReasonText } from "../close-reason.js";
@@ -13,7 +14,10 @@ const POLL_MS = 10;
 const UNSUPPORTED_DATA = 1_003;
 const MESSAGE_TOO_BIG = 1_009;
 
-/** Scripts may send 1000 and 3000 to 4999; the codes of the protocol become 4000 and more (1009: 4009). */
+/**
+ * Scripts may send 1000 and 3000 to 4999; the codes of the protocol become 4000 and more (1009:
+ * 4009).
+ */
 const sendableCode = (code: number): number =>
   code === 1_000 || (code >= 3_000 && code < 5_000) ? code : 4_000 + (code % 1_000);
 

@@ -1,5 +1,5 @@
-// A browser's network: it dials. Why a dial failed a browser does not tell (a script could scan networks with
-// that), so refusals of every kind are `UNREACHABLE`.
+// A browser's network: it dials. Why a dial failed a browser does not tell (a script could scan
+// networks with that), so refusals of every kind are `UNREACHABLE`.
 
 import type { Clock } from "../clock.js";
 import { frameLimitOf } from "../deprecated.js";

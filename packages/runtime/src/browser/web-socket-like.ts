@@ -1,4 +1,5 @@
-// The part of the WHATWG WebSocket that is used, so that another class of the same shape can stand in.
+// The part of the WHATWG WebSocket that is used, so that another class of the same shape can stand
+// in.
 
 export interface WebSocketLike {
   binaryType: string;

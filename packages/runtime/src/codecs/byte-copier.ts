@@ -9,8 +9,8 @@ export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /**
- * Fills an output from front to back. The caller checks the ranges. A copy may also change the three
- * bytes behind its end, which later copies overwrite, but never a byte outside the output.
+ * Fills an output from front to back. The caller checks the ranges. A copy may also change the
+ * three bytes behind its end, which later copies overwrite, but never a byte outside the output.
  */
 export class ByteCopier {
   readonly #input: Uint8Array;

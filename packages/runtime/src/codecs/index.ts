@@ -1,5 +1,6 @@
 /**
- * Kafka's compression formats as plain functions: for an implementation of `Compute`, and for nothing else.
+ * Kafka's compression formats as plain functions: for an implementation of `Compute`, and for
+ * nothing else.
  * @packageDocumentation
  */
 export { tooLarge } from "./codec-errors.js";

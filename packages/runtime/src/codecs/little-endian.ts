@@ -1,5 +1,5 @@
-// Numbers as LZ4, Snappy and zstd write them. Callers have checked that the bytes are there: beyond the end they
-// read as zero.
+// Numbers as LZ4, Snappy and zstd write them. Callers have checked that the bytes are there: beyond
+// the end they read as zero.
 
 /** Unsigned, 16 bits. */
 export const readUint16 = (bytes: Uint8Array, at: number): number =>

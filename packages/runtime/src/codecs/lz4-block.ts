@@ -26,8 +26,8 @@ export interface Range {
 export const lz4BlockBound = (length: number): number => length + Math.ceil(length / 255) + 16;
 
 /**
- * Compresses at most 64 KiB into `output` at `at`, which has `lz4BlockBound` bytes left. Returns the
- * end of the block.
+ * Compresses at most 64 KiB into `output` at `at`, which has `lz4BlockBound` bytes left. Returns
+ * the end of the block.
  */
 export function writeLz4Block(block: Uint8Array, output: Uint8Array, at: number): number {
   const finder = new MatchFinder(block, SKIP_SHIFT);

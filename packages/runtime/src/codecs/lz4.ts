@@ -1,6 +1,6 @@
-// LZ4 frames (github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md) as Kafka's magic-2 batches hold them: written with
-// independent blocks of 64 KiB and no checksum but the header's, which leaves out the magic number (KIP-57). Read
-// with everything the format has, except dictionaries.
+// LZ4 frames (github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md) as Kafka's magic-2 batches hold
+// them: written with independent blocks of 64 KiB and no checksum but the header's, which leaves
+// out the magic number (KIP-57). Read with everything the format has, except dictionaries.
 
 import { malformed, tooLarge } from "./codec-errors.js";
 import { readUint32, writeUint32 } from "./little-endian.js";

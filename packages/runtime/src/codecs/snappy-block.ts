@@ -1,5 +1,6 @@
-// Snappy blocks (github.com/google/snappy/blob/main/format_description.txt): the length as a varint, then literals
-// and copies. The declared length is checked against what the input can give before anything is allocated.
+// Snappy blocks (github.com/google/snappy/blob/main/format_description.txt): the length as a
+// varint, then literals and copies. The declared length is checked against what the input can give
+// before anything is allocated.
 
 import { ByteCopier } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
@@ -24,7 +25,10 @@ const PART_BYTES = 32 * 1024;
 /** Returns the maximum compressed size of a block of `length` bytes. */
 export const snappyBlockBound = (length: number): number => 32 + length + Math.ceil(length / 6);
 
-/** Compresses at most 64 KiB into `output` at `at`, which has `snappyBlockBound` bytes left; returns the end. */
+/**
+ * Compresses at most 64 KiB into `output` at `at`, which has `snappyBlockBound` bytes left; returns
+ * the end.
+ */
 export function writeSnappyBlock(bytes: Uint8Array, output: Uint8Array, at: number): number {
   const finder = new MatchFinder(bytes, SKIP_SHIFT);
   const copier = new ByteCopier(bytes, output);

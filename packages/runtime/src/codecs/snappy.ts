@@ -1,6 +1,6 @@
-// Snappy as Kafka's batches hold it: in the framing of the Java library (github.com/xerial/snappy-java), a header
-// of 16 bytes and then blocks, each behind its size in big-endian. Input without that header is one bare block, as
-// that library and librdkafka read it.
+// Snappy as Kafka's batches hold it: in the framing of the Java library
+// (github.com/xerial/snappy-java), a header of 16 bytes and then blocks, each behind its size in
+// big-endian. Input without that header is one bare block, as that library and librdkafka read it.
 
 import { malformed, tooLarge } from "./codec-errors.js";
 import { scratch } from "./scratch.js";

@@ -1,4 +1,5 @@
-// xxHash32 (the specification at github.com/Cyan4973/xxHash/blob/dev/doc/xxhash_spec.md): the checksum of LZ4 frames.
+// xxHash32 (the specification at github.com/Cyan4973/xxHash/blob/dev/doc/xxhash_spec.md): the
+// checksum of LZ4 frames.
 
 import { readUint32 } from "./little-endian.js";
 

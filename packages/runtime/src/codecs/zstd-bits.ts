@@ -1,5 +1,5 @@
-// The two ways in which zstd reads bits (RFC 8878, section 4): entropy tables are written forwards, what they encode
-// backwards from the end. Both are little-endian.
+// The two ways in which zstd reads bits (RFC 8878, section 4): entropy tables are written forwards,
+// what they encode backwards from the end. Both are little-endian.
 
 import { viewOf } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";

@@ -1,5 +1,6 @@
-// Compresses to zstd frames by the reference implementation, compiled to WebAssembly (@hpcc-js/wasm-zstd): for
-// platforms without a zstd of their own. Loading is asynchronous, compressing is not.
+// Compresses to zstd frames by the reference implementation, compiled to WebAssembly
+// (@hpcc-js/wasm-zstd): for platforms without a zstd of their own. Loading is asynchronous,
+// compressing is not.
 
 /** The reference implementation's, and Kafka's. */
 export const ZSTD_LEVEL_DEFAULT = 3;

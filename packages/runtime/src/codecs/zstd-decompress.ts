@@ -1,5 +1,5 @@
-// Decompresses zstd frames (RFC 8878). Work and memory grow with the input and with what comes out of it, whatever the
-// frames' headers ask for. Checksums are not looked at: a batch has its own.
+// Decompresses zstd frames (RFC 8878). Work and memory grow with the input and with what comes out
+// of it, whatever the frames' headers ask for. Checksums are not looked at: a batch has its own.
 
 import { malformed, tooLarge } from "./codec-errors.js";
 import type { Steps } from "./steps.js";

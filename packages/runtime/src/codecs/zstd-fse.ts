@@ -1,5 +1,5 @@
-// zstd's finite state entropy (RFC 8878, section 4.1): a table per alphabet, in which each state gives a symbol and says
-// how the next state is read.
+// zstd's finite state entropy (RFC 8878, section 4.1): a table per alphabet, in which each state
+// gives a symbol and says how the next state is read.
 
 import { malformed } from "./codec-errors.js";
 import { type BackwardBits, type ForwardBits, highestBit } from "./zstd-bits.js";
@@ -9,7 +9,10 @@ const SYMBOLS_MAX = 256;
 export interface FseTable {
   /** Bits of a state. */
   readonly log: number;
-  /** By state: the symbol; above 8 bits how many bits the next state adds to its base; above 16 that base. */
+  /**
+   * By state: the symbol; above 8 bits how many bits the next state adds to its base; above 16 that
+   * base.
+   */
   readonly states: Uint32Array;
 }
 
@@ -85,7 +88,10 @@ export function createFseTable(log: number, shares: readonly number[]): FseTable
   return { log, states };
 }
 
-/** The symbols' places in the table: those with a share below one at its end, the others in steps over the rest. */
+/**
+ * The symbols' places in the table: those with a share below one at its end, the others in steps
+ * over the rest.
+ */
 function spread(size: number, shares: readonly number[]): Uint8Array {
   const symbols = new Uint8Array(size);
   let end = size;

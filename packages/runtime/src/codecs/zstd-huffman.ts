@@ -59,7 +59,10 @@ function readWeights(bytes: Uint8Array, at: number, end: number): number[] {
   throw malformed("a Huffman table of zstd has too many symbols");
 }
 
-/** A weight is how many bits less than the longest code a symbol's has, plus 1; 0: it has none. The last is left out. */
+/**
+ * A weight is how many bits less than the longest code a symbol's has, plus 1; 0: it has none. The
+ * last is left out.
+ */
 function createTable(weights: number[]): HuffmanTable {
   const filled = weights.reduce((sum, weight) => sum + ((1 << weight) >> 1), 0);
   const log = filled === 0 ? 0 : highestBit(filled) + 1;
@@ -82,7 +85,10 @@ function createTable(weights: number[]): HuffmanTable {
   return { log, codes };
 }
 
-/** Fills `output` from one stream, which must hold that much and no more. @throws ComputeError `MALFORMED` */
+/**
+ * Fills `output` from one stream, which must hold that much and no more.
+ * @throws ComputeError `MALFORMED`
+ */
 export function readHuffmanStream(
   { log, codes }: HuffmanTable,
   bytes: Uint8Array,

@@ -1,4 +1,5 @@
-// The literals of a zstd block (RFC 8878, section 3.1.1.3.1): as they are, one byte again and again, or in Huffman codes.
+// The literals of a zstd block (RFC 8878, section 3.1.1.3.1): as they are, one byte again and
+// again, or in Huffman codes.
 
 import { malformed } from "./codec-errors.js";
 import { readUint16, readUint32 } from "./little-endian.js";

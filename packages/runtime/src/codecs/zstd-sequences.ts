@@ -216,7 +216,9 @@ function lengthOf({ firsts, bits }: Alphabet, symbol: number, stream: BackwardBi
   return more === 0 ? first : first + stream.read(more);
 }
 
-/** The values 1 to 3 name recent distances; without literals the next ones, and the newest less 1. */
+/**
+ * The values 1 to 3 name recent distances; without literals the next ones, and the newest less 1.
+ */
 function distanceOf(value: number, isBare: boolean, recent: RecentDistances): number {
   const place = isBare ? value + 1 : value;
   if (value <= 3 && place === 1) {

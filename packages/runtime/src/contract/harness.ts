@@ -28,8 +28,8 @@ export interface ContractHarness<Subject> {
   /** Releases what `create` took. Called once per subject, also after a failed case. */
   dispose?(subject: Subject): void | Promise<void>;
   /**
-   * Lets the world run until `work` settles, and returns its outcome. Real time needs none (the default
-   * awaits); virtual time advances its clock here.
+   * Lets the world run until `work` settles, and returns its outcome. Real time needs none (the
+   * default awaits); virtual time advances its clock here.
    */
   drive?<Result>(work: Promise<Result>): Promise<Result>;
 }
@@ -89,7 +89,10 @@ export function deferred<Value>(): Deferred<Value> {
   return { promise, resolve };
 }
 
-/** Bytes that differ from their neighbours and repeat only after a long while, so that a shift is seen. */
+/**
+ * Bytes that differ from their neighbours and repeat only after a long while, so that a shift is
+ * seen.
+ */
 export function patternBytes(length: number, seed = 1): Uint8Array {
   const bytes = new Uint8Array(length);
   let state = seed >>> 0 || 1;

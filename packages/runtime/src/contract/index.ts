@@ -1,6 +1,6 @@
 /**
- * One suite per interface of the seam; every implementation passes the same cases. Each takes a test
- * framework's functions (vitest's fit) and a harness that makes fresh subjects.
+ * One suite per interface of the seam; every implementation passes the same cases. Each takes a
+ * test framework's functions (vitest's fit) and a harness that makes fresh subjects.
  * @packageDocumentation
  */
 export { clockContract } from "./clock-contract.js";

@@ -81,7 +81,10 @@ export class MemoryFile implements FileHandle {
     }
   }
 
-  /** How many of the bytes there is room for. @throws FileError `STORAGE_FULL` when there is none. */
+  /**
+   * How many of the bytes there is room for.
+   * @throws FileError `STORAGE_FULL` when there is none.
+   */
   #fitting(position: number, bytes: number): number {
     const { inode, space } = this.#options;
     const growth = Math.max(0, position + bytes - inode.cached.size);

@@ -7,13 +7,19 @@ import { crc32c as portable } from "../crc32c.js";
 
 export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
 
-/** Below it the call into native code costs more than it wins: 96 ns against 72 for 128 bytes, 223 against 493 for 1 KiB. */
+/**
+ * Below it the call into native code costs more than it wins: 96 ns against 72 for 128 bytes, 223
+ * against 493 for 1 KiB.
+ */
 const NATIVE_FROM_BYTES = 512;
 
 /** Lengths around which implementations switch between loops. */
 const PROBE_BYTES = [0, 1, 7, 8, 9, 255, 512, 1_025, 70_001];
 
-/** The module, or undefined where it is not installed or does not load (another platform's binary, say). */
+/**
+ * The module, or undefined where it is not installed or does not load (another platform's binary,
+ * say).
+ */
 function load(): unknown {
   try {
     return createRequire(import.meta.url)("@node-rs/crc32");

@@ -1,5 +1,6 @@
-// Node's Compute. gzip, and zstd where Node has it (22.15 and later), in the thread pool by node:zlib; the other
-// codecs in place and in turns with other work. The CRC is a native module's where there is one.
+// Node's Compute. gzip, and zstd where Node has it (22.15 and later), in the thread pool by
+// node:zlib; the other codecs in place and in turns with other work. The CRC is a native module's
+// where there is one.
 
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";

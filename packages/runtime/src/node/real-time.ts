@@ -1,5 +1,5 @@
-// Node's timers and clocks, unaffected by a test's fake timers. Sockets and files work in real time,
-// so a client or broker whose timers are frozen would wait forever.
+// Node's timers and clocks, unaffected by a test's fake timers. Sockets and files work in real
+// time, so a client or broker whose timers are frozen would wait forever.
 //
 // Jest and Vitest replace the globals, and node:test also replaces the members of `node:timers`.
 // Each function is therefore taken from its module, once, when this module loads.
@@ -9,7 +9,9 @@ import timers from "node:timers";
 
 export const { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } = timers;
 
-/** Jest and Vitest mark each replacement with `clock`. They may be active before this module loads. */
+/**
+ * Jest and Vitest mark each replacement with `clock`. They may be active before this module loads.
+ */
 const isFake = (replaceable: object): boolean => "clock" in replaceable;
 
 export const monotonicMs = (): number => performance.now();

@@ -1,4 +1,5 @@
-// Addresses in the simulated network: a machine's name is its host name; loopback names mean the machine itself.
+// Addresses in the simulated network: a machine's name is its host name; loopback names mean the
+// machine itself.
 
 /** Where a URL leads. */
 export interface Address {

@@ -1,5 +1,5 @@
-// How an asynchronous file operation of one process runs: announced, delayed, perhaps failed, performed, and
-// never answered once the process is dead.
+// How an asynchronous file operation of one process runs: announced, delayed, perhaps failed,
+// performed, and never answered once the process is dead.
 
 import type { FileError } from "../index.js";
 import type { Prng } from "./prng.js";

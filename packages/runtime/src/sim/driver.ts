@@ -1,10 +1,11 @@
-// The one place in a simulation that touches the platform's event loop. It runs a step, lets the microtask
-// queue drain COMPLETELY, and runs the next.
+// The one place in a simulation that touches the platform's event loop. It runs a step, lets the
+// microtask queue drain COMPLETELY, and runs the next.
 //
-// Why the drain is complete: a step always runs from Node's next-tick queue (or from a macrotask), never from
-// a microtask. Node empties the next-tick queue, then lets V8 run microtasks until none is left, however long
-// the chains that they build, and only then looks at the next-tick queue again. The next step is put there BY
-// a microtask, so it cannot run before all of them have. No counting of turns, and about 0.3 us per step.
+// Why the drain is complete: a step always runs from Node's next-tick queue (or from a macrotask),
+// never from a microtask. Node empties the next-tick queue, then lets V8 run microtasks until none
+// is left, however long the chains that they build, and only then looks at the next-tick queue
+// again. The next step is put there BY a microtask, so it cannot run before all of them have. No
+// counting of turns, and about 0.3 us per step.
 
 import { toError } from "../errors.js";
 

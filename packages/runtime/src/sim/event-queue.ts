@@ -1,5 +1,5 @@
-// The future: events ordered by virtual time, ties by the order in which they were scheduled. A binary heap
-// with lazy cancellation. It runs nothing.
+// The future: events ordered by virtual time, ties by the order in which they were scheduled. A
+// binary heap with lazy cancellation. It runs nothing.
 
 /**
  * The owner of an event: a process of a node. Dead owners' events are dropped, paused owners' are
@@ -14,7 +14,10 @@ export interface EventOwner {
   hold(event: SimEvent): void;
 }
 
-/** After a pause a process handles what has piled up in this order, as Node does: timers, I/O, deferred. */
+/**
+ * After a pause a process handles what has piled up in this order, as Node does: timers, I/O,
+ * deferred.
+ */
 export type EventPhase = "timer" | "io" | "deferred";
 
 export interface EventInput {
@@ -113,7 +116,10 @@ export class EventQueue {
     }
   }
 
-  /** Idempotent; does nothing to an event that has run. Also cancels one that is held by a paused owner. */
+  /**
+   * Idempotent; does nothing to an event that has run. Also cancels one that is held by a paused
+   * owner.
+   */
   cancel(event: SimEvent): void {
     const wasQueued = event.state === "queued";
     event.state = "cancelled";

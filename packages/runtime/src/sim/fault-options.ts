@@ -1,6 +1,7 @@
-// The fault model as data: what goes wrong by itself, and how often. Rates are probabilities per operation or
-// message; `...EveryMs` are mean times between events, 0 for never. Faults that need a test's cooperation (a
-// crash, whose victim must be started again) are called by the test, not listed here.
+// The fault model as data: what goes wrong by itself, and how often. Rates are probabilities per
+// operation or message; `...EveryMs` are mean times between events, 0 for never. Faults that need a
+// test's cooperation (a crash, whose victim must be started again) are called by the test, not
+// listed here.
 
 import { Prng } from "./prng.js";
 
@@ -11,7 +12,10 @@ export interface DiskFaults {
   /** Some operations take up to `maxStallMs` instead. */
   readonly stallRate: number;
   readonly maxStallMs: number;
-  /** `sync` rejects; the unsynced bytes are then clean in the page cache but not on the disk (fsync-gate). */
+  /**
+   * `sync` rejects; the unsynced bytes are then clean in the page cache but not on the disk
+   * (fsync-gate).
+   */
   readonly syncErrorRate: number;
   readonly writeErrorRate: number;
   readonly readErrorRate: number;

@@ -1,5 +1,6 @@
-// One file of a simulated disk: what reads see (the page cache), what is on the platter, and the writes that
-// are in the first but not yet in the second. Decides what a power loss leaves. Knows no names and no time.
+// One file of a simulated disk: what reads see (the page cache), what is on the platter, and the
+// writes that are in the first but not yet in the second. Decides what a power loss leaves. Knows
+// no names and no time.
 
 import { PagedBytes } from "./paged-bytes.js";
 import type { Prng } from "./prng.js";
@@ -31,10 +32,11 @@ const writebackBytes = 64 * 1024 * 1024;
  * What a power loss may leave of the unsynced operations of one file.
  * - `nothing`, `everything`: none, or all of them.
  * - `prefix`: those up to a random one, which is torn at a sector boundary.
- * - `sectors`: each sector on its own is on the platter as it was after some number of the operations, in any
- *   order. The size is that of the last sector kept, or the full size with zeros where a sector is missing.
- * - `writes`: each write on its own is kept, lost or torn, to the byte. File systems on a network do that; no local disk does,
- *   so it happens only where it is asked for.
+ * - `sectors`: each sector on its own is on the platter as it was after some number of the
+ *   operations, in any order. The size is that of the last sector kept, or the full size with zeros
+ *   where a sector is missing.
+ * - `writes`: each write on its own is kept, lost or torn, to the byte. File systems on a network
+ *   do that; no local disk does, so it happens only where it is asked for.
  */
 export type PowerLossModel = "nothing" | "everything" | "prefix" | "sectors" | "writes";
 
@@ -115,8 +117,9 @@ export class FileInode {
   }
 
   /**
-   * The sync failed: some of what it covered reached the platter. All of it counts as clean from now on, and reads show
-   * it until the machine goes down (fsync-gate); the rest reaches the platter only where its sector is written again.
+   * The sync failed: some of what it covered reached the platter. All of it counts as clean from
+   * now on, and reads show it until the machine goes down (fsync-gate); the rest reaches the
+   * platter only where its sector is written again.
    */
   failSync(mark: number, prng: Prng): void {
     const covered = this.#pending.filter((operation) => operation.sequence < mark);

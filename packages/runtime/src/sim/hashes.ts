@@ -1,4 +1,5 @@
-// Hashes: the only use of `node:crypto` in a simulation, declared as far as it is needed. All of it is synchronous.
+// Hashes: the only use of `node:crypto` in a simulation, declared as far as it is needed. All of it
+// is synchronous.
 
 interface Hash {
   update(message: Uint8Array): Hash;

@@ -1,4 +1,5 @@
-// The first packet of a dial: finds out who listens at an address, with TCP's retries while nothing answers.
+// The first packet of a dial: finds out who listens at an address, with TCP's retries while nothing
+// answers.
 
 import { type Address, machineOf } from "./address.js";
 import type { SimListener } from "./sim-listener.js";

@@ -41,8 +41,8 @@ export class NetworkPort implements ListeningNetwork {
   }
 
   /**
-   * Also dials `tcp:` addresses, to play clients whose messages have their size in front (`onSizedConnection`).
-   * Messages pass without that size.
+   * Also dials `tcp:` addresses, to play clients whose messages have their size in front
+   * (`onSizedConnection`). Messages pass without that size.
    */
   dial(url: string, options: DialOptions, attach: Attach): Promise<Connection> {
     if (!this.#context.process.isAlive) {
@@ -77,7 +77,10 @@ export class NetworkPort implements ListeningNetwork {
     return Promise.resolve(listener);
   }
 
-  /** A plain HTTP request to a listener's port, as an operator's tool sends it. @throws DialError */
+  /**
+   * A plain HTTP request to a listener's port, as an operator's tool sends it.
+   * @throws DialError
+   */
   request(url: string, options: SimHttpOptions = {}): Promise<HttpResponse> {
     const address = parseAddress(url);
     if (address === undefined) {

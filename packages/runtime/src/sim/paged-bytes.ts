@@ -1,4 +1,5 @@
-// The bytes of one file: sparse pages, so that growing, cutting and overwriting never copy the whole.
+// The bytes of one file: sparse pages, so that growing, cutting and overwriting never copy the
+// whole.
 
 const pageBytes = 4096;
 

@@ -72,7 +72,10 @@ export class Pipe {
     return this.#bufferedBytes;
   }
 
-  /** The chunks are copied when they leave, not now: then, or when they never will, `onLeft` is called. */
+  /**
+   * The chunks are copied when they leave, not now: then, or when they never will, `onLeft` is
+   * called.
+   */
   send(chunks: readonly Uint8Array[], onLeft?: () => void): void {
     let size = 0;
     for (const chunk of chunks) {
@@ -205,7 +208,8 @@ export class Pipe {
     const bytes = new Uint8Array(size);
     let position = 0;
     for (const chunk of chunks) {
-      // A chunk that was cut short meanwhile (its buffer detached) leaves zeros: a bug of the sender shows.
+      // A chunk that was cut short meanwhile (its buffer detached) leaves zeros: a bug of the
+      // sender shows.
       bytes.set(chunk, position);
       position += chunk.length;
     }

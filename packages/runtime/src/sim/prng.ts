@@ -1,5 +1,6 @@
-// The one source of randomness in a simulation: sfc32 (Chris Doty-Humphrey's PractRand generator), seeded
-// through splitmix32. Subsystems draw from forks, so that one of them drawing more does not shift another.
+// The one source of randomness in a simulation: sfc32 (Chris Doty-Humphrey's PractRand generator),
+// seeded through splitmix32. Subsystems draw from forks, so that one of them drawing more does not
+// shift another.
 
 const toUint32 = 2 ** 32;
 
@@ -48,8 +49,8 @@ export class Prng {
   }
 
   /**
-   * An independent generator. It depends on this one's seed and on `label` only, not on what was drawn so
-   * far: the same label always gives the same stream.
+   * An independent generator. It depends on this one's seed and on `label` only, not on what was
+   * drawn so far: the same label always gives the same stream.
    */
   fork(label: string): Prng {
     return new Prng(hashText(label, this.#low ^ 0x811c9dc5), hashText(label, ~this.#high));

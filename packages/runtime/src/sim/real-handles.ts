@@ -1,5 +1,5 @@
-// Notices when code under simulation creates something real: a timer, a socket, a file request, a thread. Such
-// a thing completes when the machine pleases, and one is enough to lose determinism.
+// Notices when code under simulation creates something real: a timer, a socket, a file request, a
+// thread. Such a thing completes when the machine pleases, and one is enough to lose determinism.
 
 import type { DriverHooks } from "./driver.js";
 
@@ -27,7 +27,10 @@ export class RealHandleError extends Error {
 }
 
 export class RealHandleGuard {
-  /** For the driver: the guard looks only while the simulation runs, not at what the test runner does between. */
+  /**
+   * For the driver: the guard looks only while the simulation runs, not at what the test runner
+   * does between.
+   */
   readonly hooks: DriverHooks;
   readonly #seen = new Map<string, number>();
   #isWatching = false;

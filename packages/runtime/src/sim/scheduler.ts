@@ -1,11 +1,12 @@
-// Virtual time: takes the next event, moves the clock to it, runs it. Knows nothing of disks or networks.
+// Virtual time: takes the next event, moves the clock to it, runs it. Knows nothing of disks or
+// networks.
 
 import { type EventInput, EventQueue, type SimEvent } from "./event-queue.js";
 import type { Trace } from "./trace.js";
 
 /**
- * Virtual time is a multiple of 1/1024 ms: sums and differences of such numbers are exact, so a timer of 5 ms
- * is seen to last 5 ms, not 4.999999.
+ * Virtual time is a multiple of 1/1024 ms: sums and differences of such numbers are exact, so a
+ * timer of 5 ms is seen to last 5 ms, not 4.999999.
  */
 const grainsPerMs = 1024;
 

@@ -1,5 +1,5 @@
-// A machine's clocks (a wall clock that may be wrong, drift and jump; a monotonic one that only drifts), and
-// the view of them that one process gets, with its timers.
+// A machine's clocks (a wall clock that may be wrong, drift and jump; a monotonic one that only
+// drifts), and the view of them that one process gets, with its timers.
 
 import type { AbortSignalLike, Clock, Timer } from "../index.js";
 import type { EventOwner } from "./event-queue.js";

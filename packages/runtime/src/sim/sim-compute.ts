@@ -1,6 +1,6 @@
-// The seam's `Compute`, all of it synchronous: a thread pool would finish in an order that no seed decides. WASM is
-// instantiated outside the microtask queue, so importing this module waits for zstd: it is there before the first
-// event of any simulation.
+// The seam's `Compute`, all of it synchronous: a thread pool would finish in an order that no seed
+// decides. WASM is instantiated outside the microtask queue, so importing this module waits for
+// zstd: it is there before the first event of any simulation.
 
 import {
   atOnce,

@@ -41,7 +41,10 @@ export interface SimConnectionOptions {
   readonly maxFrameBytes: number;
   readonly origin?: string | undefined;
   readonly host?: string | undefined;
-  /** Lends messages, as the listener's end does in Node: they are overwritten as soon as they are given back. */
+  /**
+   * Lends messages, as the listener's end does in Node: they are overwritten as soon as they are
+   * given back.
+   */
   readonly lends?: boolean | undefined;
 }
 

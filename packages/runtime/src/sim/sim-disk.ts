@@ -1,5 +1,5 @@
-// The disk of one machine, as a test sees it: capacity, damage, power loss, hooks before each operation. It
-// outlives the processes that use it through `SimFileSystem`.
+// The disk of one machine, as a test sees it: capacity, damage, power loss, hooks before each
+// operation. It outlives the processes that use it through `SimFileSystem`.
 
 import { type DirectoryLock, FileError, type FileErrorCode } from "../index.js";
 import type { FileInode, PowerLossModel } from "./file-inode.js";
@@ -173,7 +173,10 @@ export class SimDisk {
     return bytes;
   }
 
-  /** Puts a durable file there, with its directories: what an earlier time left. @throws FileError */
+  /**
+   * Puts a durable file there, with its directories: what an earlier time left.
+   * @throws FileError
+   */
   plant(path: string, bytes: Uint8Array): void {
     const names = path.split("/");
     this.#volume.createDirectory(names.slice(0, -1).join("/"), 0);
@@ -190,7 +193,10 @@ export class SimDisk {
     this.#volume.settle();
   }
 
-  /** Flips one bit, in the cache and on the platter. `bit` counts from the first byte's least significant. */
+  /**
+   * Flips one bit, in the cache and on the platter. `bit` counts from the first byte's least
+   * significant.
+   */
   flipBit(path: string, bit: number): void {
     const position = Math.floor(bit / 8);
     const byte = new Uint8Array(1);
@@ -203,7 +209,9 @@ export class SimDisk {
     countFault(this.#world, "disk.flipBit");
   }
 
-  /** Replaces a range with zeros or noise, in the cache and on the platter. Never extends the file. */
+  /**
+   * Replaces a range with zeros or noise, in the cache and on the platter. Never extends the file.
+   */
   corrupt(
     path: string,
     damage: { position: number; length: number; kind?: "zeros" | "noise" },
@@ -215,7 +223,9 @@ export class SimDisk {
     countFault(this.#world, "disk.corrupt");
   }
 
-  /** The file's content becomes `bytes`, in the cache and on the platter: an older state of it, say. */
+  /**
+   * The file's content becomes `bytes`, in the cache and on the platter: an older state of it, say.
+   */
   replaceContent(path: string, bytes: Uint8Array): void {
     this.#volume.file(path).replaceContent(bytes);
     this.#recount();

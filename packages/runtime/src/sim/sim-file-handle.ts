@@ -63,8 +63,8 @@ export class SimFileHandle implements FileHandle {
       kind: "write",
       path: this.path,
       bytes,
-      // The chunks are read NOW, at completion, as a thread of the pool might: a buffer that was reused
-      // meanwhile writes what it holds now.
+      // The chunks are read NOW, at completion, as a thread of the pool might: a buffer that was
+      // reused meanwhile writes what it holds now.
       perform: () => this.#apply(chunks, position, bytes),
       performPart: (prng) => this.#applyPart(chunks, position, prng),
       onFault: () => this.#applyPart(chunks, position, this.#disk.prng),
@@ -143,7 +143,10 @@ export class SimFileHandle implements FileHandle {
     }
   }
 
-  /** Writes what fits on the disk and returns how much that was. @throws FileError `STORAGE_FULL` */
+  /**
+   * Writes what fits on the disk and returns how much that was.
+   * @throws FileError `STORAGE_FULL`
+   */
   #apply(chunks: readonly Uint8Array[], position: number, bytes: number): number {
     const growth = Math.max(0, position + bytes - this.#file.cached.size);
     const shortage = Math.max(0, growth - this.#disk.availableBytes);

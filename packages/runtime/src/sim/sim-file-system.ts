@@ -1,4 +1,5 @@
-// The seam's `FileSystem` for one process on a simulated disk: adds time, faults and death to `Volume`.
+// The seam's `FileSystem` for one process on a simulated disk: adds time, faults and death to
+// `Volume`.
 
 import {
   type DirectoryEntry,
@@ -143,7 +144,8 @@ export class SimFileSystem implements FileSystem {
     try {
       return this.#disk.volume.find(path);
     } catch {
-      // A path that cannot be resolved fails where every other operation fails: when it is performed.
+      // A path that cannot be resolved fails where every other operation fails: when it is
+      // performed.
       return undefined;
     }
   }

@@ -1,5 +1,5 @@
-// The network of a simulation, as a test sees it: partitions, links, mishaps; and the registry of machines,
-// listeners and connections that the processes' ports share.
+// The network of a simulation, as a test sees it: partitions, links, mishaps; and the registry of
+// machines, listeners and connections that the processes' ports share.
 
 import { type Address, isReachable, machineOf } from "./address.js";
 import { Pipe } from "./pipe.js";
@@ -89,12 +89,17 @@ export class SimNetwork {
     }
   }
 
-  /** Latency and bandwidth from one machine to another (one way); undefined goes back to the fault model. */
+  /**
+   * Latency and bandwidth from one machine to another (one way); undefined goes back to the fault
+   * model.
+   */
   setLink(from: MachineName, to: MachineName, options: LinkOptions | undefined): void {
     this.topology.setLink(nameOf(from), nameOf(to), options);
   }
 
-  /** Breaks all connections between two machines: what is on the way is lost, both ends see 1006. */
+  /**
+   * Breaks all connections between two machines: what is on the way is lost, both ends see 1006.
+   */
   reset(one: MachineName, other: MachineName): void {
     for (const link of this.#between(nameOf(one), nameOf(other))) {
       this.#breakLink(link);
@@ -102,7 +107,10 @@ export class SimNetwork {
     }
   }
 
-  /** The connections open now swallow everything from one machine to the other, until `heal()`; new ones work. */
+  /**
+   * The connections open now swallow everything from one machine to the other, until `heal()`; new
+   * ones work.
+   */
   blackHole(from: MachineName, to: MachineName): void {
     for (const link of this.#between(nameOf(from), nameOf(to))) {
       const pipe = link.dialer.process.nodeName === nameOf(from) ? link.forth : link.back;

@@ -1,4 +1,5 @@
-// A simulated machine: its disk and its clocks, which stay, and the process on it, which comes and goes.
+// A simulated machine: its disk and its clocks, which stay, and the process on it, which comes and
+// goes.
 
 import {
   type HttpResponse,
@@ -20,8 +21,8 @@ import { countFault, type World } from "./world.js";
 
 export interface CrashOptions {
   /**
-   * False (default): the process is killed; the page cache survives. True: the power goes; unsynced bytes and
-   * names are lost, kept or torn.
+   * False (default): the process is killed; the page cache survives. True: the power goes; unsynced
+   * bytes and names are lost, kept or torn.
    */
   readonly powerLoss?: boolean;
   /** The unsynced work that survives the power loss; by default the seed decides for each file. */
@@ -80,8 +81,8 @@ export class SimNode {
   }
 
   /**
-   * The runtime of the process that lives now; after a crash, of a new one. Everything made with an older
-   * runtime is dead for ever: its timers never fire, its promises stay pending.
+   * The runtime of the process that lives now; after a crash, of a new one. Everything made with an
+   * older runtime is dead for ever: its timers never fire, its promises stay pending.
    */
   runtime(options: SimRuntimeOptions = {}): ServerRuntime {
     const world = this.#world;
@@ -99,7 +100,10 @@ export class SimNode {
     };
   }
 
-  /** Ends the process, at once, wherever it is. Does nothing when none lives, except that power may go. */
+  /**
+   * Ends the process, at once, wherever it is. Does nothing when none lives, except that power may
+   * go.
+   */
   crash(options: CrashOptions = {}): void {
     const losesPower = options.powerLoss === true;
     const process = this.#process;
@@ -114,8 +118,8 @@ export class SimNode {
   }
 
   /**
-   * Crashes it at its disk's mutation number `index` (see `disk.operationCount`), which may be done in part or
-   * not at all. Returns the way to call that off.
+   * Crashes it at its disk's mutation number `index` (see `disk.operationCount`), which may be done
+   * in part or not at all. Returns the way to call that off.
    */
   crashAtOperation(index: number, options: CrashOptions = {}): () => void {
     const stop = this.disk.onOperation((operation) => {

@@ -1,5 +1,6 @@
-// One incarnation of a node: what lives between a start and a crash. Everything that the program waits for
-// belongs to it, so that a dead process's timers, connections and file operations never come back.
+// One incarnation of a node: what lives between a start and a crash. Everything that the program
+// waits for belongs to it, so that a dead process's timers, connections and file operations never
+// come back.
 
 import type { Random } from "../index.js";
 import type { EventOwner, EventPhase, SimEvent } from "./event-queue.js";

@@ -22,7 +22,10 @@ export interface SimulationOptions {
   readonly maxVirtualMs?: number;
   /** Receives one line per event. */
   readonly log?: (line: string) => void;
-  /** Fails `run` when something real (a timer, a socket, a file) is created under it. Slow; for a test or two. */
+  /**
+   * Fails `run` when something real (a timer, a socket, a file) is created under it. Slow; for a
+   * test or two.
+   */
   readonly forbidsRealHandles?: boolean;
 }
 
@@ -114,7 +117,10 @@ export class Simulation {
     return node;
   }
 
-  /** Calls `observer` after each event and all that follows from it; what it throws ends `run`. For invariants. */
+  /**
+   * Calls `observer` after each event and all that follows from it; what it throws ends `run`. For
+   * invariants.
+   */
   observe(observer: () => void): () => void {
     this.#observers.add(observer);
     return () => {
@@ -209,7 +215,10 @@ export class Simulation {
   }
 }
 
-/** A fault-free world with one node, for unit tests of what takes a runtime: files in memory, time that jumps. */
+/**
+ * A fault-free world with one node, for unit tests of what takes a runtime: files in memory, time
+ * that jumps.
+ */
 export function createSimRuntime(options: Partial<SimulationOptions> = {}): {
   simulation: Simulation;
   node: SimNode;

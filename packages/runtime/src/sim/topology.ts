@@ -1,5 +1,5 @@
-// Which machine reaches which, and how fast: partitions, links, and the chance mishaps of the fault model.
-// Knows machines by name; knows nothing of connections.
+// Which machine reaches which, and how fast: partitions, links, and the chance mishaps of the fault
+// model. Knows machines by name; knows nothing of connections.
 
 import type { Prng } from "./prng.js";
 import { countFault, type World } from "./world.js";

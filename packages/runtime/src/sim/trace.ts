@@ -1,5 +1,5 @@
-// The record of a run: a running hash over everything that happens, so that two runs of one seed can be
-// compared to the event, and on request one line of text per event.
+// The record of a run: a running hash over everything that happens, so that two runs of one seed
+// can be compared to the event, and on request one line of text per event.
 
 const hex8 = (word: number): string => (word >>> 0).toString(16).padStart(8, "0");
 

@@ -1,5 +1,6 @@
-// The directory tree of a simulated disk: what is visible, what is on the platter, and the creations, renames
-// and removals in between. Synchronous and without time; `sim-file-system.ts` adds both.
+// The directory tree of a simulated disk: what is visible, what is on the platter, and the
+// creations, renames and removals in between. Synchronous and without time; `sim-file-system.ts`
+// adds both.
 
 import { FileError } from "../index.js";
 import {
@@ -112,7 +113,10 @@ export class Volume {
     return file;
   }
 
-  /** Creates what is missing on the way. @throws FileError `ALREADY_EXISTS` when a file is there. */
+  /**
+   * Creates what is missing on the way.
+   * @throws FileError `ALREADY_EXISTS` when a file is there.
+   */
   createDirectory(path: string, nowMs: number): void {
     let parent = this.root;
     for (const name of pathNames(path)) {

@@ -1,4 +1,5 @@
-// Gzip without a thread: the only use of `node:zlib` in a simulation, declared as far as it is needed.
+// Gzip without a thread: the only use of `node:zlib` in a simulation, declared as far as it is
+// needed.
 
 import { ComputeError } from "../index.js";
 

@@ -22,7 +22,10 @@ export const refused = (error: WireErrorName, message: string): AppendRefused =>
   message,
 });
 
-/** Takes the batches into the tail, or says why not (then nothing has changed), or finds that they are there already. */
+/**
+ * Takes the batches into the tail, or says why not (then nothing has changed), or finds that they
+ * are there already.
+ */
 export function decideAppend(
   log: LogState,
   batches: Uint8Array,
@@ -211,7 +214,10 @@ function accept(
 export const withOutcome = (header: BatchHeader, bytes: Uint8Array): SequencedBatch =>
   header.isControl ? { ...header, isCommit: isCommitMarker(bytes, 0, header) } : header;
 
-/** In memory that is used again where that is worth a count of who looks at it, else in the collector's. */
+/**
+ * In memory that is used again where that is worth a count of who looks at it, else in the
+ * collector's.
+ */
 export function copyOf(
   { services, storage }: LogState,
   batches: Uint8Array,

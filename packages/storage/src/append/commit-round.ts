@@ -1,5 +1,5 @@
-// One round of a log's group commit: all that is queued, one write, one sync. Returns or throws; who is told about it
-// is the log's business. Rounds of one log never overlap.
+// One round of a log's group commit: all that is queued, one write, one sync. Returns or throws;
+// who is told about it is the log's business. Rounds of one log never overlap.
 
 import type { BatchHeader } from "@millrace/protocol";
 import { isFileError, removeIfPresent, replaceFile } from "../files/files.js";
@@ -38,7 +38,8 @@ export async function writeRound(
     if (isNextRollDue(log)) {
       await roll(log);
     }
-    // While one is stored, the topic may change again, or batches of yet another epoch be appended: those would be taken, too.
+    // While one is stored, the topic may change again, or batches of yet another epoch be appended:
+    // those would be taken, too.
     while (isFlushNew(log) || !log.epochs.isDurable) {
       await (isFlushNew(log) ? storeFlush(log) : storeEpochs(log, journaled));
     }
@@ -82,8 +83,8 @@ export async function writeRound(
 }
 
 /**
- * Whether a round now would only append, little, to what is durable already: the commit journal can take its bytes,
- * and replaying them leaves no gap.
+ * Whether a round now would only append, little, to what is durable already: the commit journal can
+ * take its bytes, and replaying them leaves no gap.
  */
 export function fitsJournal(log: LogState): boolean {
   const { config, marks, storage, tail } = log;
@@ -146,8 +147,8 @@ export async function storeEpochs(
 }
 
 /**
- * The commit journal has nothing of this log any more, durably: to be done before the log gets shorter at its end or
- * goes away, or a replay would bring back what is gone.
+ * The commit journal has nothing of this log any more, durably: to be done before the log gets
+ * shorter at its end or goes away, or a replay would bring back what is gone.
  * @throws SyncFailed, FileError
  */
 export async function leaveJournal(log: LogState): Promise<void> {
@@ -159,8 +160,8 @@ export async function leaveJournal(log: LogState): Promise<void> {
 }
 
 /**
- * Syncs what is written to the log's own file and moves the synced mark. `sizeBytes`, of what is written: the event loop may
- * do it when that is little.
+ * Syncs what is written to the log's own file and moves the synced mark. `sizeBytes`, of what is
+ * written: the event loop may do it when that is little.
  * @throws SyncFailed
  */
 export async function syncRound(log: LogState, sizeBytes?: number): Promise<void> {
@@ -178,10 +179,11 @@ export async function syncRound(log: LogState, sizeBytes?: number): Promise<void
 }
 
 /**
- * A sync beside the rounds, for what is acknowledged without one of its own (`flush=os`, or the commit journal): batches are
- * written and acknowledged while it runs, and the log may roll, shrink or close. Syncs what is written now, and moves the
- * synced mark to there. Rejects when the sync failed, which is final. Does nothing during a truncation, which syncs what it
- * leaves, and whose marks do not always say what its file holds.
+ * A sync beside the rounds, for what is acknowledged without one of its own (`flush=os`, or the
+ * commit journal): batches are written and acknowledged while it runs, and the log may roll, shrink
+ * or close. Syncs what is written now, and moves the synced mark to there. Rejects when the sync
+ * failed, which is final. Does nothing during a truncation, which syncs what it leaves, and whose
+ * marks do not always say what its file holds.
  */
 export async function syncInBackground(log: LogState): Promise<void> {
   const { written, landed } = log.marks;
@@ -301,8 +303,8 @@ async function write(log: LogState, batches: readonly PendingBatch[]): Promise<v
 }
 
 /**
- * Takes back what a failed write left behind its last good batch, durably, before anybody is told that it failed:
- * otherwise recovery could find a whole batch there that was refused.
+ * Takes back what a failed write left behind its last good batch, durably, before anybody is told
+ * that it failed: otherwise recovery could find a whole batch there that was refused.
  */
 async function cutBack(log: LogState): Promise<void> {
   const segment = log.segments.active;

@@ -11,20 +11,27 @@ export type CommitWay = "file" | "journal";
 export interface CommitTarget {
   /** Whether a round would find something to do. */
   readonly hasWork: boolean;
-  /** Its rounds begin at once, beside those that may run. For a log of which there is one: each costs a thread. */
+  /**
+   * Its rounds begin at once, beside those that may run. For a log of which there is one: each
+   * costs a thread.
+   */
   readonly isUrgent: boolean;
   /** Whether its next round may go through the journal. */
   readonly fitsJournal: boolean;
   /**
-   * Writes and syncs what is queued, up to a bound. Must not reject: a log deals with its own faults. `isAlone`: no other log
-   * has a round now, waits for one, or had one since this log's last.
+   * Writes and syncs what is queued, up to a bound. Must not reject: a log deals with its own
+   * faults. `isAlone`: no other log has a round now, waits for one, or had one since this log's
+   * last.
    */
   commitRound(way: CommitWay, isAlone: boolean): Promise<void>;
 }
 
 export interface CommitSchedulerOptions {
   readonly clock: Pick<Clock, "defer" | "monotonicMs">;
-  /** How many rounds sync their own file at once; each occupies a thread of the platform's pool meanwhile. */
+  /**
+   * How many rounds sync their own file at once; each occupies a thread of the platform's pool
+   * meanwhile.
+   */
   readonly roundsAtOnceMax: number;
   readonly journal?: { readonly hasRoom: boolean } | undefined;
   readonly onRound?: ((round: EndedRound) => void) | undefined;
@@ -40,7 +47,10 @@ export interface EndedRound {
 
 /** Rounds that wait for the journal at once: they occupy no threads, and share frames. */
 const JOURNAL_ROUNDS_MAX = 4_096;
-/** Places for syncs that the journal takes while it is in use: to write and sync it, and to empty its files. */
+/**
+ * Places for syncs that the journal takes while it is in use: to write and sync it, and to empty
+ * its files.
+ */
 const JOURNAL_THREADS = 2;
 
 export class CommitScheduler {
@@ -48,7 +58,10 @@ export class CommitScheduler {
   /** In the order in which they get their turn. */
   readonly #queue = new Set<CommitTarget>();
   readonly #urgent = new Set<CommitTarget>();
-  /** Had their turn while others shared the journal, and have to sync their own file. Before the queue. */
+  /**
+   * Had their turn while others shared the journal, and have to sync their own file. Before the
+   * queue.
+   */
   readonly #forFile = new Set<CommitTarget>();
   readonly #inFile = new Set<CommitTarget>();
   readonly #inJournal = new Set<CommitTarget>();
@@ -65,8 +78,8 @@ export class CommitScheduler {
   }
 
   /**
-   * Gives `target` a round soon. The first one starts after the input that is ready now was handled, so that all
-   * its appends share one sync; what arrives during a round forms the next.
+   * Gives `target` a round soon. The first one starts after the input that is ready now was
+   * handled, so that all its appends share one sync; what arrives during a round forms the next.
    */
   schedule(target: CommitTarget): void {
     const isKnown =
@@ -105,8 +118,8 @@ export class CommitScheduler {
   }
 
   /**
-   * More logs have something to commit than may sync at once. Once some share the journal, others join them: a sync of
-   * one's own costs as much as theirs.
+   * More logs have something to commit than may sync at once. Once some share the journal, others
+   * join them: a sync of one's own costs as much as theirs.
    */
   get #isCrowded(): boolean {
     const count = this.#queue.size + this.#forFile.size + this.#inFile.size;

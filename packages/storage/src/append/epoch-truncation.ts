@@ -1,6 +1,7 @@
-// Where a follower's log must end before it may take batches from a leader: the end of what both hold (KIP-101, KIP-279).
-// Decided by leader epochs alone, never by a high watermark. A follower asks where its latest epoch ends in the leader's
-// log (`LeaderEpochs.endOffsetFor` there), truncates as told here, and asks again until the response is final. Pure.
+// Where a follower's log must end before it may take batches from a leader: the end of what both
+// hold (KIP-101, KIP-279). Decided by leader epochs alone, never by a high watermark. A follower
+// asks where its latest epoch ends in the leader's log (`LeaderEpochs.endOffsetFor` there),
+// truncates as told here, and asks again until the response is final. Pure.
 
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
 
@@ -32,7 +33,7 @@ export function planEpochTruncation(follower: TruncatedLog, leaderEnd: EpochEnd)
   if (own.epoch === leaderEnd.epoch) {
     return { offset: Math.min(own.endOffset, leaderEnd.endOffset, endOffset), isFinal: true };
   }
-  // The leader named an epoch that is unknown here: what was written after it is not the leader's, what was written
-  // before it may be.
+  // The leader named an epoch that is unknown here: what was written after it is not the leader's,
+  // what was written before it may be.
   return { offset: Math.min(own.endOffset, endOffset), isFinal: false };
 }

@@ -1,6 +1,7 @@
 // Appends the batches that a follower fetched from its leader. Offsets, epochs and timestamps are
-// the leader's and stay as they are; what a CRC leaves out is checked here, so that no response of a
-// confused leader makes a hole in the log. All checks come before the first change. Writes nothing.
+// the leader's and stay as they are; what a CRC leaves out is checked here, so that no response of
+// a confused leader makes a hole in the log. All checks come before the first change. Writes
+// nothing.
 
 import { type BatchHeader, isBatchCrcValid } from "@millrace/protocol";
 import type { AppendOutcome, AppendRefused, FollowerAppendOptions } from "../log-types.js";
@@ -31,8 +32,8 @@ export function decideFollowerAppend(
 }
 
 /**
- * The leader's log cleaner joins the offsets of batches that went under one empty batch, which may begin before this
- * log's end: the rest of it is as good (ADR 6).
+ * The leader's log cleaner joins the offsets of batches that went under one empty batch, which may
+ * begin before this log's end: the rest of it is as good (ADR 6).
  */
 function withoutOverlap(log: LogState, fetched: Uint8Array): Uint8Array {
   const [first] = wholeBatches(fetched) ?? [];
@@ -55,7 +56,10 @@ function withoutOverlap(log: LogState, fetched: Uint8Array): Uint8Array {
   return batches;
 }
 
-/** Each batch follows the one before in offset and epoch, and none is of an epoch that the fetch was not made in. */
+/**
+ * Each batch follows the one before in offset and epoch, and none is of an epoch that the fetch was
+ * not made in.
+ */
 function sequenceProblem(
   log: LogState,
   headers: readonly BatchHeader[],

@@ -23,7 +23,10 @@ import type { CommitTarget, CommitWay } from "./commit-scheduler.js";
 import { type FlushWaiter, FlushWaiters } from "./flush-waiters.js";
 import { SyncTimer } from "./sync-timer.js";
 
-/** The writer stores hints when they lag this far behind the log. To store them costs about what a start needs to read as many bytes. */
+/**
+ * The writer stores hints when they lag this far behind the log. To store them costs about what a
+ * start needs to read as many bytes.
+ */
 const HINTS_LAG_BYTES_MAX = 512 * 1024;
 const REFUSALS_TOLD_EVERY_MS = 10_000;
 
@@ -105,7 +108,10 @@ export class LogWriter implements CommitTarget {
     this.#settle();
   }
 
-  /** The records that are in the commit journal now are in the log's own file too, durably, when it resolves. */
+  /**
+   * The records that are in the commit journal now are in the log's own file too, durably, when it
+   * resolves.
+   */
   async land(): Promise<void> {
     const wasTruncating = this.#parts.truncations.areUnderWay;
     await this.syncInBackground();
@@ -117,7 +123,10 @@ export class LogWriter implements CommitTarget {
     }
   }
 
-  /** The journal has the leader epochs in its newer file when it resolves, or the log has them in its own. */
+  /**
+   * The journal has the leader epochs in its newer file when it resolves, or the log has them in
+   * its own.
+   */
   landEpochs(): Promise<void> {
     return this.exclusively(() => this.#landEpochs(this));
   }
@@ -129,7 +138,10 @@ export class LogWriter implements CommitTarget {
     }
   }
 
-  /** Stores what makes the next start quick: the active segment's indexes, and a producer snapshot when due. */
+  /**
+   * Stores what makes the next start quick: the active segment's indexes, and a producer snapshot
+   * when due.
+   */
   async storeHints(): Promise<void> {
     await this.exclusively(async () => {
       if (this.#parts.isOffline || this.#parts.services.failure !== undefined) {
@@ -353,7 +365,10 @@ export class LogWriter implements CommitTarget {
     }
   }
 
-  /** Runs `work`; a fault in it is final for the data directory, unless `work` bears that space or handles run out. */
+  /**
+   * Runs `work`; a fault in it is final for the data directory, unless `work` bears that space or
+   * handles run out.
+   */
   async orFail<T>(
     work: () => Promise<T>,
     options: { readonly bearsExhaustion: boolean } = { bearsExhaustion: false },

@@ -1,5 +1,6 @@
-// With `flush=os`: when to sync in the background (flush.ms, flush.messages). A topic that is changed to `flush=sync` has
-// what it wrote before synced at once; otherwise nothing is done on such topics.
+// With `flush=os`: when to sync in the background (flush.ms, flush.messages). A topic that is
+// changed to `flush=sync` has what it wrote before synced at once; otherwise nothing is done on
+// such topics.
 
 import type { Timer } from "@millrace/runtime";
 import type { LogState } from "../state/log-state.js";

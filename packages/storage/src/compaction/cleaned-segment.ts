@@ -1,5 +1,6 @@
-// The segment file that a cleaning pass writes (`.log.cleaned`): batches that stay, and placeholders for the offsets of
-// those that went, so that offsets go on without a gap. Not part of the log until it is swapped in (compaction-swap.ts).
+// The segment file that a cleaning pass writes (`.log.cleaned`): batches that stay, and
+// placeholders for the offsets of those that went, so that offsets go on without a gap. Not part of
+// the log until it is swapped in (compaction-swap.ts).
 
 import { type BatchHeader, readBatchHeader } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
@@ -9,7 +10,10 @@ import { placeholderBatches } from "../segment/placeholder-batch.js";
 import { type IndexPlace, SegmentIndexes } from "../segment/segment-indexes.js";
 import type { CompactionPacer } from "./compaction-pacer.js";
 
-/** Synced in pieces: one sync of a whole segment would hold up those of the logs that are written to. */
+/**
+ * Synced in pieces: one sync of a whole segment would hold up those of the logs that are written
+ * to.
+ */
 const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
 
 export interface CleanedSegmentOptions {

@@ -1,5 +1,6 @@
-// Keeps a cleaning pass from being noticed: after a slice of work the event loop gets its turn, bytes read and written
-// stay below a rate, and a pass that is to stop ends at the next of these points.
+// Keeps a cleaning pass from being noticed: after a slice of work the event loop gets its turn,
+// bytes read and written stay below a rate, and a pass that is to stop ends at the next of these
+// points.
 
 import type { Clock } from "@millrace/runtime";
 

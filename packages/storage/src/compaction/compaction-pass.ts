@@ -1,6 +1,6 @@
-// One cleaning pass over one log: learns the newest offset of each key in the dirty part, then writes all segments up to
-// there again without what is older, group by group, and swaps each in. Reads and writes beside the log's own work; only
-// the swap itself has the log to itself.
+// One cleaning pass over one log: learns the newest offset of each key in the dirty part, then
+// writes all segments up to there again without what is older, group by group, and swaps each in.
+// Reads and writes beside the log's own work; only the swap itself has the log to itself.
 
 import {
   type BatchHeader,
@@ -60,7 +60,10 @@ export interface PassOutcome {
   readonly nextHorizonMs: number | undefined;
 }
 
-/** The log changed under the pass (truncated, segments removed, no longer compacted): what was done so far stays. */
+/**
+ * The log changed under the pass (truncated, segments removed, no longer compacted): what was done
+ * so far stays.
+ */
 export class CompactionOvertaken extends Error {
   override readonly name = "CompactionOvertaken";
 }
@@ -98,8 +101,8 @@ export class CompactionPass {
   }
 
   /**
-   * @throws SegmentDamage, CompactionStopped, CompactionOvertaken, FileError (a full disk: nothing is broken),
-   *   MillraceError (records that cannot be read; a disk that failed).
+   * @throws SegmentDamage, CompactionStopped, CompactionOvertaken, FileError (a full disk: nothing
+   *   is broken), MillraceError (records that cannot be read; a disk that failed).
    */
   async run(): Promise<PassOutcome> {
     await this.#buildMap();
@@ -286,7 +289,10 @@ export class CompactionPass {
     return kept;
   }
 
-  /** A producer's last batches stay without records, or its sequence numbers would be forgotten with them. */
+  /**
+   * A producer's last batches stay without records, or its sequence numbers would be forgotten with
+   * them.
+   */
   #emptied(header: BatchHeader, bytes: Uint8Array): Uint8Array | undefined {
     const { producers, runtime } = this.#log;
     const isKnown = producers
@@ -298,7 +304,9 @@ export class CompactionPass {
     return header.recordCount === 0 ? bytes : emptiedBatch(bytes, runtime.compute);
   }
 
-  /** Tombstones that a pass keeps for the first time get the time from which they may go (KIP-534). */
+  /**
+   * Tombstones that a pass keeps for the first time get the time from which they may go (KIP-534).
+   */
   #newHorizon(header: BatchHeader, kept: RecordRetention): number | undefined {
     const isFirst = deleteHorizonMs(header) === undefined && header.lastOffset < this.#endOffset;
     if (!kept.hasTombstone || !isFirst) {

@@ -88,7 +88,10 @@ const RELATIVE_OFFSET_MAX = 2 ** 31 - 1;
 const BATCH_BYTES_MIN = 61;
 const INDEX_ENTRY_BYTES_MAX = 12;
 
-/** Runs of segments of which each fits, as it is, into one segment: by bytes, index entries and range of offsets. */
+/**
+ * Runs of segments of which each fits, as it is, into one segment: by bytes, index entries and
+ * range of offsets.
+ */
 export function groupSegments<
   T extends Pick<SealedSegment, "baseOffset" | "endOffset" | "sizeBytes">,
 >(segments: readonly T[], rules: GroupRules): T[][] {

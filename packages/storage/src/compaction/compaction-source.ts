@@ -1,4 +1,5 @@
-// The batches of one segment for a cleaning pass, in order and verified: CRC, offsets, epochs. Reads ahead by a chunk.
+// The batches of one segment for a cleaning pass, in order and verified: CRC, offsets, epochs.
+// Reads ahead by a chunk.
 
 import {
   type BatchHeader,

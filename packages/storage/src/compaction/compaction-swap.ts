@@ -1,6 +1,7 @@
-// How a cleaned segment becomes part of its log. `.cleaned` is renamed to `.swap`: once that name is durable the swap is
-// a fact, which a start finishes. Then the segments it covers are retired, durably, and `.swap` loses its suffix,
-// durably. At every point it can be told whether the old segments are the log or the new one is.
+// How a cleaned segment becomes part of its log. `.cleaned` is renamed to `.swap`: once that name
+// is durable the swap is a fact, which a start finishes. Then the segments it covers are retired,
+// durably, and `.swap` loses its suffix, durably. At every point it can be told whether the old
+// segments are the log or the new one is.
 
 import type { FileSystem } from "@millrace/runtime";
 import { isFileError, removeIfPresent } from "../files/files.js";
@@ -81,8 +82,8 @@ async function patiently(log: LogState, step: () => Promise<void>): Promise<void
 }
 
 /**
- * At a start: finishes swaps that a stop interrupted after they were a fact, and removes what cleanings left
- * unfinished before. Durable when it resolves; may be repeated when it did not.
+ * At a start: finishes swaps that a stop interrupted after they were a fact, and removes what
+ * cleanings left unfinished before. Durable when it resolves; may be repeated when it did not.
  * @returns the names of all files that are there then
  */
 export async function finishSwaps(

@@ -1,8 +1,10 @@
-// The newest offset of each key in the part of a log that a cleaning pass covers: Kafka's SkimpyOffsetMap. Keys are kept
-// as 128-bit hashes in one typed array of fixed size, open addressing with linear probing, so memory is bounded however
-// many keys there are. When it is full the pass ends there, and the next one goes on.
+// The newest offset of each key in the part of a log that a cleaning pass covers: Kafka's
+// SkimpyOffsetMap. Keys are kept as 128-bit hashes in one typed array of fixed size, open
+// addressing with linear probing, so memory is bounded however many keys there are. When it is full
+// the pass ends there, and the next one goes on.
 //
-// Slot (20 bytes): four 32-bit words of the hash, then the offset relative to the map's base, plus one; 0: empty.
+// Slot (20 bytes): four 32-bit words of the hash, then the offset relative to the map's base, plus
+// one; 0: empty.
 
 import { KeyHash } from "./key-hash.js";
 
@@ -52,8 +54,8 @@ export class OffsetMap {
   }
 
   /**
-   * Notes that the key occurs at `offset`, which is larger than all before. False when that cannot be kept: the map is
-   * full, or the offset too far from its base.
+   * Notes that the key occurs at `offset`, which is larger than all before. False when that cannot
+   * be kept: the map is full, or the offset too far from its base.
    */
   put(
     bytes: Uint8Array,

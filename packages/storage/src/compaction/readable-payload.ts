@@ -18,8 +18,8 @@ export interface ReadingMeans {
 }
 
 /**
- * The batch's records, decompressed; undefined when not all of them can be read. Such a batch stays as it is, and no other
- * record goes because of what it seems to hold.
+ * The batch's records, decompressed; undefined when not all of them can be read. Such a batch stays
+ * as it is, and no other record goes because of what it seems to hold.
  */
 export async function readablePayload(
   { header, bytes }: SourceBatch,

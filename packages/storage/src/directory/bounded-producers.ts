@@ -1,8 +1,12 @@
-// How many producers all logs together know. A log has a bound of its own, which ten thousand logs could each reach.
+// How many producers all logs together know. A log has a bound of its own, which ten thousand logs
+// could each reach.
 
 import type { Log } from "../log/log.js";
 
-/** Forgets producers until at most `max` are known. Logs that know few lose none: those that know the most do. */
+/**
+ * Forgets producers until at most `max` are known. Logs that know few lose none: those that know
+ * the most do.
+ */
 export function boundProducers(logs: readonly Log[], max: number): void {
   const all = logs.map(({ producers }) => producers);
   let total = all.reduce((sum, { size }) => sum + size, 0);

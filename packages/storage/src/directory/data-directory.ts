@@ -148,8 +148,8 @@ export class DataDirectory implements DirectoryIdentity {
   }
 
   /**
-   * Frees the space of partitions whose deletion was promised before. Returns their directories: they have to stay until no
-   * checkpoint names the partitions.
+   * Frees the space of partitions whose deletion was promised before. Returns their directories:
+   * they have to stay until no checkpoint names the partitions.
    */
   async emptyDeleted(): Promise<readonly string[]> {
     const { fileSystem } = this.#runtime;

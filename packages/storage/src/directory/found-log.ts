@@ -1,4 +1,5 @@
-// A partition's directory found at a start: whose it is by its metadata file, its recovery, and what the operator is told.
+// A partition's directory found at a start: whose it is by its metadata file, its recovery, and
+// what the operator is told.
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";
@@ -26,8 +27,8 @@ export interface FoundLog {
 }
 
 /**
- * A log that the checkpoints know and whose files are gone comes back quarantined. Undefined for a directory whose creation
- * was interrupted: it will be tried again, or never.
+ * A log that the checkpoints know and whose files are gone comes back quarantined. Undefined for a
+ * directory whose creation was interrupted: it will be tried again, or never.
  */
 export async function recoverFoundLog(found: FoundLog): Promise<RecoveredLog | undefined> {
   const { environment, name, offsets, areNamesDurable } = found;
@@ -70,9 +71,9 @@ export async function assertLogIsThere(fileSystem: FileSystem, directory: string
 }
 
 /**
- * Whether a partition's directory is there and holds a log. One whose creation was interrupted does not: nothing had been
- * promised before its metadata was in place. An empty directory and one with that file under its temporary name are the
- * same: a power cut may turn either into the other.
+ * Whether a partition's directory is there and holds a log. One whose creation was interrupted does
+ * not: nothing had been promised before its metadata was in place. An empty directory and one with
+ * that file under its temporary name are the same: a power cut may turn either into the other.
  */
 export async function hasFiles(fileSystem: FileSystem, directory: string): Promise<boolean> {
   try {

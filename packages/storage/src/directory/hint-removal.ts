@@ -20,7 +20,10 @@ const HINT_SUFFIXES: readonly string[] = [
   INDEX_STATE_SUFFIX,
 ];
 
-/** Removes hints of the data directory's logs until they held `wantedBytes`. Returns how many bytes they held. */
+/**
+ * Removes hints of the data directory's logs until they held `wantedBytes`. Returns how many bytes
+ * they held.
+ */
 export async function removeHints(
   fileSystem: FileSystem,
   path: string,

@@ -1,5 +1,6 @@
-// Bounds what the loaded indexes of sealed segments take, over all logs: the ones used longest ago are dropped and
-// loaded again when needed. So are their file handles closed, which bounds the open files as well.
+// Bounds what the loaded indexes of sealed segments take, over all logs: the ones used longest ago
+// are dropped and loaded again when needed. So are their file handles closed, which bounds the open
+// files as well.
 
 import type { Segment } from "../segment/segment.js";
 

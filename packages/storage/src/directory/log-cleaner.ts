@@ -1,6 +1,6 @@
-// Decides which compacted log is cleaned next, one at a time, and what becomes of a pass that fails: a damaged log is
-// quarantined, one that cannot be cleaned is left alone and named, anything that passes is tried again later. The pass
-// itself is in compaction-pass.ts.
+// Decides which compacted log is cleaned next, one at a time, and what becomes of a pass that
+// fails: a damaged log is quarantined, one that cannot be cleaned is left alone and named, anything
+// that passes is tried again later. The pass itself is in compaction-pass.ts.
 
 import { isMillraceError } from "@millrace/protocol";
 import { roll } from "../append/commit-round.js";
@@ -87,7 +87,8 @@ export class LogCleaner {
   }
 
   /**
-   * Cleans compacted logs, the dirtiest first, until none is due. A call meanwhile joins the round under way.
+   * Cleans compacted logs, the dirtiest first, until none is due. A call meanwhile joins the round
+   * under way.
    * @returns what each pass did
    */
   clean(options: CompactionOptions): Promise<readonly CompactionReport[]> {
@@ -195,7 +196,9 @@ export class LogCleaner {
     }
   }
 
-  /** Only a pass over all that it promised counts, and only if the log was not cut back meanwhile. */
+  /**
+   * Only a pass over all that it promised counts, and only if the log was not cut back meanwhile.
+   */
   async #finish(log: Log, plan: CompactionPlan, outcome: PassOutcome): Promise<void> {
     const { compaction } = log.compacted.parts;
     const isAsPlanned = Math.max(compaction.cleanedTo, log.logStartOffset) >= plan.firstDirtyOffset;
@@ -241,7 +244,10 @@ function isPassing(error: unknown): boolean {
   );
 }
 
-/** With `max.compaction.lag.ms` the active segment ends in time, also when nothing is written to it any more. */
+/**
+ * With `max.compaction.lag.ms` the active segment ends in time, also when nothing is written to it
+ * any more.
+ */
 async function rollIfOverdue(log: Log, nowMs: number): Promise<void> {
   const { parts, writer } = log.compacted;
   const isOverdue = (): boolean => {

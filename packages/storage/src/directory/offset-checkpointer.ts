@@ -29,7 +29,9 @@ export class OffsetCheckpointer {
   #timer: Timer | undefined;
   #writtenBytes = 0;
   #isCheckpointing = false;
-  /** One came due while another ran: what was written meanwhile must not wait for the next write. */
+  /**
+   * One came due while another ran: what was written meanwhile must not wait for the next write.
+   */
   #isMissed = false;
 
   constructor(options: OffsetCheckpointerOptions) {
@@ -52,7 +54,9 @@ export class OffsetCheckpointer {
     return this.#stored.has(partitionDirectoryName(topic, partition));
   }
 
-  /** Something was written: a checkpoint is due after `checkpointIntervalMs`, or `checkpointBytes`. */
+  /**
+   * Something was written: a checkpoint is due after `checkpointIntervalMs`, or `checkpointBytes`.
+   */
   countWritten(bytes: number): void {
     const { runtime, storage } = this.#options;
     this.#writtenBytes += bytes;
@@ -95,7 +99,8 @@ export class OffsetCheckpointer {
     this.#stored = new Set([...this.#stored, ...recoveryPoints.keys()]);
     await directory.storeRecoveryPoints(recoveryPoints);
     await directory.storeLogStartOffsets(startOffsets);
-    // Most directories hold no compacted log or no replicated one, and many stores change nothing there.
+    // Most directories hold no compacted log or no replicated one, and many stores change nothing
+    // there.
     if (!areSame(cleanerOffsets, this.#storedCleanerOffsets)) {
       await directory.storeCleanerOffsets(cleanerOffsets);
       this.#storedCleanerOffsets = cleanerOffsets;
@@ -108,8 +113,8 @@ export class OffsetCheckpointer {
   }
 
   /**
-   * Moves recovery points forward where nothing else does (`flush=os`), forgets producers beyond their bound, and stores what
-   * makes the next start quick.
+   * Moves recovery points forward where nothing else does (`flush=os`), forgets producers beyond
+   * their bound, and stores what makes the next start quick.
    */
   async #prepare(): Promise<void> {
     const logs = this.#options.logs();

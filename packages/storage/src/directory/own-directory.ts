@@ -11,7 +11,10 @@ export interface KnownLogs {
   readonly creating: ReadonlyMap<string, Promise<unknown>>;
 }
 
-/** @throws MillraceError `INVALID_TOPIC_EXCEPTION` when `directory` is another log's under another name. */
+/**
+ * @throws MillraceError `INVALID_TOPIC_EXCEPTION` when `directory` is another log's under another
+ *   name.
+ */
 export async function assertOwnDirectory(
   fileSystem: FileSystem,
   directory: string,

@@ -1,4 +1,5 @@
-// Which topic a partition's directory belongs to: the file that says so, and what happens to a log that lost it.
+// Which topic a partition's directory belongs to: the file that says so, and what happens to a log
+// that lost it.
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileSystem } from "@millrace/runtime";

@@ -18,7 +18,10 @@ const PASS_INTERVAL_MS = 3_600_000;
 const START_DELAY_MS = 60_000;
 /** After a log could not be read. */
 const RETRY_DELAY_MS = 1_000;
-/** When a log is done and so much was verified since, the place is stored: what a restart repeats, beside part of a log. */
+/**
+ * When a log is done and so much was verified since, the place is stored: what a restart repeats,
+ * beside part of a log.
+ */
 const STORE_INTERVAL_BYTES = 8 * 1024 * 1024;
 
 /** In the data directory: the last log that the present pass is done with. */
@@ -44,7 +47,10 @@ export interface ScrubTotals {
 export class Scrubber {
   readonly #options: ScrubberOptions;
   readonly #totals = { passes: 0, verifiedBytes: 0, damages: 0 };
-  /** The last log that the present pass is done with, by its directory's name; they are taken in order. */
+  /**
+   * The last log that the present pass is done with, by its directory's name; they are taken in
+   * order.
+   */
   #doneName = "";
   /**
    * The logs that the current pass must still verify, the next one last. Undefined between passes.
@@ -147,7 +153,9 @@ export class Scrubber {
     return restMs;
   }
 
-  /** A log that is closed, or cannot be read at present, does not keep the others from their turn. */
+  /**
+   * A log that is closed, or cannot be read at present, does not keep the others from their turn.
+   */
   #passOver(error: unknown): number {
     const { logger } = this.#options.runtime;
     const log = this.#left?.at(-1);

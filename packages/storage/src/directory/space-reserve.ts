@@ -1,6 +1,7 @@
-// A file that does nothing but hold space, so that a completely full disk can still free itself: what deleting needs (the
-// new log start, the metadata of a topic's deletion) is written into the space that the file gives up. While it is
-// gone records are refused, so that they do not take what it gave; it is made again as soon as there is room.
+// A file that does nothing but hold space, so that a completely full disk can still free itself:
+// what deleting needs (the new log start, the metadata of a topic's deletion) is written into the
+// space that the file gives up. While it is gone records are refused, so that they do not take what
+// it gave; it is made again as soon as there is room.
 
 import type { FileHandle, Timer } from "@millrace/runtime";
 import { CHUNK_BYTES, isFileError, removeIfPresent, writeFully } from "../files/files.js";
@@ -14,14 +15,20 @@ const RESERVE_BYTES_MIN = 64 * 1024;
 /** The reserve's maximum share of the free space, so that a small disk is left to the records. */
 const SHARE_OF_FREE_SPACE = 1 / 8;
 const RETRY_INTERVAL_MS = 1_000;
-/** A disk counts as full for this long after a write was refused: smaller writes may succeed in between. */
+/**
+ * A disk counts as full for this long after a write was refused: smaller writes may succeed in
+ * between.
+ */
 const FULL_AFTER_REFUSAL_MS = 60_000;
 
 export interface SpaceReserveOptions {
   readonly runtime: StorageRuntime;
   /** The data directory. */
   readonly path: string;
-  /** How large the file is where the disk is not small; 0: there is none, and nothing is ever refused for it. */
+  /**
+   * How large the file is where the disk is not small; 0: there is none, and nothing is ever
+   * refused for it.
+   */
   readonly reserveBytes: number;
 }
 
@@ -88,8 +95,9 @@ export class SpaceReserve {
   }
 
   /**
-   * Does `work`, which only makes the next start quicker; when the disk is full, gives the reserve up and does it again.
-   * When that is no help either, says so and goes on. `work` must bear being done twice.
+   * Does `work`, which only makes the next start quicker; when the disk is full, gives the reserve
+   * up and does it again. When that is no help either, says so and goes on. `work` must bear being
+   * done twice.
    */
   async useForHints(work: () => Promise<void>): Promise<void> {
     try {

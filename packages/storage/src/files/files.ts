@@ -1,4 +1,5 @@
-// Small things every part of the engine does with files: write all or fail, read all, replace a file atomically.
+// Small things every part of the engine does with files: write all or fail, read all, replace a
+// file atomically.
 
 import {
   createTextDecoder,
@@ -13,8 +14,8 @@ import { TEMPORARY_SUFFIX } from "./segment-name.js";
 export const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Writes every byte or throws. A short count without an error is how a filling disk shows itself (the next
- * write would fail), so it becomes `STORAGE_FULL`.
+ * Writes every byte or throws. A short count without an error is how a filling disk shows itself
+ * (the next write would fail), so it becomes `STORAGE_FULL`.
  */
 export async function writeFully(
   file: FileHandle,
@@ -73,8 +74,8 @@ async function createAnew(fileSystem: FileSystem, path: string): Promise<FileHan
 }
 
 /**
- * Puts a file in place with this content, durably: written beside it, synced, renamed, directory synced. A crash
- * leaves the old file or the new one.
+ * Puts a file in place with this content, durably: written beside it, synced, renamed, directory
+ * synced. A crash leaves the old file or the new one.
  */
 export async function replaceFile(
   fileSystem: FileSystem,

@@ -1,6 +1,9 @@
 // Doing the same to many things, a few at a time.
 
-/** Calls `work` for every item, at most `atOnceMax` at once. Rejects with the first fault, after all that began has ended. */
+/**
+ * Calls `work` for every item, at most `atOnceMax` at once. Rejects with the first fault, after all
+ * that began has ended.
+ */
 export async function forEachBounded<T>(
   items: readonly T[],
   atOnceMax: number,

@@ -1,5 +1,5 @@
-// Assertions that stay on in production. A broken invariant is a bug: nothing catches it but the caller that
-// can stop the broker.
+// Assertions that stay on in production. A broken invariant is a bug: nothing catches it but the
+// caller that can stop the broker.
 
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";

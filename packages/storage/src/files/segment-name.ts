@@ -1,4 +1,5 @@
-// The names of everything in a data directory, both ways: Kafka's conventions. Pure text; no file is touched.
+// The names of everything in a data directory, both ways: Kafka's conventions. Pure text; no file
+// is touched.
 
 const OFFSET_DIGITS = 20;
 const DELETE_SUFFIX = "-delete";
@@ -19,13 +20,19 @@ export const DELETED_SUFFIX = ".deleted";
 export const TEMPORARY_SUFFIX = ".tmp";
 /** Added to a segment that a cleaning pass writes: worth nothing until it is whole. */
 export const CLEANED_SUFFIX = ".cleaned";
-/** Added to a cleaned segment that is whole and takes the place of all segments whose offsets it covers. */
+/**
+ * Added to a cleaned segment that is whole and takes the place of all segments whose offsets it
+ * covers.
+ */
 export const SWAP_SUFFIX = ".swap";
 
 export const EPOCH_CHECKPOINT_FILE = "leader-epoch-checkpoint";
 /** In a partition's directory: damage was found; see quarantine-marker.ts. */
 export const QUARANTINE_FILE = "quarantined";
-/** In a partition's directory: records are acknowledged before they are synced, so a power cut may leave holes past the recovery point. */
+/**
+ * In a partition's directory: records are acknowledged before they are synced, so a power cut may
+ * leave holes past the recovery point.
+ */
 export const FLUSH_OS_FILE = "flush-os";
 export const PARTITION_METADATA_FILE = "partition.metadata";
 export const RECOVERY_POINT_FILE = "recovery-point-offset-checkpoint";
@@ -47,7 +54,9 @@ export interface SegmentFileName {
   readonly suffix: string;
 }
 
-/** Undefined for a name that is not `<20 digits><suffix>`, or whose number is not a safe integer. */
+/**
+ * Undefined for a name that is not `<20 digits><suffix>`, or whose number is not a safe integer.
+ */
 export function parseSegmentFileName(name: string): SegmentFileName | undefined {
   const match = /^(\d{20})(\.[a-z.-]+)$/.exec(name);
   const baseOffset = Number(match?.[1]);
@@ -79,8 +88,8 @@ export function partitionDirectoryName(topic: string, partition: number): string
 }
 
 /**
- * The partition a directory belongs to; undefined for any other directory. The last dash separates: topic names
- * may hold dashes.
+ * The partition a directory belongs to; undefined for any other directory. The last dash separates:
+ * topic names may hold dashes.
  */
 export function parsePartitionDirectory(name: string): PartitionName | undefined {
   const match = /^([A-Za-z0-9._-]{1,249})-(0|[1-9]\d{0,9})$/.exec(name);
@@ -112,7 +121,10 @@ export function isDeletedDirectory(name: string): boolean {
   return DELETED_DIRECTORY.test(name);
 }
 
-/** Those of the partitions' directories that were deleted: what is left of each is among `entries`, under its other name. */
+/**
+ * Those of the partitions' directories that were deleted: what is left of each is among `entries`,
+ * under its other name.
+ */
 export function deletedAmong(
   names: Iterable<string>,
   entries: readonly { readonly name: string }[],

@@ -1,4 +1,5 @@
-// Work that many ask for at the same time, and that is done for all of them at once: a sync of one directory, say.
+// Work that many ask for at the same time, and that is done for all of them at once: a sync of one
+// directory, say.
 
 export class SharedRun {
   readonly #work: () => Promise<void>;

@@ -1,7 +1,9 @@
-// Small writes and syncs happen in the event loop, which is cheaper than a trip through the pool of threads: that wakes two of them. But a
-// system whose memory is full of bytes for the disk holds back who writes, up to 200 ms at a time on Linux, and a disk takes as
-// long for a sync as it likes. Meanwhile the broker would look dead. So after a call that blocked, the pool does all of its kind for a
-// while: the longer the call took, the longer. And a sync is tried only when the last one was quick.
+// Small writes and syncs happen in the event loop, which is cheaper than a trip through the pool of
+// threads: that wakes two of them. But a system whose memory is full of bytes for the disk holds
+// back who writes, up to 200 ms at a time on Linux, and a disk takes as long for a sync as it
+// likes. Meanwhile the broker would look dead. So after a call that blocked, the pool does all of
+// its kind for a while: the longer the call took, the longer. And a sync is tried only when the
+// last one was quick.
 
 import type { Clock, FileHandle } from "@millrace/runtime";
 import { assertWhole } from "./files.js";
@@ -30,7 +32,10 @@ export class SmallIo {
     this.#bytesMax = bytesMax;
   }
 
-  /** Writes every byte, whatever the size. @throws FileError; `STORAGE_FULL` also when only a part was written */
+  /**
+   * Writes every byte, whatever the size.
+   * @throws FileError; `STORAGE_FULL` also when only a part was written
+   */
   async write(file: FileHandle, chunks: readonly Uint8Array[], position: number): Promise<void> {
     const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     const startedMs = this.#clock.monotonicMs();

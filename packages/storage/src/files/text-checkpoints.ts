@@ -1,16 +1,17 @@
 // Kafka's small text files: offset checkpoints, the leader-epoch checkpoint, partition.metadata and
-// meta.properties. Encoding and decoding only. A decoder returns undefined for damage: what a missing file means
-// is the reader's decision.
+// meta.properties. Encoding and decoding only. A decoder returns undefined for damage: what a
+// missing file means is the reader's decision.
 //
 //   offset checkpoint   "0\n" count "\n" (topic " " partition " " offset "\n")*
 //   epoch checkpoint    "0\n" count "\n" (epoch " " startOffset "\n")*
 //   partition.metadata  "version: 0\ntopic_id: " base64url(uuid) "\ncrc32c: " hex "\n"
 //   meta.properties     ("#" comment | key "=" value "\n")* "millrace.crc32c=" hex "\n"
 //
-// Kafka gives these files no checksum, and one flipped bit in a log start offset would cost records. Ours is where Kafka's
-// readers look past it: behind the last line they read, a property they do not know, or (in a checkpoint, where every line
-// must be an entry) 32 blanks at the end of the last row, a space for each 0 of the CRC and a tab for each 1. It covers all
-// that precedes it. A file without one is taken at its word.
+// Kafka gives these files no checksum, and one flipped bit in a log start offset would cost
+// records. Ours is where Kafka's readers look past it: behind the last line they read, a property
+// they do not know, or (in a checkpoint, where every line must be an entry) 32 blanks at the end of
+// the last row, a space for each 0 of the CRC and a tab for each 1. It covers all that precedes it.
+// A file without one is taken at its word.
 
 import { crc32c, createTextEncoder } from "@millrace/runtime";
 

@@ -1,6 +1,9 @@
 // How writing to a log's files ends when it fails: refused and undone, or unknown for ever.
 
-/** The write could not be done (disk full, no file handles left); the file is as it was. Nothing is broken. */
+/**
+ * The write could not be done (disk full, no file handles left); the file is as it was. Nothing is
+ * broken.
+ */
 export class RoundRefused extends Error {
   override readonly name = "RoundRefused";
   readonly error: "STORAGE_FULL" | "KAFKA_STORAGE_ERROR";
@@ -11,7 +14,10 @@ export class RoundRefused extends Error {
   }
 }
 
-/** A sync failed. Nothing is known about what it should have covered, and a later success would prove nothing. */
+/**
+ * A sync failed. Nothing is known about what it should have covered, and a later success would
+ * prove nothing.
+ */
 export class SyncFailed extends Error {
   override readonly name = "SyncFailed";
 

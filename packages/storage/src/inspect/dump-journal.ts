@@ -1,5 +1,5 @@
-// Looking into a file of the commit journal without changing anything: its frames and what they hold. For `millrace log
-// dump` and for tests that want to know whether the journal was used.
+// Looking into a file of the commit journal without changing anything: its frames and what they
+// hold. For `millrace log dump` and for tests that want to know whether the journal was used.
 
 import type { Compute, FileSystem } from "@millrace/runtime";
 import { JOURNAL_FILES } from "../journal/commit-journal-format.js";

@@ -1,4 +1,5 @@
-// Looking into a segment's files without changing anything: batches, records, index entries. For `millrace log dump`.
+// Looking into a segment's files without changing anything: batches, records, index entries. For
+// `millrace log dump`.
 
 import {
   type BatchHeader,
@@ -48,8 +49,8 @@ export interface DumpedGap {
 }
 
 /**
- * Shows a `.log` file as it is, without asking what should be in it: one of Apache Kafka, or a copy without the files that
- * lay beside it. `verifyDirectory` judges.
+ * Shows a `.log` file as it is, without asking what should be in it: one of Apache Kafka, or a copy
+ * without the files that lay beside it. `verifyDirectory` judges.
  */
 export async function dumpSegment(
   fileSystem: FileSystem,
@@ -148,7 +149,10 @@ async function describe(batch: ScannedBatch, options: DumpOptions): Promise<Dump
   }
 }
 
-/** Indexes hold relative offsets: the file's name says relative to what. A file of another name counts from 0. */
+/**
+ * Indexes hold relative offsets: the file's name says relative to what. A file of another name
+ * counts from 0.
+ */
 function baseOffsetOf(path: string): number {
   return parseSegmentFileName(path.slice(path.lastIndexOf("/") + 1))?.baseOffset ?? 0;
 }

@@ -49,7 +49,10 @@ export class IndexCheck {
       : `it says that the batch at byte ${position} ends at offset ${entry.lastOffset}, not ${header.lastOffset}`;
   }
 
-  /** An entry holds the largest timestamp of all batches up to one, and the last offset of the first batch that has it. */
+  /**
+   * An entry holds the largest timestamp of all batches up to one, and the last offset of the first
+   * batch that has it.
+   */
   #timeProblem(header: BatchHeader): string | undefined {
     this.#maxTimestamp = Math.max(
       this.#maxTimestamp,

@@ -1,6 +1,6 @@
-// Log files as the next start will find them, when it has replayed the commit journal: for tools that look at a directory
-// between a crash and that start. Writes nothing. Beside a running broker it shows the files as they are: all that its
-// journal holds is in them already.
+// Log files as the next start will find them, when it has replayed the commit journal: for tools
+// that look at a directory between a crash and that start. Writes nothing. Beside a running broker
+// it shows the files as they are: all that its journal holds is in them already.
 
 import { CHUNK_BYTES, type ReadableFile, readFully } from "../files/files.js";
 import { LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";

@@ -1,5 +1,6 @@
-// A log's files as a start would judge them, without changing anything: for `log verify` and `log repair`. Only a start
-// replays the commit journal, so after a kill the files may lack what is durable there.
+// A log's files as a start would judge them, without changing anything: for `log verify` and
+// `log repair`. Only a start replays the commit journal, so after a kill the files may lack what is
+// durable there.
 
 import type { Compute, FileSystem } from "@millrace/runtime";
 import { hasFiles } from "../directory/found-log.js";

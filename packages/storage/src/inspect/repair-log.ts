@@ -1,6 +1,7 @@
-// `millrace log repair`: makes a damaged log whole again without what cannot be read. Damaged bytes are copied aside,
-// and a batch without records takes the place of the offsets that were in them, so that all others stay what they are.
-// The broker must be stopped. Each segment is replaced by one rename: a crash leaves the old one or the new one.
+// `millrace log repair`: makes a damaged log whole again without what cannot be read. Damaged bytes
+// are copied aside, and a batch without records takes the place of the offsets that were in them,
+// so that all others stay what they are. The broker must be stopped. Each segment is replaced by
+// one rename: a crash leaves the old one or the new one.
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";
@@ -31,7 +32,10 @@ export interface RepairOptions {
   readonly path: string;
   readonly topic: string;
   readonly partition: number;
-  /** False: nothing is written, and a broker may run. True: the directory is locked while it is done. */
+  /**
+   * False: nothing is written, and a broker may run. True: the directory is locked while it is
+   * done.
+   */
   readonly apply: boolean;
 }
 
@@ -43,7 +47,9 @@ export interface RepairedRange {
   readonly firstOffset: number;
   readonly lastOffset: number;
   readonly problem: string;
-  /** The file that holds the damaged bytes now; undefined when there are none, and before `apply`. */
+  /**
+   * The file that holds the damaged bytes now; undefined when there are none, and before `apply`.
+   */
   readonly savedAs: string | undefined;
 }
 
@@ -55,14 +61,19 @@ export interface RepairReport {
   readonly ranges: readonly RepairedRange[];
   readonly lostOffsets: number;
   readonly savedBytes: number;
-  /** Why the partition is quarantined (with `apply`: was), whatever is damaged now; undefined when it is not. */
+  /**
+   * Why the partition is quarantined (with `apply`: was), whatever is damaged now; undefined when
+   * it is not.
+   */
   readonly quarantine: string | undefined;
 }
 
 /**
- * @throws MillraceError `KAFKA_STORAGE_ERROR` when only a start can tell what the log holds, after a kill
- * @throws FileError `LOCKED` when a broker uses the directory (with `apply`), `NOT_FOUND` when there is no such
- *   partition, and what reading and writing may throw; a repair that was interrupted can be repeated.
+ * @throws MillraceError `KAFKA_STORAGE_ERROR` when only a start can tell what the log holds, after
+ *   a kill
+ * @throws FileError `LOCKED` when a broker uses the directory (with `apply`), `NOT_FOUND` when
+ *   there is no such partition, and what reading and writing may throw; a repair that was
+ *   interrupted can be repeated.
  */
 export async function repairLog(options: RepairOptions): Promise<RepairReport> {
   const { apply, path, runtime } = options;
@@ -79,7 +90,10 @@ export async function repairLog(options: RepairOptions): Promise<RepairReport> {
   }
 }
 
-/** A later start would write what the commit journal holds into a file that is no longer what it was. */
+/**
+ * A later start would write what the commit journal holds into a file that is no longer what it
+ * was.
+ */
 async function assertNotJournaled(
   { path, runtime }: RepairOptions,
   directory: string,
@@ -139,7 +153,8 @@ async function repair(options: RepairOptions): Promise<RepairReport> {
   const plans = await planRepair(runtime, log);
   await assertNotJournaled(options, directory, plans);
   if (apply && (plans.length > 0 || quarantine !== undefined)) {
-    // A start that could not read on from the damage stored what it knew: nothing of the producers behind it.
+    // A start that could not read on from the damage stored what it knew: nothing of the producers
+    // behind it.
     const firstLost = plans[0]?.ranges[0]?.baseOffset ?? 0;
     await removeSnapshotsBeyond({ fileSystem, compute, directory }, firstLost);
   }
@@ -182,7 +197,10 @@ function repaired(
   };
 }
 
-/** `20261121T044500123Z`: legal in a file name, and with an ending that no partition's directory has. */
+/**
+ * `20261121T044500123Z`: legal in a file name, and with an ending that no partition's directory
+ * has.
+ */
 const stamp = (nowMs: number): string => new Date(nowMs).toISOString().replace(/[-:.]/g, "");
 
 /**
@@ -221,7 +239,10 @@ async function saveRanges(
   return saved;
 }
 
-/** Writes the segment again, with placeholders where ranges are damaged, and puts it in the old one's place. */
+/**
+ * Writes the segment again, with placeholders where ranges are damaged, and puts it in the old
+ * one's place.
+ */
 async function replaceSegment(options: RepairOptions, plan: SegmentPlan): Promise<void> {
   const { fileSystem } = options.runtime;
   const directory = `${options.path}/${partitionName(options)}`;

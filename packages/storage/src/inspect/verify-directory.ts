@@ -1,5 +1,6 @@
-// Checks a data directory, or one partition's, without writing anything and without a lock. A running broker changes the
-// files under it: what one look finds counts when a second one finds it, too.
+// Checks a data directory, or one partition's, without writing anything and without a lock. A
+// running broker changes the files under it: what one look finds counts when a second one finds it,
+// too.
 
 import { isFileError } from "../files/files.js";
 import { parsePartitionDirectory, RECOVERY_POINT_FILE } from "../files/segment-name.js";

@@ -1,5 +1,5 @@
-// One look at one partition's files: every batch with its records, offsets and epochs, both indexes, snapshots, and what
-// belongs there and is gone.
+// One look at one partition's files: every batch with its records, offsets and epochs, both
+// indexes, snapshots, and what belongs there and is gone.
 
 import { isMillraceError, readBatch } from "@millrace/protocol";
 import { readTextIfPresent } from "../files/files.js";
@@ -29,8 +29,8 @@ const DECOMPRESSED_BYTES_MAX = 256 * 1024 * 1024;
 
 export interface Finding {
   /**
-   * `damage`: what was durable is not there. `torn`: an interrupted write at the end, which the next start cuts. `hint`:
-   * something that the next start puts right.
+   * `damage`: what was durable is not there. `torn`: an interrupted write at the end, which the
+   * next start cuts. `hint`: something that the next start puts right.
    */
   readonly severity: "damage" | "torn" | "hint";
   readonly path: string;
@@ -108,7 +108,8 @@ export class LogVerifier {
     const names = await runtime.fileSystem.readDirectory(directory);
     const swap = names.find(({ name }) => name.endsWith(LOG_SUFFIX + SWAP_SUFFIX));
     if (swap !== undefined) {
-      // Half of the old segments may be gone: what would be missing now is there after the next start.
+      // Half of the old segments may be gone: what would be missing now is there after the next
+      // start.
       const problem =
         "a stop interrupted a compaction; the next start finishes it, and then the log can be verified";
       this.#add("hint", `${directory}/${swap.name}`, problem);

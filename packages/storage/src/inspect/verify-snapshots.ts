@@ -1,5 +1,6 @@
-// Checks the snapshots in a partition's directory: `.checkpoint` files (a state machine's state, from end to end) and
-// the producer snapshots, Millrace's and Kafka's. For `verifyDirectory` and `millrace log verify`. Writes nothing.
+// Checks the snapshots in a partition's directory: `.checkpoint` files (a state machine's state,
+// from end to end) and the producer snapshots, Millrace's and Kafka's. For `verifyDirectory` and
+// `millrace log verify`. Writes nothing.
 
 import { isMillraceError } from "@millrace/protocol";
 import { KAFKA_SNAPSHOT_SUFFIX, PRODUCER_SNAPSHOT_SUFFIX } from "../files/segment-name.js";
@@ -30,7 +31,9 @@ export async function verifySnapshots(
   ];
 }
 
-/** The newest one that is whole is used, with the log from there on: without any, the state is lost. */
+/**
+ * The newest one that is whole is used, with the log from there on: without any, the state is lost.
+ */
 async function verifyStates(
   runtime: JournalRuntime,
   directory: string,

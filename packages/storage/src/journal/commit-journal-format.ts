@@ -1,10 +1,11 @@
-// The files `commit-journal-0` and `commit-journal-1`, Millrace's own: bytes that were written to log files and are
-// durable here first. A file is one generation: a header with a salt, then frames, each written and synced as a whole.
-// All checksums of a generation begin with its salt, so nothing that an earlier one left behind, and nothing inside
-// a record, can pass for a frame. Integers are big-endian. Pure: bytes in, bytes out.
+// The files `commit-journal-0` and `commit-journal-1`, Millrace's own: bytes that were written to
+// log files and are durable here first. A file is one generation: a header with a salt, then
+// frames, each written and synced as a whole. All checksums of a generation begin with its salt, so
+// nothing that an earlier one left behind, and nothing inside a record, can pass for a frame.
+// Integers are big-endian. Pure: bytes in, bytes out.
 //
-// One damaged sector hides no more than the extents in it: the header stands in two sectors, a frame is found again behind
-// a bad one, and all other entries are written in several sectors.
+// One damaged sector hides no more than the extents in it: the header stands in two sectors, a
+// frame is found again behind a bad one, and all other entries are written in several sectors.
 //
 //   header   0 magic "MRCJ"    4 version uint16 (1)   6 reserved uint16   8 crc32c uint32 of the 12 bytes that follow
 //           12 salt uint32    16 generation int64    512 the same again    1024 the first frame
@@ -38,7 +39,9 @@ export interface JournalHeader {
   readonly generation: number;
 }
 
-/** Bytes of a log file, back to back; or all of the log's `leader-epoch-checkpoint`, at position 0. */
+/**
+ * Bytes of a log file, back to back; or all of the log's `leader-epoch-checkpoint`, at position 0.
+ */
 export interface JournalExtent {
   readonly kind: "extent" | "epochs";
   /** The log's directory, in the data directory: ASCII, as topic names are. */

@@ -30,7 +30,10 @@ const NOTES_BYTES_MAX = 4 * JOURNAL_BODY_BYTES_MAX;
 
 /** A log whose bytes are in the journal. */
 export interface JournaledLog {
-  /** The records that were appended when it was called are durable in the log's own file when it resolves. */
+  /**
+   * The records that were appended when it was called are durable in the log's own file when it
+   * resolves.
+   */
   land(): Promise<void>;
   /**
    * The leader epochs are durable when it resolves, in the log's own file or appended here again.
@@ -79,20 +82,27 @@ export class CommitJournal {
   #isWriting = false;
   #recycling: Promise<void> | undefined;
   #isFull = false;
-  /** Nothing is written behind what may not be on the disk: a replay would take it, without what it follows. */
+  /**
+   * Nothing is written behind what may not be on the disk: a replay would take it, without what it
+   * follows.
+   */
   #syncFailure: SyncFailed | undefined;
 
   constructor(options: CommitJournalOptions) {
     this.#options = options;
   }
 
-  /** False while both files are in use, and where there is no journal: rounds go to the logs' own files then. */
+  /**
+   * False while both files are in use, and where there is no journal: rounds go to the logs' own
+   * files then.
+   */
   get hasRoom(): boolean {
     return this.#options.storage.journalBytes > 0 && !this.#isFull;
   }
 
   /**
-   * Resolves with true when these bytes are durable here; with false when there is no room, and nothing is promised.
+   * Resolves with true when these bytes are durable here; with false when there is no room, and
+   * nothing is promised.
    * @throws SyncFailed, which is final
    */
   append(extent: JournalExtent, log: JournaledLog): Promise<boolean> {
@@ -100,8 +110,8 @@ export class CommitJournal {
   }
 
   /**
-   * Nothing that was appended for this log so far is ever replayed, durably when it resolves. The log's own file must
-   * be synced before. Called before the log gets shorter at its end, or goes.
+   * Nothing that was appended for this log so far is ever replayed, durably when it resolves. The
+   * log's own file must be synced before. Called before the log gets shorter at its end, or goes.
    * @throws FileError, SyncFailed
    */
   async forget(name: string): Promise<void> {
@@ -183,8 +193,8 @@ export class CommitJournal {
     const frameBytes = JOURNAL_FRAME_HEADER_BYTES + sizeBytes;
     const kind = group[0]?.entry.kind;
     const isRecords = kind === "extent";
-    // A lost extent is still in the log's own file, unless the power went. Nothing else says what is to be forgotten, or which
-    // epochs have begun.
+    // A lost extent is still in the log's own file, unless the power went. Nothing else says what
+    // is to be forgotten, or which epochs have begun.
     const copies = isRecords ? 1 : copiesThatSurvive(frameBytes);
     let generation: Generation | undefined;
     try {
@@ -246,8 +256,9 @@ export class CommitJournal {
   }
 
   /**
-   * Goes on in the other file, and makes this one empty in the background. A file that could not be emptied the last
-   * time is tried again first: a newer generation must not go before an older one, since it may say what to forget.
+   * Goes on in the other file, and makes this one empty in the background. A file that could not be
+   * emptied the last time is tried again first: a newer generation must not go before an older one,
+   * since it may say what to forget.
    */
   async #turn(current: Generation): Promise<Generation> {
     const index = this.#current === 0 ? 1 : 0;
@@ -295,14 +306,15 @@ export class CommitJournal {
   }
 
   /**
-   * A few logs at a time: rounds and reads need the threads, too. But while this takes longer than filling the other file, every
-   * log syncs for itself.
+   * A few logs at a time: rounds and reads need the threads, too. But while this takes longer than
+   * filling the other file, every log syncs for itself.
    */
   async #recycle(generation: Generation): Promise<void> {
     try {
       const logs = [...generation.logs.values()];
       await forEachBounded(logs, this.#options.storage.syncsAtOnceMax, (log) => log.land());
-      // All at once: they share a frame of the other file. In files of their own they would take two syncs each.
+      // All at once: they share a frame of the other file. In files of their own they would take
+      // two syncs each.
       await Promise.all(logs.map((log) => log.landEpochs()));
       if (!this.#options.hasFailed()) {
         await this.#begin(generation);

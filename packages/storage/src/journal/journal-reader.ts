@@ -1,5 +1,6 @@
-// Reads the commit journal's files without changing anything: their frames in order, and where in them the bytes are that
-// the next start would put into log files. The replay itself is journal-replay.ts.
+// Reads the commit journal's files without changing anything: their frames in order, and where in
+// them the bytes are that the next start would put into log files. The replay itself is
+// journal-replay.ts.
 
 import { createTextDecoder, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { exists, isFileError, readFully } from "../files/files.js";
@@ -49,7 +50,10 @@ export interface ExtentPlace extends Pick<JournalExtent, "kind"> {
   readonly sizeBytes: number;
 }
 
-/** Oldest first; to be closed. A file whose header is not whole was never written to, or is empty again. */
+/**
+ * Oldest first; to be closed. A file whose header is not whole was never written to, or is empty
+ * again.
+ */
 export async function openJournals(runtime: JournalRuntime, path: string): Promise<OpenJournal[]> {
   const journals: OpenJournal[] = [];
   for (const name of JOURNAL_FILES) {
@@ -79,7 +83,10 @@ export async function openJournal(
   return { file, header, size: await file.size() };
 }
 
-/** All of a file, and the bad stretches between them; at the end, one that is not whole when its length is there. */
+/**
+ * All of a file, and the bad stretches between them; at the end, one that is not whole when its
+ * length is there.
+ */
 export async function* journalFrames(
   runtime: JournalRuntime,
   journal: OpenJournal,
@@ -98,7 +105,8 @@ export async function* journalFrames(
       return;
     }
     const bodyBytes = end - bodyAt;
-    // A frame is written when the one before is on the disk: one that follows makes a bad one damage.
+    // A frame is written when the one before is on the disk: one that follows makes a bad one
+    // damage.
     const isTorn = entries === undefined && (await areCopies(runtime, journal, next));
     yield { position, bodyAt, bodyBytes, entries, isTorn };
     position = next;
@@ -106,8 +114,8 @@ export async function* journalFrames(
 }
 
 /**
- * Whether all whole frames from there on are copies of one, or there is none: what is bad before them can be of
- * the same write, which was interrupted.
+ * Whether all whole frames from there on are copies of one, or there is none: what is bad before
+ * them can be of the same write, which was interrupted.
  */
 async function areCopies(
   runtime: JournalRuntime,
@@ -153,7 +161,9 @@ async function readFrame(
   return { bodyAt, bodyCrc: header.bodyCrc, end: bodyAt + header.bodyBytes, entries };
 }
 
-/** Where the next whole frame begins, at `from` or as far behind it as the largest frame reaches. */
+/**
+ * Where the next whole frame begins, at `from` or as far behind it as the largest frame reaches.
+ */
 async function findFrame(
   runtime: JournalRuntime,
   journal: OpenJournal,
@@ -185,7 +195,8 @@ async function findFrame(
 }
 
 /**
- * Where a replay would write: by the path of a segment's file, its first byte there. Reads all of the journal.
+ * Where a replay would write: by the path of a segment's file, its first byte there. Reads all of
+ * the journal.
  * @param path the data directory
  */
 export async function journaledPlaces(
@@ -239,7 +250,10 @@ async function withExtents(
   }
 }
 
-/** By the log's directory: what a replay would write, in order. `onDamage`: a frame with others behind it is bad. */
+/**
+ * By the log's directory: what a replay would write, in order. `onDamage`: a frame with others
+ * behind it is bad.
+ */
 export async function collectExtents(
   runtime: JournalRuntime,
   journals: readonly OpenJournal[],
@@ -305,7 +319,10 @@ async function readBody(
     : undefined;
 }
 
-/** The base offset of the segment that was appended to; undefined when there is no such directory, or no segment. */
+/**
+ * The base offset of the segment that was appended to; undefined when there is no such directory,
+ * or no segment.
+ */
 export async function lastSegment(
   fileSystem: FileSystem,
   directory: string,

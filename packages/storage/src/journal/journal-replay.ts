@@ -30,8 +30,8 @@ interface ReplayOptions {
 }
 
 /**
- * Writes and syncs what the journal holds, then removes it. A log whose bytes cannot be put in place without a gap is
- * quarantined.
+ * Writes and syncs what the journal holds, then removes it. A log whose bytes cannot be put in
+ * place without a gap is quarantined.
  */
 export async function replayJournal(
   runtime: ReplayOptions["runtime"],
@@ -80,7 +80,8 @@ async function replayLog(
   if (last !== undefined && epochs !== undefined) {
     await replayEpochs(fileSystem, directory, epochs);
   }
-  // A sealed segment was synced before its successor was made, and may have been compacted or removed since.
+  // A sealed segment was synced before its successor was made, and may have been compacted or
+  // removed since.
   const due = extents.filter(({ baseOffset, kind }) => kind === "extent" && baseOffset === last);
   if (last === undefined || due.length === 0) {
     return 0;

@@ -1,4 +1,5 @@
-// How far other replicas have a log, too. The log's owner says it, and the checkpoints keep it for the next start.
+// How far other replicas have a log, too. The log's owner says it, and the checkpoints keep it for
+// the next start.
 
 import type { LogState } from "../state/log-state.js";
 
@@ -9,7 +10,10 @@ export class CommittedMark {
     this.#log = log;
   }
 
-  /** Everything below is committed. As with all marks, a truncation lowers it, and stores that first. */
+  /**
+   * Everything below is committed. As with all marks, a truncation lowers it, and stores that
+   * first.
+   */
   get offset(): number {
     const { committedOffset, marks } = this.#log;
     return Math.max(marks.start, Math.min(committedOffset, marks.flushed));

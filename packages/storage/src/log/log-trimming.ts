@@ -1,6 +1,6 @@
-// Making a log shorter: at the front by retention and deleteRecords, at the back by truncation. The order of steps is
-// what makes a crash at any point harmless: the new bound is stored first, the files go after.
-// Runs while the log does nothing else (`Log` sees to it).
+// Making a log shorter: at the front by retention and deleteRecords, at the back by truncation. The
+// order of steps is what makes a crash at any point harmless: the new bound is stored first, the
+// files go after. Runs while the log does nothing else (`Log` sees to it).
 
 import { leaveJournal, roll } from "../append/commit-round.js";
 import { removeIfPresent } from "../files/files.js";
@@ -71,7 +71,10 @@ async function retainedSegments(log: LogState): Promise<RetainedSegment[]> {
   return segments;
 }
 
-/** Without timestamps the time of the last write counts; the file system knows it, across restarts too. */
+/**
+ * Without timestamps the time of the last write counts; the file system knows it, across restarts
+ * too.
+ */
 async function retained(log: LogState, segment: Segment): Promise<RetainedSegment> {
   const { path, sizeBytes, maxTimestamp, endOffset } = segment;
   const newestMs =
@@ -131,8 +134,9 @@ export async function trimFront(log: LogState, startOffset: number): Promise<num
 }
 
 /**
- * Cuts everything from the batch that contains `offset` on; nothing may be pending. The lowered recovery point is
- * stored first: a log that is shorter than its recovery point would count as damaged.
+ * Cuts everything from the batch that contains `offset` on; nothing may be pending. The lowered
+ * recovery point is stored first: a log that is shorter than its recovery point would count as
+ * damaged.
  */
 export async function trimBack(log: LogState, offset: number): Promise<void> {
   await leaveJournal(log);
@@ -164,9 +168,10 @@ export async function trimBack(log: LogState, offset: number): Promise<void> {
 }
 
 /**
- * The log is empty and begins at `offset` from now on; nothing may be pending. First it becomes an empty log where it
- * begins, which is not where its first file does: what was deleted must not be back after a crash on the way. Then, while
- * it has no file at all, its start moves: without a file any start is a whole, empty log.
+ * The log is empty and begins at `offset` from now on; nothing may be pending. First it becomes an
+ * empty log where it begins, which is not where its first file does: what was deleted must not be
+ * back after a crash on the way. Then, while it has no file at all, its start moves: without a file
+ * any start is a whole, empty log.
  */
 export async function startAgainAt(log: LogState, offset: number): Promise<void> {
   const { fileSystem, compute } = log.runtime;
@@ -219,7 +224,9 @@ async function retireNewestFirst(log: LogState, segments: readonly Segment[]): P
   }
 }
 
-/** The indexes of the segment as it will be when it ends before the batch that contains `offset`. */
+/**
+ * The indexes of the segment as it will be when it ends before the batch that contains `offset`.
+ */
 async function indexPrefix(
   log: LogState,
   segment: Segment,

@@ -1,6 +1,6 @@
-// One partition's log, as the broker sees it: a face over the parts that do the work. Appends are decided at once
-// (append-decision.ts) and written when the commit scheduler says so (log-writer.ts); reading is in log-reader.ts,
-// retention and truncation in log-trimming.ts.
+// One partition's log, as the broker sees it: a face over the parts that do the work. Appends are
+// decided at once (append-decision.ts) and written when the commit scheduler says so
+// (log-writer.ts); reading is in log-reader.ts, retention and truncation in log-trimming.ts.
 
 import { MillraceError } from "@millrace/protocol";
 import { decideAppend } from "../append/append-decision.js";
@@ -28,7 +28,10 @@ import { CommittedMark } from "./committed-mark.js";
 import { startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
 import { type ScrubPlace, type ScrubStep, scrubSlice } from "./segment-scrub.js";
 
-/** The id of a log whose `partition.metadata` is lost; the first `createLog` for its partition adopts it. */
+/**
+ * The id of a log whose `partition.metadata` is lost; the first `createLog` for its partition
+ * adopts it.
+ */
 export const NIL_TOPIC_ID = "00000000-0000-0000-0000-000000000000";
 
 /** Made by `LogManager`: `createLog`, `getLog`. */
@@ -66,7 +69,10 @@ export class Log {
     return this.#topicId;
   }
 
-  /** Its `partition.metadata` is lost, so `topicId` is nil; `createLog` for its partition gives it one. */
+  /**
+   * Its `partition.metadata` is lost, so `topicId` is nil; `createLog` for its partition gives it
+   * one.
+   */
   get isTopicIdLost(): boolean {
     return this.#topicId === NIL_TOPIC_ID;
   }
@@ -93,7 +99,10 @@ export class Log {
     return this.#parts.marks.end;
   }
 
-  /** Next offset after the last one in the log's file: a full disk may take back what is behind it, so followers stop here. */
+  /**
+   * Next offset after the last one in the log's file: a full disk may take back what is behind it,
+   * so followers stop here.
+   */
   get writtenOffset(): number {
     return this.#parts.marks.written;
   }
@@ -103,12 +112,18 @@ export class Log {
     return this.#parts.marks.flushed;
   }
 
-  /** Next offset after the last one that is fsynced, in the log's own files or in the commit journal. */
+  /**
+   * Next offset after the last one that is fsynced, in the log's own files or in the commit
+   * journal.
+   */
   get syncedOffset(): number {
     return this.#parts.marks.synced;
   }
 
-  /** Next offset after the last one that is fsynced in the log's own files, whatever the topic's `flush`. */
+  /**
+   * Next offset after the last one that is fsynced in the log's own files, whatever the topic's
+   * `flush`.
+   */
   get recoveryPoint(): number {
     return this.#parts.marks.landed;
   }
@@ -188,8 +203,9 @@ export class Log {
   }
 
   /**
-   * Decides on one or more validated batches, back to back, and queues them. The log owns the bytes from now on: offsets and epoch
-   * are written into them here. Nothing is durable yet: wait with `whenFlushed(lastOffset)`, called in the same turn.
+   * Decides on one or more validated batches, back to back, and queues them. The log owns the bytes
+   * from now on: offsets and epoch are written into them here. Nothing is durable yet: wait with
+   * `whenFlushed(lastOffset)`, called in the same turn.
    */
   append(batches: Uint8Array, options: AppendOptions): AppendOutcome {
     const outcome = decideAppend(this.#parts, batches, options);
@@ -198,9 +214,10 @@ export class Log {
   }
 
   /**
-   * Like `append`, for batches fetched from the partition's leader: offsets, epochs and timestamps stay as they are, and what does
-   * not follow on this log's end is refused. Refusals of their own: `OFFSET_OUT_OF_RANGE` (a gap or an overlap), `CORRUPT_MESSAGE`,
-   * `FENCED_LEADER_EPOCH` (an epoch before the log's), `UNKNOWN_LEADER_EPOCH` (one after the fetch's).
+   * Like `append`, for batches fetched from the partition's leader: offsets, epochs and timestamps
+   * stay as they are, and what does not follow on this log's end is refused. Refusals of their own:
+   * `OFFSET_OUT_OF_RANGE` (a gap or an overlap), `CORRUPT_MESSAGE`, `FENCED_LEADER_EPOCH` (an epoch
+   * before the log's), `UNKNOWN_LEADER_EPOCH` (one after the fetch's).
    */
   appendAsFollower(batches: Uint8Array, options: FollowerAppendOptions): AppendOutcome {
     const outcome = decideFollowerAppend(this.#parts, batches, options);
@@ -209,7 +226,8 @@ export class Log {
   }
 
   /**
-   * Resolves when `offset` is flushed: true when it is on the disk, false when it is only written (`flush=os`).
+   * Resolves when `offset` is flushed: true when it is on the disk, false when it is only written
+   * (`flush=os`).
    * @throws MillraceError when it never will be: `STORAGE_FULL`, `KAFKA_STORAGE_ERROR`.
    */
   whenFlushed(offset: number): Promise<boolean> {
@@ -226,8 +244,8 @@ export class Log {
 
   /**
    * Whole batches from the one that contains `offset` on. Synchronous when they are in memory.
-   * @throws MillraceError `OFFSET_OUT_OF_RANGE`, `CORRUPT_MESSAGE` (damage on disk: the log is quarantined),
-   *   `KAFKA_STORAGE_ERROR`. Thrown, or as a rejection.
+   * @throws MillraceError `OFFSET_OUT_OF_RANGE`, `CORRUPT_MESSAGE` (damage on disk: the log is
+   *   quarantined), `KAFKA_STORAGE_ERROR`. Thrown, or as a rejection.
    */
   read(options: ReadOptions): LogSlice | Promise<LogSlice> {
     const { marks } = this.#parts;
@@ -264,12 +282,18 @@ export class Log {
     return scrubSlice(this.#parts, { place, maxBytes, damage: this.#damage });
   }
 
-  /** Where the largest epoch at or below `epoch` ends, exclusive; -1 when the log cannot know (KIP-279). */
+  /**
+   * Where the largest epoch at or below `epoch` ends, exclusive; -1 when the log cannot know
+   * (KIP-279).
+   */
   endOffsetForEpoch(epoch: number): EpochEnd {
     return this.#parts.epochs.endOffsetFor(epoch, this.#parts.marks.end);
   }
 
-  /** Cuts all from the batch with `offset` on, durably. Appends are refused meanwhile, those cut get `NOT_LEADER_OR_FOLLOWER`. */
+  /**
+   * Cuts all from the batch with `offset` on, durably. Appends are refused meanwhile, those cut get
+   * `NOT_LEADER_OR_FOLLOWER`.
+   */
   async truncateTo(offset: number): Promise<void> {
     await this.#truncating(async () => {
       if (offset < this.#parts.marks.end) {
@@ -279,8 +303,9 @@ export class Log {
   }
 
   /**
-   * As a follower: cuts what the leader does not have, by its response about where this log's latest epoch ends there
-   * (KIP-101). True when the rest is the leader's; false: ask again, with the latest epoch that is left.
+   * As a follower: cuts what the leader does not have, by its response about where this log's
+   * latest epoch ends there (KIP-101). True when the rest is the leader's; false: ask again, with
+   * the latest epoch that is left.
    */
   async truncateToEpochEnd(leaderEnd: EpochEnd): Promise<boolean> {
     const { epochs, marks } = this.#parts;
@@ -290,16 +315,18 @@ export class Log {
   }
 
   /**
-   * As a follower whose leader's log begins beyond this one's end, or whose own log is damaged: forgets everything and
-   * goes on as an empty log at `offset`, durably. After a crash on the way the log is the old one, or a shorter one, or
-   * empty; never one with a hole. A quarantine is over.
+   * As a follower whose leader's log begins beyond this one's end, or whose own log is damaged:
+   * forgets everything and goes on as an empty log at `offset`, durably. After a crash on the way
+   * the log is the old one, or a shorter one, or empty; never one with a hole. A quarantine is
+   * over.
    */
   async truncateFullyAndStartAt(offset: number): Promise<void> {
     await this.#truncating(() => this.#cut(() => startAgainAt(this.#parts, offset)));
   }
 
   /**
-   * The log begins at `offset` from now on (durably when it resolves); whole segments before it are removed.
+   * The log begins at `offset` from now on (durably when it resolves); whole segments before it are
+   * removed.
    * @throws MillraceError `OFFSET_OUT_OF_RANGE` beyond the flushed offset.
    */
   async deleteRecordsBefore(offset: number): Promise<void> {
@@ -316,7 +343,10 @@ export class Log {
     });
   }
 
-  /** Removes segments before `committedOffset` that the topic's retention no longer keeps. Returns the bytes removed. */
+  /**
+   * Removes segments before `committedOffset` that the topic's retention no longer keeps. Returns
+   * the bytes removed.
+   */
   async applyRetention(nowMs: number, committedOffset = this.flushedOffset): Promise<number> {
     return await this.#writer.exclusively(async () => {
       if (this.state !== "online") {
@@ -350,8 +380,9 @@ export class Log {
   }
 
   /**
-   * `listener` is called when the log start or the flushed mark moved, and when the log end went back. With `hearsWrites`
-   * also when the written mark moved, which is a sync earlier. Returns the function that unsubscribes.
+   * `listener` is called when the log start or the flushed mark moved, and when the log end went
+   * back. With `hearsWrites` also when the written mark moved, which is a sync earlier. Returns the
+   * function that unsubscribes.
    */
   subscribe(listener: () => void, options: { readonly hearsWrites?: boolean } = {}): () => void {
     return this.#writer.subscribe(listener, options);
@@ -381,7 +412,10 @@ export class Log {
     return { parts: this.#parts, writer: this.#writer, damage: this.#damage };
   }
 
-  /** @internal Syncs what is acknowledged but not synced (`flush=os`). No acknowledgement waits for it. */
+  /**
+   * @internal Syncs what is acknowledged but not synced (`flush=os`). No acknowledgement waits for
+   *   it.
+   */
   syncInBackground(): Promise<void> {
     return this.#writer.syncInBackground();
   }

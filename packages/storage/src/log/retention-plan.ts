@@ -1,4 +1,5 @@
-// Which of a log's oldest segments retention removes. Pure: a list of sizes and times in, a number out.
+// Which of a log's oldest segments retention removes. Pure: a list of sizes and times in, a number
+// out.
 
 export interface RetainedSegment {
   readonly sizeBytes: number;
@@ -20,8 +21,9 @@ export interface RetentionRules {
 }
 
 /**
- * How many segments, from the oldest on, can go: those that end at or before the log start, are older than
- * `retentionMs`, or without which the log still has `retentionBytes`. Stops at the first that must stay.
+ * How many segments, from the oldest on, can go: those that end at or before the log start, are
+ * older than `retentionMs`, or without which the log still has `retentionBytes`. Stops at the first
+ * that must stay.
  */
 export function planRetention(segments: readonly RetainedSegment[], rules: RetentionRules): number {
   let excessBytes =

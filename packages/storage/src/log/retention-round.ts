@@ -1,4 +1,5 @@
-// Applies every log's retention once. A fault is one log's: the others go on, and the next round tries again.
+// Applies every log's retention once. A fault is one log's: the others go on, and the next round
+// tries again.
 
 import type { Logger } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";

@@ -1,5 +1,6 @@
-// Damage that was found while a log serves: the log is quarantined, durably, and what is undamaged of the segment is
-// looked for, so that all of it can be read as after a restart. Readers and the scrubber report here.
+// Damage that was found while a log serves: the log is quarantined, durably, and what is undamaged
+// of the segment is looked for, so that all of it can be read as after a restart. Readers and the
+// scrubber report here.
 
 import { storeQuarantine } from "../files/quarantine-marker.js";
 import type { Segment } from "../segment/segment.js";
@@ -40,7 +41,8 @@ export class LogDamage {
     }
     const mapping = this.#findRuns(segment)
       .catch((error: unknown) => {
-        // Nothing is served unverified: who reads there meets the damage again, and it is looked for again.
+        // Nothing is served unverified: who reads there meets the damage again, and it is looked
+        // for again.
         const { logger } = this.#log.runtime;
         logger.error({ path: segment.path, error }, "the intact ranges could not be determined");
       })

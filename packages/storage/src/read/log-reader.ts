@@ -1,5 +1,6 @@
-// Reading a log: from the tail in memory when it is there, else from one segment's file. Changes nothing but its own
-// memory of where sequential readers are, and quarantines a log that it finds damaged.
+// Reading a log: from the tail in memory when it is there, else from one segment's file. Changes
+// nothing but its own memory of where sequential readers are, and quarantines a log that it finds
+// damaged.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { CHUNK_BYTES } from "../files/files.js";
@@ -150,7 +151,10 @@ export class LogReader {
     }
   }
 
-  /** Where the segment is damaged, what of it can be read around `offset`. @throws MillraceError when nothing can. */
+  /**
+   * Where the segment is damaged, what of it can be read around `offset`.
+   * @throws MillraceError when nothing can.
+   */
   #runAt(segment: Segment, offset: number): UndamagedRun | undefined {
     const { runs } = segment;
     const run = runs?.find(
@@ -207,7 +211,10 @@ export class LogReader {
     this.#cursors.clear();
   }
 
-  /** The first record at or beyond the log start whose timestamp is at least `timestampMs`, among those written. */
+  /**
+   * The first record at or beyond the log start whose timestamp is at least `timestampMs`, among
+   * those written.
+   */
   offsetForTimestamp(timestampMs: number): Promise<TimestampOffset | undefined> {
     return this.#orQuarantine(() => findTimestamp(this.#log, timestampMs));
   }
@@ -217,7 +224,9 @@ export class LogReader {
     return this.#orQuarantine(() => findMaxTimestamp(this.#log));
   }
 
-  /** Damage found by a read quarantines the log; any other fault of a read is the reader's alone. */
+  /**
+   * Damage found by a read quarantines the log; any other fault of a read is the reader's alone.
+   */
   async #orQuarantine<T>(read: () => Promise<T>): Promise<T> {
     const isDisturbed = this.#log.truncations.watch();
     try {

@@ -1,5 +1,5 @@
-// Reads whole batches from a segment's file: one positional read, every batch verified before it is handed out.
-// The bytes come back as they are on disk; damage comes back as `SegmentDamage`.
+// Reads whole batches from a segment's file: one positional read, every batch verified before it is
+// handed out. The bytes come back as they are on disk; damage comes back as `SegmentDamage`.
 
 import {
   type BatchHeader,
@@ -213,7 +213,9 @@ class Walk {
     return header;
   }
 
-  /** Like `peek`; but with something to return already, damage is as good as the end of the bytes. */
+  /**
+   * Like `peek`; but with something to return already, damage is as good as the end of the bytes.
+   */
   peekBehind(foundBytes: number): BatchHeader | undefined {
     try {
       return this.peek();
@@ -254,7 +256,10 @@ class Walk {
     }
   }
 
-  /** The first batch, where only the index says what it is: a wrong offset there may not end the read as if it were later. */
+  /**
+   * The first batch, where only the index says what it is: a wrong offset there may not end the
+   * read as if it were later.
+   */
   #entryProblem(header: BatchHeader): string | undefined {
     const { epochs, fromLastOffset } = this.#options;
     if (this.#sequence !== undefined || fromLastOffset === undefined) {

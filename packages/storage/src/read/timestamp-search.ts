@@ -1,5 +1,6 @@
-// Finding records by timestamp. Timestamps need not be in order, so an index only says where to begin: batches are
-// walked by their headers from there, and the first that may hold the record is read, verified and decoded.
+// Finding records by timestamp. Timestamps need not be in order, so an index only says where to
+// begin: batches are walked by their headers from there, and the first that may hold the record is
+// read, verified and decoded.
 
 import {
   type BatchHeader,
@@ -24,7 +25,8 @@ interface FoundBatch {
 }
 
 /**
- * The first record at or beyond the log start whose timestamp is at least `timestampMs`, among those written.
+ * The first record at or beyond the log start whose timestamp is at least `timestampMs`, among
+ * those written.
  * @throws SegmentDamage
  */
 export async function findTimestamp(

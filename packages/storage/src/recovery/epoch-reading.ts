@@ -1,6 +1,7 @@
-// Which leader epoch wrote which part of a log, read from its batches alone. An epoch stands where no CRC covers it, so a
-// flipped bit in one is seen only beside its neighbours: epochs never fall. Where one does, the reading that needs fewer
-// wrong batches is believed: an epoch that rose for a single batch was that batch's damage, not its successor's. Pure.
+// Which leader epoch wrote which part of a log, read from its batches alone. An epoch stands where
+// no CRC covers it, so a flipped bit in one is seen only beside its neighbours: epochs never fall.
+// Where one does, the reading that needs fewer wrong batches is believed: an epoch that rose for a
+// single batch was that batch's damage, not its successor's. Pure.
 
 import { LeaderEpochs } from "../segment/leader-epochs.js";
 

@@ -1,6 +1,6 @@
-// The leader epochs of a log whose checkpoint file is lost, from its batches. The price is a walk over all of them, also
-// over segments that a start takes at their index state's word: damage that the walk meets is found by it, and must not
-// hide the epochs that begin behind it.
+// The leader epochs of a log whose checkpoint file is lost, from its batches. The price is a walk
+// over all of them, also over segments that a start takes at their index state's word: damage that
+// the walk meets is found by it, and must not hide the epochs that begin behind it.
 
 import type { Compute, FileHandle, FileSystem } from "@millrace/runtime";
 import { LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";

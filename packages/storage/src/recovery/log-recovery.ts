@@ -1,5 +1,5 @@
-// Opening one log: its segments (segment-recovery.ts), epochs, marks and producers. Decides what is a torn tail (cut),
-// what is damage (quarantine), and finishes what a crash interrupted.
+// Opening one log: its segments (segment-recovery.ts), epochs, marks and producers. Decides what is
+// a torn tail (cut), what is damage (quarantine), and finishes what a crash interrupted.
 
 import { finishSwaps } from "../compaction/compaction-swap.js";
 import { isFileError, removeIfPresent } from "../files/files.js";
@@ -31,7 +31,10 @@ import type { StorageConfig, StorageRuntime } from "../storage-config.js";
 import { mapDamaged, rebuildEpochs } from "./epoch-rebuild.js";
 import { type ActiveRecovery, recoverActive, recoverSealed } from "./segment-recovery.js";
 
-/** Marks a log whose files may be put back from a backup. Nothing is appended meanwhile: what it holds then is theirs. */
+/**
+ * Marks a log whose files may be put back from a backup. Nothing is appended meanwhile: what it
+ * holds then is theirs.
+ */
 const FILES_ARE_MISSING = "is missing, the log ended at offset";
 
 export interface LogEnvironment {
@@ -96,9 +99,9 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const start =
     options.logStartOffset ??
     Math.max(knownStart(options, storedEpochs), segments[0]?.baseOffset ?? 0);
-  // The epochs begin at the log start; when all records were deleted, none is left. Records before that are back because the
-  // log start is lost, or an earlier start has stored what it made of that, or a truncation to below it was interrupted: they
-  // have theirs.
+  // The epochs begin at the log start; when all records were deleted, none is left. Records before
+  // that are back because the log start is lost, or an earlier start has stored what it made of
+  // that, or a truncation to below it was interrupted: they have theirs.
   const firstKnown = storedEpochs?.entries[0]?.startOffset ?? Number.POSITIVE_INFINITY;
   const areForgotten = storedEpochs !== undefined && start < Math.min(firstKnown, end);
   const rebuilt = areForgotten ? await rebuildEpochs({ ...place, bases }) : lost;
@@ -160,7 +163,9 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   return { parts, report };
 }
 
-/** Most logs lack one or both: not to ask for them is a good part of a start with thousands of logs. */
+/**
+ * Most logs lack one or both: not to ask for them is a good part of a start with thousands of logs.
+ */
 async function readNotes(
   { directory, fileSystem }: Pick<IndexPlace, "directory" | "fileSystem">,
   names: readonly string[],
@@ -178,8 +183,9 @@ const areStored = (stored: LeaderEpochs | undefined, rebuilt: LeaderEpochs | und
   rebuilt === undefined || (stored === undefined && rebuilt.entries.length === 0);
 
 /**
- * Those of what the log holds, as Kafka's log does when it opens: a crash may have come between its bounds and them. An empty
- * log has none, or it would refuse older ones from its next leader. `start`: undefined when the epochs themselves say it.
+ * Those of what the log holds, as Kafka's log does when it opens: a crash may have come between its
+ * bounds and them. An empty log has none, or it would refuse older ones from its next leader.
+ * `start`: undefined when the epochs themselves say it.
  */
 function fitEpochs(log: LogState, start: number | undefined, end: number): void {
   if (start !== undefined) {
@@ -188,7 +194,10 @@ function fitEpochs(log: LogState, start: number | undefined, end: number): void 
   log.epochs.truncateFromEnd(end);
 }
 
-/** They say where the log begins should that be lost, so they do not wait for the next append; unless the disk is full. */
+/**
+ * They say where the log begins should that be lost, so they do not wait for the next append;
+ * unless the disk is full.
+ */
 async function storeFoundEpochs(parts: LogState): Promise<void> {
   try {
     await parts.epochs.store();
@@ -225,7 +234,10 @@ async function durableDamage(
   return found;
 }
 
-/** The first epoch's entry moves with the log start: where the checkpoint is lost, it says what was deleted. */
+/**
+ * The first epoch's entry moves with the log start: where the checkpoint is lost, it says what was
+ * deleted.
+ */
 function knownStart(
   { logStartOffset }: RecoverLogOptions,
   epochs: LeaderEpochs | undefined,
@@ -233,7 +245,10 @@ function knownStart(
   return logStartOffset ?? epochs?.entries[0]?.startOffset ?? 0;
 }
 
-/** Base offsets in order. Leftovers of interrupted steps and segments wholly before the log start are removed. */
+/**
+ * Base offsets in order. Leftovers of interrupted steps and segments wholly before the log start
+ * are removed.
+ */
 async function findSegments(
   options: RecoverLogOptions,
   names: readonly string[],
@@ -338,7 +353,10 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
 
 const untouched = { verifiedBytes: 0, cutBytes: 0, cutReason: undefined, damage: undefined };
 
-/** Segments are removed only after the new log start was stored: one that lies beyond it means that some are lost. */
+/**
+ * Segments are removed only after the new log start was stored: one that lies beyond it means that
+ * some are lost.
+ */
 function missingStart(options: RecoverLogOptions, bases: readonly number[]): string | undefined {
   const [first] = bases;
   const { logStartOffset, recoveryPoint, directory, isMissing } = options;

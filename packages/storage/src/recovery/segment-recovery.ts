@@ -1,6 +1,7 @@
-// Opening one segment after a stop of any kind. A sealed segment is taken at its index state's word, or its headers
-// are walked. The active one is trusted up to the recovery point; what lies beyond is verified batch by batch, written
-// again and synced before it counts: after a failed sync the page cache shows bytes that the disk does not have.
+// Opening one segment after a stop of any kind. A sealed segment is taken at its index state's
+// word, or its headers are walked. The active one is trusted up to the recovery point; what lies
+// beyond is verified batch by batch, written again and synced before it counts: after a failed sync
+// the page cache shows bytes that the disk does not have.
 
 import type { FileHandle } from "@millrace/runtime";
 import { CHUNK_BYTES, readFully, writeFully } from "../files/files.js";
@@ -91,9 +92,15 @@ export interface ActiveRecoveryOptions {
   /** The epochs from the checkpoint file; undefined when it is lost. */
   readonly epochs: LeaderEpochs | undefined;
   readonly indexIntervalBytes: number;
-  /** Damage of the log was found before: nothing is cut, for what looks like a torn tail may be that damage. */
+  /**
+   * Damage of the log was found before: nothing is cut, for what looks like a torn tail may be that
+   * damage.
+   */
   readonly isQuarantined: boolean;
-  /** After a clean stop. A size that is set again counts as a write, by which retention tells a file's age. */
+  /**
+   * After a clean stop. A size that is set again counts as a write, by which retention tells a
+   * file's age.
+   */
   readonly isSizeDurable: boolean;
 }
 
@@ -135,7 +142,8 @@ export async function recoverActive(
     });
     const stored = await readIndexState(place);
     if (stored !== undefined && stored.logBytes !== indexes.logBytes) {
-      // It may describe batches that are gone, and must not be believed when others take their place.
+      // It may describe batches that are gone, and must not be believed when others take their
+      // place.
       await indexes.storeOrForget();
     }
     const segment = isDamaged
@@ -183,8 +191,8 @@ interface TrustedWalk {
 }
 
 /**
- * Everything before the recovery point, by its headers: from the stored indexes if they lead there, else from the beginning.
- * Undefined when something is wrong with it.
+ * Everything before the recovery point, by its headers: from the stored indexes if they lead there,
+ * else from the beginning. Undefined when something is wrong with it.
  */
 async function trustedPart(walk: TrustedWalk): Promise<SegmentIndexes | undefined> {
   const stored = await loadRewound(walk);
@@ -256,9 +264,10 @@ interface AgainRange {
 }
 
 /**
- * Cuts the file at `to`, and writes and syncs what lies between `from` and there. It is cut even if it ends there already:
- * after a truncation whose sync failed the page cache shows a size that the disk does not have, and what was cut must not
- * come back. After a clean stop there is mostly nothing to do.
+ * Cuts the file at `to`, and writes and syncs what lies between `from` and there. It is cut even if
+ * it ends there already: after a truncation whose sync failed the page cache shows a size that the
+ * disk does not have, and what was cut must not come back. After a clean stop there is mostly
+ * nothing to do.
  */
 async function writeAgain(file: FileHandle, range: AgainRange): Promise<void> {
   const { from, to, size, isSizeDurable } = range;

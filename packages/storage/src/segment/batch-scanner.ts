@@ -41,7 +41,10 @@ type Visited = boolean | undefined;
 export interface ScanEnd {
   /** End of the last good batch. */
   readonly position: number;
-  /** Why what follows is not a batch; undefined when the walk came to its end, or the visitor ended it. */
+  /**
+   * Why what follows is not a batch; undefined when the walk came to its end, or the visitor ended
+   * it.
+   */
   readonly problem: string | undefined;
 }
 
@@ -125,7 +128,10 @@ class ReadWindow {
     return at >= 0 && at + length <= this.bytes.length ? at : undefined;
   }
 
-  /** Reads `length` bytes at `position`, and more; returns where they are, undefined when the file ends before. */
+  /**
+   * Reads `length` bytes at `position`, and more; returns where they are, undefined when the file
+   * ends before.
+   */
   async load(position: number, length: number): Promise<number | undefined> {
     const size = Math.min(Math.max(length, CHUNK_BYTES), this.#end - position);
     if (size < length) {

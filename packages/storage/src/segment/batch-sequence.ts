@@ -50,8 +50,9 @@ export class BatchSequence {
   }
 
   /**
-   * The first entry's start moves with the log start, into a batch sometimes: what is recorded of such a batch's end is
-   * the most that its epoch can be (a placeholder for lost records may span several).
+   * The first entry's start moves with the log start, into a batch sometimes: what is recorded of
+   * such a batch's end is the most that its epoch can be (a placeholder for lost records may span
+   * several).
    */
   #problemAcrossStart(header: SequencedHeader): string | undefined {
     const latest = this.#epochs?.epochAt(header.lastOffset) ?? -1;

@@ -1,6 +1,7 @@
-// The file `<base offset>.index-state`, Millrace's own: which prefix of a segment its two index files describe, with
-// their CRCs. Kafka's index files carry no checksum; with this one any damage to them is found, and they are
-// built again from the log. In a sealed segment the prefix is the whole file.
+// The file `<base offset>.index-state`, Millrace's own: which prefix of a segment its two index
+// files describe, with their CRCs. Kafka's index files carry no checksum; with this one any damage
+// to them is found, and they are built again from the log. In a sealed segment the prefix is the
+// whole file.
 //
 //   0  magic "MRIX"            4  version uint16 (1)      6  reserved uint16      8  crc32c uint32 of all that follows
 //  12  log bytes int64        20  end offset int64       28  max timestamp int64 36  offset of max timestamp int64

@@ -1,5 +1,6 @@
-// Which leader epoch wrote which part of a log: KIP-101's cache behind `leader-epoch-checkpoint`. An entry says
-// that its epoch's first record is at `startOffset`; both columns rise. Pure; the log stores it.
+// Which leader epoch wrote which part of a log: KIP-101's cache behind `leader-epoch-checkpoint`.
+// An entry says that its epoch's first record is at `startOffset`; both columns rise. Pure; the log
+// stores it.
 
 import type { EpochEntry } from "../files/text-checkpoints.js";
 
@@ -27,8 +28,9 @@ export class LeaderEpochs {
   }
 
   /**
-   * Notes that a batch of `epoch` begins at `startOffset`. Returns whether the entries changed (and must be stored
-   * before the batch is). Entries that contradict the new one are dropped, as in Kafka.
+   * Notes that a batch of `epoch` begins at `startOffset`. Returns whether the entries changed (and
+   * must be stored before the batch is). Entries that contradict the new one are dropped, as in
+   * Kafka.
    */
   assign(epoch: number, startOffset: number): boolean {
     const last = this.#entries.at(-1);
@@ -52,9 +54,10 @@ export class LeaderEpochs {
   }
 
   /**
-   * Where the largest epoch at or below `epoch` ends (KIP-279): the next epoch's start, or the log end for the
-   * latest. An epoch before the first ends where the first begins. `{ epoch: -1, endOffset: -1 }` when the log
-   * cannot know: it is empty, or the epoch is newer than all of its own.
+   * Where the largest epoch at or below `epoch` ends (KIP-279): the next epoch's start, or the log
+   * end for the latest. An epoch before the first ends where the first begins.
+   * `{ epoch: -1, endOffset: -1 }` when the log cannot know: it is empty, or the epoch is newer
+   * than all of its own.
    */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd {
     const first = this.#entries[0];
@@ -86,7 +89,9 @@ export class LeaderEpochs {
     return this.#entries.length !== before;
   }
 
-  /** Forgets epochs that end at or before `startOffset`; the one in force there then begins there. */
+  /**
+   * Forgets epochs that end at or before `startOffset`; the one in force there then begins there.
+   */
   truncateFromStart(startOffset: number): boolean {
     const at = this.#entries.findLastIndex((entry) => entry.startOffset <= startOffset);
     const inForce = this.#entries[at];

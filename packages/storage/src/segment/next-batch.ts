@@ -1,5 +1,5 @@
-// Finds the next undamaged batch behind bytes that are none. Batches carry their offsets and a CRC, so they can be found
-// wherever they begin.
+// Finds the next undamaged batch behind bytes that are none. Batches carry their offsets and a CRC,
+// so they can be found wherever they begin.
 
 import {
   type BatchHeader,
@@ -40,8 +40,8 @@ export interface FoundBatch {
 }
 
 /**
- * Where the bad batch's own size leads to its successor, that is the next one: its records may hold what looks like batches.
- * Else every byte may be the first of one.
+ * Where the bad batch's own size leads to its successor, that is the next one: its records may hold
+ * what looks like batches. Else every byte may be the first of one.
  */
 export async function nextBatch(bad: BadPlace): Promise<FoundBatch | undefined> {
   const { file, position, expectedOffset } = bad;

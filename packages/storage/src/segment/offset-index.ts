@@ -1,7 +1,9 @@
-// Kafka's sparse offset index of one segment, in memory in its file format: where a batch lies, by the offset
-// of its LAST record. An index is a hint: it may lack entries, and a reader checks what it finds there.
+// Kafka's sparse offset index of one segment, in memory in its file format: where a batch lies, by
+// the offset of its LAST record. An index is a hint: it may lack entries, and a reader checks what
+// it finds there.
 //
-// Entry (8 bytes, big-endian): offset relative to the segment's base int32, position of the batch's first byte int32.
+// Entry (8 bytes, big-endian): offset relative to the segment's base int32, position of the batch's
+// first byte int32.
 
 import { INT32_MAX, IndexEntries } from "./index-entries.js";
 
@@ -28,7 +30,10 @@ export class OffsetIndex extends IndexEntries<IndexedBatch> {
     }
   }
 
-  /** The last entry at or before `offset`; undefined when the scan must begin at the segment's start. */
+  /**
+   * The last entry at or before `offset`; undefined when the scan must begin at the segment's
+   * start.
+   */
   lookup(offset: number): IndexedBatch | undefined {
     return this.findLast((batch) => batch.lastOffset <= offset);
   }

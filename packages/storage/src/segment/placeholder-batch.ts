@@ -1,5 +1,6 @@
-// A record batch without records: what stands for offsets whose records are gone. Kafka's log cleaner leaves such batches
-// too, so every reader of the format knows them; offsets stay contiguous, and no scan needs to be told of a gap.
+// A record batch without records: what stands for offsets whose records are gone. Kafka's log
+// cleaner leaves such batches too, so every reader of the format knows them; offsets stay
+// contiguous, and no scan needs to be told of a gap.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
@@ -22,7 +23,10 @@ export interface PlaceholderRange {
   readonly maxTimestamp: number;
 }
 
-/** Whether the batch stands for offsets only: no record, and no producer whose sequence it would tell. */
+/**
+ * Whether the batch stands for offsets only: no record, and no producer whose sequence it would
+ * tell.
+ */
 export function isPlaceholder(header: Pick<BatchHeader, "recordCount" | "producerId">): boolean {
   return header.recordCount === 0 && header.producerId < 0;
 }

@@ -6,8 +6,8 @@ import { type ReadableFile, readFully } from "../files/files.js";
 import type { SegmentIndexes } from "./segment-indexes.js";
 
 /**
- * The batches from `indexes.logBytes` on have to be shown again. False: no indexed batch ends before `offset`, or the file
- * holds another one there; the indexes are of no use any more.
+ * The batches from `indexes.logBytes` on have to be shown again. False: no indexed batch ends
+ * before `offset`, or the file holds another one there; the indexes are of no use any more.
  */
 export async function rewind(
   indexes: SegmentIndexes,

@@ -1,5 +1,5 @@
-// A segment's two indexes together with the state file that vouches for them: fed batch by batch, stored as hints,
-// loaded again only if every byte is as it was written.
+// A segment's two indexes together with the state file that vouches for them: fed batch by batch,
+// stored as hints, loaded again only if every byte is as it was written.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { Compute, FileSystem } from "@millrace/runtime";
@@ -104,8 +104,9 @@ export class SegmentIndexes {
   }
 
   /**
-   * Goes back to where some indexed batch that ends before `offset` begins, and returns that batch's place and last
-   * offset; undefined when there is none. The caller shows the batches from there on again, beginning with `resumeAt`.
+   * Goes back to where some indexed batch that ends before `offset` begins, and returns that
+   * batch's place and last offset; undefined when there is none. The caller shows the batches from
+   * there on again, beginning with `resumeAt`.
    */
   rewindBefore(offset: number): IndexedBatch | undefined {
     const entry = this.#offsets.lookup(offset - 1);
@@ -117,7 +118,8 @@ export class SegmentIndexes {
     this.#times.truncateToOffset(entry.lastOffset);
     this.#logBytes = entry.position;
     this.#bytesSinceEntry = entry.position - (this.#offsets.last?.position ?? 0);
-    // Every entry of the offset index was accompanied by one of the time index, if that had anything to add.
+    // Every entry of the offset index was accompanied by one of the time index, if that had
+    // anything to add.
     this.#maxTimestamp = this.#times.last?.timestamp ?? -1;
     this.#maxTimestampOffset = this.#times.last?.offset ?? -1;
     const { compute } = this.#place;
@@ -161,8 +163,9 @@ export class SegmentIndexes {
   }
 
   /**
-   * Writes what the files lack, then the state. With `sync` all three are durable when it resolves; without, a
-   * crash may lose them, which costs time at the next start and nothing else. Does nothing when the files say it already.
+   * Writes what the files lack, then the state. With `sync` all three are durable when it resolves;
+   * without, a crash may lose them, which costs time at the next start and nothing else. Does
+   * nothing when the files say it already.
    */
   async store(options: { readonly sync: boolean }): Promise<void> {
     if (this.#isDurable) {
@@ -203,7 +206,10 @@ export class SegmentIndexes {
     this.#stored = stored;
   }
 
-  /** Durably; on a full disk what was stored before is removed instead, and the next start walks over the segment. */
+  /**
+   * Durably; on a full disk what was stored before is removed instead, and the next start walks
+   * over the segment.
+   */
   async storeOrForget(): Promise<void> {
     try {
       await this.store({ sync: true });

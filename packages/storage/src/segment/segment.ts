@@ -45,7 +45,10 @@ export interface SegmentOptions extends IndexPlace {
   readonly summary: SegmentSummary;
   /** Given for an active segment. */
   readonly indexes?: SegmentIndexes | undefined;
-  /** Given for a damaged segment: what can be read of it, in order. Its indexes describe the first run. */
+  /**
+   * Given for a damaged segment: what can be read of it, in order. Its indexes describe the first
+   * run.
+   */
   readonly runs?: readonly UndamagedRun[] | undefined;
 }
 
@@ -86,8 +89,8 @@ export class Segment {
   static async create(place: IndexPlace, { isAlone = false } = {}): Promise<Segment> {
     const indexes = new SegmentIndexes(place);
     const segment = new Segment({ ...place, summary: indexes, indexes });
-    // An earlier attempt may have failed after it created the file (a full disk), and hints of a segment that was
-    // truncated away may still lie about: they would describe other batches.
+    // An earlier attempt may have failed after it created the file (a full disk), and hints of a
+    // segment that was truncated away may still lie about: they would describe other batches.
     for (const suffix of isAlone ? [] : SEGMENT_SUFFIXES) {
       const name = segmentFileName(place.baseOffset, suffix);
       await removeIfPresent(place.fileSystem, `${place.directory}/${name}`);
@@ -117,7 +120,9 @@ export class Segment {
     return this.#runs;
   }
 
-  /** Up to where every batch was verified to find `runs`; undefined when a start took headers' word. */
+  /**
+   * Up to where every batch was verified to find `runs`; undefined when a start took headers' word.
+   */
   get mappedBytes(): number | undefined {
     return this.#mappedBytes;
   }
@@ -199,7 +204,8 @@ export class Segment {
     const loaded = this.#hasIndexFiles ? await SegmentIndexes.load(this.#place) : undefined;
     const isComplete = loaded !== undefined && loaded.logBytes === this.sizeBytes;
     const found = isComplete ? loaded : await this.#buildIndexes(indexIntervalBytes);
-    // A truncation may have replaced them meanwhile; then what was found is of a file that is no more.
+    // A truncation may have replaced them meanwhile; then what was found is of a file that is no
+    // more.
     this.#indexes ??= found;
     return this.#indexes;
   }
@@ -256,7 +262,9 @@ export class Segment {
     await this.#loading?.catch(() => undefined);
   }
 
-  /** The segment is complete: its indexes are stored durably, so that a start need not read the log. */
+  /**
+   * The segment is complete: its indexes are stored durably, so that a start need not read the log.
+   */
   async seal(): Promise<void> {
     const indexes = this.activeIndexes;
     indexes.finish();
@@ -308,7 +316,10 @@ export class Segment {
     await this.#loading?.catch(() => undefined);
   }
 
-  /** Renames all files to `.deleted`: after a restart they are no longer part of the log. Readers go on. */
+  /**
+   * Renames all files to `.deleted`: after a restart they are no longer part of the log. Readers go
+   * on.
+   */
   async retire(): Promise<void> {
     await this.pin();
     await this.leaveIndexFiles();
@@ -356,7 +367,10 @@ export class Segment {
   }
 }
 
-/** The indexes are in memory, which is what a reader needs; the next one that finds them gone builds them again. */
+/**
+ * The indexes are in memory, which is what a reader needs; the next one that finds them gone builds
+ * them again.
+ */
 function ignoreExhaustion(error: unknown): void {
   if (!isFileError(error, "STORAGE_FULL") && !isFileError(error, "TOO_MANY_OPEN_FILES")) {
     throw error;

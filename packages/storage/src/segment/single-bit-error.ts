@@ -1,12 +1,13 @@
-// Whether two CRC-32Cs differ as they do when one bit of the bytes was flipped. A CRC is linear: which bit it was decides
-// the difference, whatever the bytes. Pure.
+// Whether two CRC-32Cs differ as they do when one bit of the bytes was flipped. A CRC is linear:
+// which bit it was decides the difference, whatever the bytes. Pure.
 
 /** Castagnoli, reflected. */
 const POLYNOMIAL = 0x82f63b78;
 
 /**
- * Whether flipping one of the bits of `length` bytes turns the CRC `claimed` into `actual`, or `claimed` itself has one
- * flipped bit. Bytes that differ in more do so by chance in one case of `2 ** 32 / (8 * length)`.
+ * Whether flipping one of the bits of `length` bytes turns the CRC `claimed` into `actual`, or
+ * `claimed` itself has one flipped bit. Bytes that differ in more do so by chance in one case of
+ * `2 ** 32 / (8 * length)`.
  */
 export function isSingleBitError(actual: number, claimed: number, length: number): boolean {
   const difference = (actual ^ claimed) | 0;

@@ -33,7 +33,9 @@ export interface SegmentSurvey {
   readonly good: readonly UndamagedRun[];
   /** Was on the disk once, as far as can be told. */
   readonly damaged: readonly DamagedRange[];
-  /** An interrupted write begins here, and nothing of it was promised: the next start cuts the file. */
+  /**
+   * An interrupted write begins here, and nothing of it was promised: the next start cuts the file.
+   */
   readonly torn: { readonly at: number; readonly problem: string } | undefined;
 }
 
@@ -45,13 +47,22 @@ export interface SurveyOptions {
   readonly baseOffset: number;
   /** Everything before it is known to be good. Default: the beginning of the file. */
   readonly from?: number | undefined;
-  /** Where the next segment begins; undefined for the last one, the only one that an interrupted write can be in. */
+  /**
+   * Where the next segment begins; undefined for the last one, the only one that an interrupted
+   * write can be in.
+   */
   readonly nextSegment: number | undefined;
   /** Everything before it was on the disk once. */
   readonly recoveryPoint: number;
-  /** Past the recovery point no write waited for the one before to be synced (`flush=os`). Default: each did. */
+  /**
+   * Past the recovery point no write waited for the one before to be synced (`flush=os`). Default:
+   * each did.
+   */
   readonly mayHaveHoles?: boolean | undefined;
-  /** Damage of the log was found before: what is followed by good batches is no interrupted write, but that damage. */
+  /**
+   * Damage of the log was found before: what is followed by good batches is no interrupted write,
+   * but that damage.
+   */
   readonly isQuarantined: boolean;
   /** The epochs from the checkpoint file; undefined when it is lost. */
   readonly epochs: LeaderEpochs | undefined;
@@ -76,7 +87,10 @@ export function damageText(path: string, { good, damaged }: SegmentSurvey): stri
   return `${path}: the batch at byte ${first.from} is damaged: ${first.problem}${following}`;
 }
 
-/** Reads every byte, and verifies every batch: a damaged header may say anything about where its batch ends. */
+/**
+ * Reads every byte, and verifies every batch: a damaged header may say anything about where its
+ * batch ends.
+ */
 export async function surveySegment(options: SurveyOptions): Promise<SegmentSurvey> {
   return await new Surveyor(options).run();
 }

@@ -1,5 +1,6 @@
-// Kafka's time index of one segment, in memory in its file format. An entry says: no batch up to `offset` has a
-// larger timestamp, and the batch that ends at `offset` has it. A hint, like the offset index.
+// Kafka's time index of one segment, in memory in its file format. An entry says: no batch up to
+// `offset` has a larger timestamp, and the batch that ends at `offset` has it. A hint, like the
+// offset index.
 //
 // Entry (12 bytes, big-endian): timestamp int64, offset relative to the segment's base int32.
 
@@ -21,7 +22,10 @@ export class TimeIndex extends IndexEntries<IndexedTimestamp> {
     this.#baseOffset = baseOffset;
   }
 
-  /** Only an entry with a larger timestamp and offset than the last says anything new; others are left out. */
+  /**
+   * Only an entry with a larger timestamp and offset than the last says anything new; others are
+   * left out.
+   */
   append(entry: IndexedTimestamp): void {
     const relative = entry.offset - this.#baseOffset;
     if (entry.timestamp >= 0 && relative >= 0 && relative <= INT32_MAX) {
@@ -39,7 +43,10 @@ export class TimeIndex extends IndexEntries<IndexedTimestamp> {
     this.dropWhile((entry) => entry.offset >= offset);
   }
 
-  /** Why the content cannot be a time index of a segment that ends before `endOffset`; undefined when it can. */
+  /**
+   * Why the content cannot be a time index of a segment that ends before `endOffset`; undefined
+   * when it can.
+   */
   problem(endOffset: number): string | undefined {
     const floor = { timestamp: -1, offset: this.#baseOffset - 1 };
     return this.problemBetween(floor, (entry) => entry.offset >= endOffset);

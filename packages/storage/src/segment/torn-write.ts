@@ -1,5 +1,6 @@
-// Whether a bad batch, with good ones behind it, is the rest of a write that a power cut interrupted. Disks write whole
-// sectors, in any order: an interrupted write leaves some that read as zeros. Damage to what was synced does not.
+// Whether a bad batch, with good ones behind it, is the rest of a write that a power cut
+// interrupted. Disks write whole sectors, in any order: an interrupted write leaves some that read
+// as zeros. Damage to what was synced does not.
 
 import { readFully } from "../files/files.js";
 import type { BadPlace } from "./next-batch.js";
@@ -21,8 +22,8 @@ export async function isInterruptedWrite(bad: BadPlace, end: number): Promise<bo
 }
 
 /**
- * Whether the bad batch, which ends at `end`, is as it was written but for one bit, or for what its CRC does not cover.
- * Then it was on the disk once, and sectors of zeros are what it holds.
+ * Whether the bad batch, which ends at `end`, is as it was written but for one bit, or for what its
+ * CRC does not cover. Then it was on the disk once, and sectors of zeros are what it holds.
  */
 async function isBitRot(bad: BadPlace, end: number): Promise<boolean> {
   const { file, position, compute } = bad;
@@ -38,8 +39,9 @@ async function isBitRot(bad: BadPlace, end: number): Promise<boolean> {
 }
 
 /**
- * Whether the batch's first sector, which may hold no more of it than its CRC does not cover, never got what was written
- * to it: zeros where offset and size have more than one bit, so that no single flip can have made them.
+ * Whether the batch's first sector, which may hold no more of it than its CRC does not cover, never
+ * got what was written to it: zeros where offset and size have more than one bit, so that no single
+ * flip can have made them.
  */
 function isBeginningLost(bad: BadPlace, bytes: Uint8Array): boolean {
   const length = SECTOR_BYTES - (bad.position % SECTOR_BYTES);
@@ -67,8 +69,9 @@ function bitsIn(byte: number): number {
 }
 
 /**
- * Whether some sector between the bad batch's first byte and `end` never got what was written to it. The last one may hold
- * the next batch's first bytes, too: the zeros that most base offsets begin with.
+ * Whether some sector between the bad batch's first byte and `end` never got what was written to
+ * it. The last one may hold the next batch's first bytes, too: the zeros that most base offsets
+ * begin with.
  */
 async function hasLostSector(bad: BadPlace, end: number): Promise<boolean> {
   let from = bad.position;

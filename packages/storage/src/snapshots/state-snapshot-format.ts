@@ -78,7 +78,9 @@ function controlBatch(options: ControlBatchOptions, type: number, value: Uint8Ar
   return builder.build({ compute, baseOffset, leaderEpoch: id.epoch, isControl: true });
 }
 
-/** Follows the batches of one snapshot, whose CRCs were checked, and says what is wrong with them. */
+/**
+ * Follows the batches of one snapshot, whose CRCs were checked, and says what is wrong with them.
+ */
 export class SnapshotSequence {
   readonly #epoch: number;
   #nextOffset = 0;
@@ -99,7 +101,10 @@ export class SnapshotSequence {
     return Math.max(0, this.#nextOffset - 2);
   }
 
-  /** @param batch the whole batch, header included. Returns what is wrong; undefined when nothing is. */
+  /**
+   * @param batch the whole batch, header included. Returns what is wrong; undefined when nothing
+   *   is.
+   */
   accept(header: BatchHeader, batch: Uint8Array): string | undefined {
     if (this.#isClosed) {
       return "something follows its footer";

@@ -1,6 +1,6 @@
-// Reads one snapshot of a state machine. It is verified from end to end before anything of it is handed out (CRCs,
-// offsets, epochs, header, footer), and every batch once more when it is: half a state is worse than an old one. A few
-// batches at a time are in memory.
+// Reads one snapshot of a state machine. It is verified from end to end before anything of it is
+// handed out (CRCs, offsets, epochs, header, footer), and every batch once more when it is: half a
+// state is worse than an old one. A few batches at a time are in memory.
 
 import { MillraceError } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";

@@ -1,6 +1,6 @@
-// Writes one snapshot of a state machine: header, records in batches of bounded size, footer. It is written beside its
-// place, synced, renamed, and its directory synced: a crash leaves the whole snapshot or none. The memory it takes is one
-// batch's, and the event loop turns between any two.
+// Writes one snapshot of a state machine: header, records in batches of bounded size, footer. It is
+// written beside its place, synced, renamed, and its directory synced: a crash leaves the whole
+// snapshot or none. The memory it takes is one batch's, and the event loop turns between any two.
 
 import { RecordBatchBuilder } from "@millrace/protocol";
 import type { FileHandle } from "@millrace/runtime";

@@ -1,5 +1,5 @@
-// The snapshots of one state machine, in the directory of its log. Which of them may go is the owner's decision: it knows
-// from where on it has the log. One is written at a time.
+// The snapshots of one state machine, in the directory of its log. Which of them may go is the
+// owner's decision: it knows from where on it has the log. One is written at a time.
 
 import { isMillraceError } from "@millrace/protocol";
 import type { Logger } from "@millrace/runtime";
@@ -38,7 +38,10 @@ export class StateSnapshots {
       .sort((left, right) => right.endOffset - left.endOffset || right.epoch - left.epoch);
   }
 
-  /** The newest one that is whole, verified from end to end; undefined when there is none. The caller closes it. */
+  /**
+   * The newest one that is whole, verified from end to end; undefined when there is none. The
+   * caller closes it.
+   */
   async openNewest(): Promise<StateSnapshotReader | undefined> {
     const { runtime } = this.#options;
     for (const id of await this.list()) {
@@ -55,8 +58,9 @@ export class StateSnapshots {
   }
 
   /**
-   * Writes a snapshot, durably when it resolves; when it rejects nothing is left of it. `records` are taken one by one
-   * while it is written: they must stay those of the moment `id` names. Returns its size in bytes.
+   * Writes a snapshot, durably when it resolves; when it rejects nothing is left of it. `records`
+   * are taken one by one while it is written: they must stay those of the moment `id` names.
+   * Returns its size in bytes.
    */
   async write(
     id: SnapshotId,
@@ -87,7 +91,8 @@ export class StateSnapshots {
 
   /**
    * Stores a snapshot that comes from another node, durably when it resolves.
-   * @throws MillraceError `CORRUPT_MESSAGE` when it is damaged; nothing is left of it then, as after any other failure
+   * @throws MillraceError `CORRUPT_MESSAGE` when it is damaged; nothing is left of it then, as
+   *   after any other failure
    */
   async receive(id: SnapshotId, parts: AsyncIterable<Uint8Array>): Promise<void> {
     const { runtime, directory } = this.#options;

@@ -1,5 +1,6 @@
-// Which transactions of a log were rolled back: for each producer, from which offset to which. Readers look here for every
-// transactional batch; 16 bytes each, all in memory, and stored with the producers.
+// Which transactions of a log were rolled back: for each producer, from which offset to which.
+// Readers look here for every transactional batch; 16 bytes each, all in memory, and stored with
+// the producers.
 
 import type { Offset, ProducerId } from "@millrace/protocol";
 
@@ -51,7 +52,8 @@ export class AbortedRanges {
     if (bounds === undefined) {
       return false;
     }
-    // The number of bounds below the offset, the last offsets counted as exclusive: odd within a range.
+    // The number of bounds below the offset, the last offsets counted as exclusive: odd within a
+    // range.
     let low = 0;
     let high = bounds.length / 2;
     while (low < high) {

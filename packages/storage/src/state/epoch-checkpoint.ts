@@ -1,6 +1,6 @@
-// A log's leader epochs together with the file that keeps them: whatever changes the former is due in the latter until it
-// is stored. The first batch of an epoch is written when its entry is durable: in the file, or in the commit journal, which a start
-// replays into the file.
+// A log's leader epochs together with the file that keeps them: whatever changes the former is due
+// in the latter until it is stored. The first batch of an epoch is written when its entry is
+// durable: in the file, or in the commit journal, which a start replays into the file.
 
 import { createTextEncoder, type FileSystem } from "@millrace/runtime";
 import { readTextIfPresent, replaceFile } from "../files/files.js";
@@ -59,7 +59,10 @@ export class EpochCheckpoint extends LeaderEpochs {
     return this.#isFileBehind;
   }
 
-  /** Nothing that the file or the journal knows has become wrong: the latest epoch tells which of them is newer. */
+  /**
+   * Nothing that the file or the journal knows has become wrong: the latest epoch tells which of
+   * them is newer.
+   */
   get hasOnlyGrown(): boolean {
     return this.#hasOnlyGrown;
   }
@@ -77,7 +80,10 @@ export class EpochCheckpoint extends LeaderEpochs {
     return isDone;
   }
 
-  /** Does nothing when that is done already. Durable when it resolves, with whatever changed before it was called. */
+  /**
+   * Does nothing when that is done already. Durable when it resolves, with whatever changed before
+   * it was called.
+   */
   async store(): Promise<void> {
     if (this.#isStored) {
       return;

@@ -1,4 +1,5 @@
-// The first fault after which a data directory promises nothing any more. Those that come later follow from it.
+// The first fault after which a data directory promises nothing any more. Those that come later
+// follow from it.
 
 import type { StorageFailure } from "../log-types.js";
 

@@ -1,6 +1,6 @@
-// Kafka's `<offset>.snapshot`: the producers as they stood when the log ended at that offset, one batch each. A start
-// reads Millrace's own `.producer-state`, which keeps five; this one is written beside it for Kafka's tools, and decoded
-// by ours only. Pure.
+// Kafka's `<offset>.snapshot`: the producers as they stood when the log ended at that offset, one
+// batch each. A start reads Millrace's own `.producer-state`, which keeps five; this one is written
+// beside it for Kafka's tools, and decoded by ours only. Pure.
 //
 //   0  version int16 (1)   2  crc32c uint32 of all that follows   6  entries int32
 //  then per producer: id int64, epoch int16, last sequence int32, last offset int64, offset delta int32,

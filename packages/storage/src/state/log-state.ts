@@ -53,7 +53,9 @@ export interface Reserve {
   readonly isHeld: boolean;
   /** Records were refused because the disk is full. */
   refused(): void;
-  /** Does `work`, and again when the disk is full: with the reserve's space, and with that of hints. */
+  /**
+   * Does `work`, and again when the disk is full: with the reserve's space, and with that of hints.
+   */
   useAll<T>(work: () => Promise<T>): Promise<T>;
 }
 
@@ -73,8 +75,9 @@ export interface LogState {
   /** Set by `Log.updateConfig`. */
   config: LogConfig;
   /**
-   * The `flush` that a start will go by when it meets a bad batch past the recovery point. Undefined: it may find either. Set by
-   * the rounds of the group commit, before they write with another one.
+   * The `flush` that a start will go by when it meets a bad batch past the recovery point.
+   * Undefined: it may find either. Set by the rounds of the group commit, before they write with
+   * another one.
    */
   storedFlush: LogConfig["flush"] | undefined;
   /**
@@ -86,20 +89,29 @@ export interface LogState {
    * Pending batches before this offset may be written into the reserve. Set when it is appended.
    */
   mayUseReserveTo: number;
-  /** Written since the last producer snapshot. Counted by the rounds of the group commit, and by the replay at a start. */
+  /**
+   * Written since the last producer snapshot. Counted by the rounds of the group commit, and by the
+   * replay at a start.
+   */
   bytesSinceSnapshot: number;
   /**
    * The log is closed or deleted, or the directory failed: a round in flight must not touch the
    * state any more. Set permanently by `LogWriter.abandon`.
    */
   isOffline: boolean;
-  /** Why the log is quarantined. Set by `LogDamage`, together with the marker file; over when the log starts again. */
+  /**
+   * Why the log is quarantined. Set by `LogDamage`, together with the marker file; over when the
+   * log starts again.
+   */
   damage: string | undefined;
 }
 
 /** How far the log cleaner has come with a log. */
 export interface CompactionState {
-  /** Everything below was covered by a cleaning pass; never more than that, or a deleted key could come back. */
+  /**
+   * Everything below was covered by a cleaning pass; never more than that, or a deleted key could
+   * come back.
+   */
   cleanedTo: number;
   /** When the next tombstone may go, as far as known since the start. */
   nextHorizonMs: number | undefined;

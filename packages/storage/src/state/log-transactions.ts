@@ -79,7 +79,10 @@ export class LogTransactions {
     return this.#visibleEnd ?? Number.POSITIVE_INFINITY;
   }
 
-  /** For a reader: stays as it is when the log forgets old transactions while the reader waits for the disk. */
+  /**
+   * For a reader: stays as it is when the log forgets old transactions while the reader waits for
+   * the disk.
+   */
   get aborted(): Pick<AbortedRanges, "has" | "size"> {
     return this.#aborted;
   }

@@ -2,9 +2,10 @@
 //
 //   landed <= synced <= flushed <= written <= end      start <= end
 //
-// `end` is where the next batch goes, `written` what the file holds, `synced` what `fdatasync` covered, in the file
-// or in the commit journal, `landed` what it covered in the file itself (the recovery point), `flushed` what may be
-// acknowledged: `synced`, or `written` with `flush=os`. Every change asserts it all.
+// `end` is where the next batch goes, `written` what the file holds, `synced` what `fdatasync`
+// covered, in the file or in the commit journal, `landed` what it covered in the file itself (the
+// recovery point), `flushed` what may be acknowledged: `synced`, or `written` with `flush=os`.
+// Every change asserts it all.
 
 import { assertInvariant } from "../files/invariant.js";
 

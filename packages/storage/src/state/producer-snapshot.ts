@@ -1,6 +1,7 @@
-// The file `<offset>.producer-state`: the producers as they stood when the log ended at that offset. Kafka's own
-// snapshot keeps one batch per producer; this one keeps five, so that any retry gets its original offset after a
-// restart. A hint: a damaged or missing one costs a longer replay, nothing else.
+// The file `<offset>.producer-state`: the producers as they stood when the log ended at that
+// offset. Kafka's own snapshot keeps one batch per producer; this one keeps five, so that any retry
+// gets its original offset after a restart. A hint: a damaged or missing one costs a longer replay,
+// nothing else.
 //
 //   0  magic "MRPS"   4  version uint16 (2 with transactions, else 1)   6  reserved uint16   8  crc32c uint32 of all that follows
 //  12  offset int64  20  producer count uint32

@@ -1,6 +1,7 @@
-// Where a log's producer snapshots are kept: two, the newest and the one before. Written when the log rolls, when it
-// closes, and after every 64 MiB, so that a start replays little. Failing to write one is no fault: the log has it all.
-// Beside each that holds a producer stands the same in Kafka's format, for Kafka's tools; nothing here reads it.
+// Where a log's producer snapshots are kept: two, the newest and the one before. Written when the
+// log rolls, when it closes, and after every 64 MiB, so that a start replays little. Failing to
+// write one is no fault: the log has it all. Beside each that holds a producer stands the same in
+// Kafka's format, for Kafka's tools; nothing here reads it.
 
 import type { Compute, FileSystem } from "@millrace/runtime";
 import { readIfPresent, removeIfPresent, replaceFile } from "../files/files.js";
@@ -73,7 +74,8 @@ export async function loadProducerSnapshot(
 }
 
 /**
- * After the log's end was cut: later snapshots know batches that are no more. Durable when it resolves.
+ * After the log's end was cut: later snapshots know batches that are no more. Durable when it
+ * resolves.
  * @returns the offsets of those that stay, in order
  */
 export async function removeSnapshotsBeyond(

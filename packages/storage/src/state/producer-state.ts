@@ -20,7 +20,10 @@ export interface ProducerBatch {
 
 export interface ProducerEntry {
   readonly producerEpoch: number;
-  /** Oldest first; at most `IN_FLIGHT_BATCHES_MAX`. None when a transaction ended and no other has begun. */
+  /**
+   * Oldest first; at most `IN_FLIGHT_BATCHES_MAX`. None when a transaction ended and no other has
+   * begun.
+   */
   readonly batches: readonly ProducerBatch[];
   /** When the producer last wrote, by the broker's clock; after a replay the time of that. */
   readonly lastWriteMs: number;
@@ -67,7 +70,10 @@ export function nextSequence(sequence: number): number {
 
 export class ProducerState {
   readonly #entries: Map<number, ProducerEntry>;
-  /** The producer whose entry is known to be the last one: it stays where it is when it writes again. */
+  /**
+   * The producer whose entry is known to be the last one: it stays where it is when it writes
+   * again.
+   */
   #newestId = -1;
   readonly transactions = new LogTransactions();
 
@@ -91,12 +97,16 @@ export class ProducerState {
     return this.#entries.entries();
   }
 
-  /** Whether a batch that a producer sent may be appended now. Batches without a producer id always may. */
+  /**
+   * Whether a batch that a producer sent may be appended now. Batches without a producer id always
+   * may.
+   */
   check(
     batch: Omit<SequencedBatch, "baseOffset" | "lastOffset" | "maxTimestamp">,
   ): SequenceVerdict {
     const entry = batch.producerId < 0 ? undefined : this.#entries.get(batch.producerId);
-    // An unknown producer may begin anywhere: its state may have expired or been deleted with its segments (KIP-360).
+    // An unknown producer may begin anywhere: its state may have expired or been deleted with its
+    // segments (KIP-360).
     if (entry === undefined) {
       return inOrder;
     }
@@ -166,8 +176,9 @@ export class ProducerState {
   }
 
   /**
-   * A batch found in the log while it is opened at `nowMs`. When it was written is not known: its timestamps are the
-   * producer's, and by them a producer of old records would be forgotten while it is still retrying.
+   * A batch found in the log while it is opened at `nowMs`. When it was written is not known: its
+   * timestamps are the producer's, and by them a producer of old records would be forgotten while
+   * it is still retrying.
    */
   replay(batch: SequencedBatch, nowMs: number): void {
     this.apply(batch, nowMs);
@@ -194,7 +205,10 @@ export class ProducerState {
     }
   }
 
-  /** Forgets those that have not written for the longest time, until `count` are left; none whose transaction is open. */
+  /**
+   * Forgets those that have not written for the longest time, until `count` are left; none whose
+   * transaction is open.
+   */
   keepNewest(count: number): void {
     for (const producerId of this.#entries.keys()) {
       if (this.#entries.size <= count) {

@@ -1,5 +1,5 @@
-// Which segments a log has. Every change goes through here, and must leave a log: never empty, no gap and no overlap
-// between neighbours. The last segment is active, the others are sealed.
+// Which segments a log has. Every change goes through here, and must leave a log: never empty, no
+// gap and no overlap between neighbours. The last segment is active, the others are sealed.
 
 import { assertInvariant } from "../files/invariant.js";
 import type { Segment } from "../segment/segment.js";
@@ -60,8 +60,8 @@ export class SegmentList {
   }
 
   /**
-   * The next segment's file may be there, also when beginning it failed: nothing more goes into the active one, or the two
-   * would overlap after a restart.
+   * The next segment's file may be there, also when beginning it failed: nothing more goes into the
+   * active one, or the two would overlap after a restart.
    */
   get isNextBegun(): boolean {
     return this.#isNextBegun;

@@ -1,7 +1,8 @@
-// The newest batches of all logs, in memory: a consumer that keeps up never touches the disk. One bound for the
-// whole broker. A log that is written much drops its own batches, oldest first; it takes nothing from the many that are
-// written little, which have half of the memory when they need it. Batches that are not written yet are held by their
-// log (`LogTail`) and not counted here: the commit scheduler bounds those.
+// The newest batches of all logs, in memory: a consumer that keeps up never touches the disk. One
+// bound for the whole broker. A log that is written much drops its own batches, oldest first; it
+// takes nothing from the many that are written little, which have half of the memory when they need
+// it. Batches that are not written yet are held by their log (`LogTail`) and not counted here: the
+// commit scheduler bounds those.
 
 import type { BatchHeader } from "@millrace/protocol";
 import type { Hold } from "./hold.js";
@@ -34,7 +35,9 @@ const COMPACT_AT = 1024;
  * The threshold for one tail. There may be thousands, so what they have dropped must not add up.
  */
 const TAIL_COMPACT_AT = 16;
-/** About what the bookkeeping of one batch takes, and as much again that waits for the collector. */
+/**
+ * About what the bookkeeping of one batch takes, and as much again that waits for the collector.
+ */
 const BATCH_OVERHEAD_BYTES = 512;
 /** A log that has more than this part of the cache counts as busy. */
 const BUSY_PART = 1 / 64;
@@ -106,7 +109,9 @@ export class TailCache {
 
 /** The eviction order: a log has one turn for each batch, in the order they were added. */
 class Turns {
-  /** Undefined before `#head`, or what was dropped would stay in memory until the next compaction. */
+  /**
+   * Undefined before `#head`, or what was dropped would stay in memory until the next compaction.
+   */
   #queue: ({ readonly tail: LogTail; readonly bytes: number } | undefined)[] = [];
   #head = 0;
   #bytes = 0;
@@ -152,8 +157,8 @@ class Turns {
 }
 
 /**
- * The newest batches of one log, without a gap up to its end: first those that are written (and may be dropped),
- * then those that wait for the commit scheduler.
+ * The newest batches of one log, without a gap up to its end: first those that are written (and may
+ * be dropped), then those that wait for the commit scheduler.
  */
 export class LogTail {
   readonly #cache: TailCache;

@@ -1,4 +1,5 @@
-// Whether offsets of a log still name the bytes that they named: for reads, syncs and cleanings that a truncation overtakes.
+// Whether offsets of a log still name the bytes that they named: for reads, syncs and cleanings
+// that a truncation overtakes.
 
 import { assertInvariant } from "../files/invariant.js";
 
@@ -33,8 +34,8 @@ export class Truncations {
   }
 
   /**
-   * Watches from now on. Returns whether a truncation has run since, or runs: what a read found then proves no damage, for
-   * its file may have become shorter under it.
+   * Watches from now on. Returns whether a truncation has run since, or runs: what a read found
+   * then proves no damage, for its file may have become shorter under it.
    */
   watch(): () => boolean {
     const wasUnderWay = this.areUnderWay;

@@ -33,7 +33,8 @@ export async function openManager(
   options: Pick<LogManagerOptions, "runtime"> & Partial<LogManagerOptions>,
 ): Promise<LogManager> {
   // Thousands of starts on copies of a disk: the reserve's bytes would be most of what is copied.
-  // And nothing is verified in the background: a test that waits for a day would wait for that, too.
+  // And nothing is verified in the background: a test that waits for a day would wait for that,
+  // too.
   const config = { reserveBytes: 0, scrubBytesPerSecond: 0, ...options.config };
   return await LogManager.open({ path: "/data", nodeId: 1, ...options, config });
 }
@@ -102,7 +103,9 @@ export async function valuesOf(log: Log, maxBytes?: number): Promise<Map<number,
   return values;
 }
 
-/** A file system whose open files behave differently: what a planted bug looks like from outside. */
+/**
+ * A file system whose open files behave differently: what a planted bug looks like from outside.
+ */
 export function wrapFiles(
   fileSystem: FileSystem,
   change: (file: FileHandle) => Partial<FileHandle>,

@@ -86,7 +86,9 @@ export function batchFor(entries: readonly Entry[], entry: Entry): Uint8Array {
   return builder.build({ producerId, producerEpoch, baseSequence, isTransactional, compute });
 }
 
-/** Key and value by offset, as a reader sees them who asks for no more than `maxBytes` at a time. */
+/**
+ * Key and value by offset, as a reader sees them who asks for no more than `maxBytes` at a time.
+ */
 export async function readCommitted(log: Log, maxBytes = 200): Promise<Map<number, Write>> {
   const decoder = new TextDecoder();
   const text = (bytes: Uint8Array | null): string => decoder.decode(bytes ?? new Uint8Array());

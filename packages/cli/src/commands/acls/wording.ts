@@ -59,7 +59,10 @@ export function parseRight(words: readonly string[]): readonly (Resource & {
   return operations.map((operation) => ({ ...resource, operation }));
 }
 
-/** As `parseRight`, in one text; `write topic:notes keys:user-42/*` narrows the keys of records. @throws CliError */
+/**
+ * As `parseRight`, in one text; `write topic:notes keys:user-42/*` narrows the keys of records.
+ * @throws CliError
+ */
 export function parseTokenRight(text: string): readonly TokenRight[] {
   const [, right = text, keys] = /^(.*\S)\s+keys:(.+)$/.exec(text.trim()) ?? [];
   const rights = parseRight(right.trim().split(/\s+/));

@@ -1,5 +1,5 @@
-// `millrace bench latency`: from the moment a record should be sent to the moment a consumer has it, at a steady
-// rate, beside what a bare `fdatasync` costs in the same minutes.
+// `millrace bench latency`: from the moment a record should be sent to the moment a consumer has
+// it, at a steady rate, beside what a bare `fdatasync` costs in the same minutes.
 
 import { ClusterClient } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";

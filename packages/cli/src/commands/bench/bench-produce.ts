@@ -1,4 +1,5 @@
-// `millrace bench produce`: how many records a second a broker takes, and how near that is to what its disk can do.
+// `millrace bench produce`: how many records a second a broker takes, and how near that is to what
+// its disk can do.
 
 import { Command } from "commander";
 import { clientAccess } from "../../client-access.js";

@@ -40,7 +40,10 @@ export interface BenchResult {
   readonly megabytesPerSecond: number;
   readonly ackMs: LatencySummary | null;
   readonly endToEndMs: LatencySummary | null;
-  /** Stored bytes per second over the disk's own, part by part: the median. null when it was not measured. */
+  /**
+   * Stored bytes per second over the disk's own, part by part: the median. null when it was not
+   * measured.
+   */
   readonly diskRatio: number | null;
   readonly disk: DiskResult | null;
   /** A raw append and fdatasync of `fdatasyncBytes` in the same run. */
@@ -73,9 +76,9 @@ export function rates(input: RatesInput): {
 }
 
 /**
- * Compares what was stored with what the disk could do in the same seconds. A shared or throttled disk changes its
- * speed by the second, so each part is compared with its own neighbours; the ratio of two totals would compare a
- * part's good seconds with a slice's bad ones.
+ * Compares what was stored with what the disk could do in the same seconds. A shared or throttled
+ * disk changes its speed by the second, so each part is compared with its own neighbours; the ratio
+ * of two totals would compare a part's good seconds with a slice's bad ones.
  */
 export function diskResult(parts: readonly DiskPart[]): {
   disk: DiskResult | null;

@@ -1,5 +1,5 @@
-// The broker that is measured: one that runs already (--bootstrap), or one in a process and a directory of its
-// own, which are gone afterwards however the measurement ends.
+// The broker that is measured: one that runs already (--bootstrap), or one in a process and a
+// directory of its own, which are gone afterwards however the measurement ends.
 
 import { mkdir, mkdtemp, rm, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -16,7 +16,10 @@ const LOG_TAIL_LINES = 20;
 
 export interface BenchTarget {
   readonly bootstrap: string;
-  /** A directory on the broker's disk, for the baseline; undefined when there is none that we know of. */
+  /**
+   * A directory on the broker's disk, for the baseline; undefined when there is none that we know
+   * of.
+   */
   readonly directory: string | undefined;
   /** Returns the broker's CPU time so far; undefined for an external broker. */
   cpuSeconds(): Promise<number | undefined>;

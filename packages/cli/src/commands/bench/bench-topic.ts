@@ -1,4 +1,5 @@
-// The topic a measurement uses: made for it and removed after it, or one that the user named and keeps.
+// The topic a measurement uses: made for it and removed after it, or one that the user named and
+// keeps.
 
 import { randomUUID } from "node:crypto";
 import { Admin } from "@millrace/client-admin";

@@ -48,7 +48,10 @@ export class DiskBaseline {
     return written / 1e6 / (elapsedMs / 1000);
   }
 
-  /** Appends of `bytes`, each followed by `fdatasync`; the time of each append and sync goes to `recorder`. */
+  /**
+   * Appends of `bytes`, each followed by `fdatasync`; the time of each append and sync goes to
+   * `recorder`.
+   */
   async syncSlice(sliceMs: number, bytes: number, recorder: LatencyRecorder): Promise<void> {
     const block = new Uint8Array(bytes).fill(0x5a);
     this.#startAnewWhenLarge();

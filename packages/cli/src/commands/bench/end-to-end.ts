@@ -1,5 +1,5 @@
-// Consumers that read along while records are produced: the time from sending a marked record to receiving it, on
-// one process's clock.
+// Consumers that read along while records are produced: the time from sending a marked record to
+// receiving it, on one process's clock.
 
 import { Consumer } from "@millrace/client-consumer";
 import { ClusterClient } from "@millrace/client-core";
@@ -11,7 +11,9 @@ import { readMark } from "./payloads.js";
 export interface EndToEndOptions extends ClientAccess {
   readonly bootstrap: string;
   readonly topic: BenchTopic;
-  /** When each marked record was (or should have been) sent, by its number; monotonic milliseconds. */
+  /**
+   * When each marked record was (or should have been) sent, by its number; monotonic milliseconds.
+   */
   readonly sendTimes: ArrayLike<number>;
   readonly consumers: number;
 }

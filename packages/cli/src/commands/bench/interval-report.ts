@@ -1,5 +1,5 @@
-// `--interval`: a line at each interval while the load runs, with what happened since the line before. The load's rests
-// (slices of disk, waiting for consumers) are in no line.
+// `--interval`: a line at each interval while the load runs, with what happened since the line
+// before. The load's rests (slices of disk, waiting for consumers) are in no line.
 
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";

@@ -22,7 +22,9 @@ export interface LoadOptions extends ClientAccess {
   readonly signal: AbortSignal;
   readonly acknowledgements: LatencyRecorder;
   readonly samples: RateSamples;
-  /** When given, one record of each chunk is marked: its send time is entered here under its number. */
+  /**
+   * When given, one record of each chunk is marked: its send time is entered here under its number.
+   */
   readonly sendTimes?: number[] | undefined;
   readonly onProgress: (acknowledged: number) => void;
 }

@@ -1,6 +1,6 @@
-// An open-loop load: records leave by a schedule that nothing slows down, and every latency counts from the moment
-// a record should have been sent. A stall therefore shows in all records it held up, not in one (coordinated
-// omission, as Gil Tene named it).
+// An open-loop load: records leave by a schedule that nothing slows down, and every latency counts
+// from the moment a record should have been sent. A stall therefore shows in all records it held
+// up, not in one (coordinated omission, as Gil Tene named it).
 
 import type { Producer } from "@millrace/client-producer";
 import type { LatencyRecorder } from "./latency-recorder.js";
@@ -17,7 +17,9 @@ export interface PacedLoadOptions {
   readonly sendTimes: number[];
 }
 
-/** With more unanswered records than this the rate is too much for the broker, and the run says so. */
+/**
+ * With more unanswered records than this the rate is too much for the broker, and the run says so.
+ */
 const IN_FLIGHT_MAX = 500_000;
 
 export class PacedLoad {

@@ -1,11 +1,17 @@
-// The records a measurement sends: made once, so that making them costs nothing while the clock runs. Pure.
+// The records a measurement sends: made once, so that making them costs nothing while the clock
+// runs. Pure.
 
-/** How many different payloads take turns: enough that nothing between here and the disk profits from repeats. */
+/**
+ * How many different payloads take turns: enough that nothing between here and the disk profits
+ * from repeats.
+ */
 const POOL_SIZE = 1024;
 const POOL_BYTES_MAX = 64 * 1024 * 1024;
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyz0123456789 ,.:{}"-_ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
-/** The same for every run: a linear congruential generator, seeded (Numerical Recipes' constants). */
+/**
+ * The same for every run: a linear congruential generator, seeded (Numerical Recipes' constants).
+ */
 function createSequence(seed: number): () => number {
   let state = seed >>> 0;
   return () => {

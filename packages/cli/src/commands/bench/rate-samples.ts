@@ -1,4 +1,5 @@
-// How fast things went, second by second or finer: samples for a sparkline and for progress. Pure: time comes in.
+// How fast things went, second by second or finer: samples for a sparkline and for progress. Pure:
+// time comes in.
 
 const INTERVAL_MS = 250;
 

@@ -1,4 +1,5 @@
-// `millrace cluster health`: what is wrong, and what to do. For people, and for monitors by its exit code.
+// `millrace cluster health`: what is wrong, and what to do. For people, and for monitors by its
+// exit code.
 
 import {
   Admin,

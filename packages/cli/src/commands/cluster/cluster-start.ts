@@ -1,5 +1,5 @@
-// `millrace cluster start`: several brokers on one machine, each in a process and a directory of its own. Those that die are
-// started again. Ctrl-C ends all of them.
+// `millrace cluster start`: several brokers on one machine, each in a process and a directory of
+// its own. Those that die are started again. Ctrl-C ends all of them.
 
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";

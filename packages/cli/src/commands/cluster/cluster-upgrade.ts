@@ -1,4 +1,5 @@
-// `millrace cluster upgrade`: after all brokers run a new release, what only that release can read may be written.
+// `millrace cluster upgrade`: after all brokers run a new release, what only that release can read
+// may be written.
 
 import { Admin } from "@millrace/client-admin";
 import { Command } from "commander";

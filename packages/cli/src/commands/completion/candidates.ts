@@ -9,7 +9,10 @@ export interface Candidate {
 }
 
 export interface CandidateSources {
-  /** Names of topics; empty when no broker answers quickly. `bootstrap`: what the command line says, if it does. */
+  /**
+   * Names of topics; empty when no broker answers quickly. `bootstrap`: what the command line says,
+   * if it does.
+   */
   readonly topics: (bootstrap: string | undefined) => Promise<readonly string[]>;
   readonly profiles: () => readonly string[];
 }
@@ -96,7 +99,9 @@ function optionCandidates({ options }: Command): Candidate[] {
   ];
 }
 
-/** Topics are what `<topic>` is, and names below `topics`, but for the one that is to be created. */
+/**
+ * Topics are what `<topic>` is, and names below `topics`, but for the one that is to be created.
+ */
 function isTopic(argument: Argument | undefined, command: Command): boolean {
   const name = argument?.name();
   const isOfTopics = command.parent?.name() === "topics" && command.name() !== "create";

@@ -1,4 +1,5 @@
-// `millrace completion SHELL` prints a script; `millrace complete -- WORDS` is what the script calls at each TAB.
+// `millrace completion SHELL` prints a script; `millrace complete -- WORDS` is what the script
+// calls at each TAB.
 
 import { Argument, Command } from "commander";
 import type { CommandContext } from "../../context.js";

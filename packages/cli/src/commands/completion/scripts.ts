@@ -1,5 +1,5 @@
-// The completion scripts. Each asks `millrace complete -- WORDS...` for what may stand at the last word, so that the
-// shells know nothing of the commands, and a newer command needs no newer script.
+// The completion scripts. Each asks `millrace complete -- WORDS...` for what may stand at the last
+// word, so that the shells know nothing of the commands, and a newer command needs no newer script.
 
 export const shells = ["bash", "zsh", "fish"] as const;
 export type Shell = (typeof shells)[number];

@@ -1,4 +1,5 @@
-// `millrace config describe [WORD...]`: what the configuration keys of brokers and topics mean. Asks no broker.
+// `millrace config describe [WORD...]`: what the configuration keys of brokers and topics mean.
+// Asks no broker.
 
 import { nearestOf } from "@millrace/client-core";
 import { Argument, Command } from "commander";

@@ -1,4 +1,5 @@
-// `millrace config show [WORD...]`: the settings that a running broker goes by, and which of them it was given.
+// `millrace config show [WORD...]`: the settings that a running broker goes by, and which of them
+// it was given.
 
 import { Admin, type ConfigEntry } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";

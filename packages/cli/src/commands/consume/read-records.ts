@@ -29,7 +29,9 @@ export interface ReadRequest {
   readonly onBatch: () => void;
 }
 
-/** A range without records (a repaired or compacted one) moves positions though no batch arrives. */
+/**
+ * A range without records (a repaired or compacted one) moves positions though no batch arrives.
+ */
 const POSITION_CHECK_MS = 200;
 
 /** At most `max` records; without it all of them. */

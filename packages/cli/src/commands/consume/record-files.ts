@@ -1,4 +1,5 @@
-// Where consumed records go with `--out`: a file for each partition, or for each record. Never overwrites.
+// Where consumed records go with `--out`: a file for each partition, or for each record. Never
+// overwrites.
 
 import { type FileHandle, mkdir, open, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// `millrace dead replay TOPIC`: sends dead letters to the topics they came from, each once. They are new records there, for
-// every group, or with --group for that one alone.
+// `millrace dead replay TOPIC`: sends dead letters to the topics they came from, each once. They
+// are new records there, for every group, or with --group for that one alone.
 
 import { type DeadLetterTopic, type FailedRecord, originalOf } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";

@@ -3,7 +3,10 @@
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-/** Makes the folder, with a `.gitignore` that leaves out all of it. `isFresh`: what was there is deleted. */
+/**
+ * Makes the folder, with a `.gitignore` that leaves out all of it. `isFresh`: what was there is
+ * deleted.
+ */
 export async function prepareData(folder: string, isFresh: boolean): Promise<string> {
   if (isFresh) {
     await rm(folder, { recursive: true, force: true });

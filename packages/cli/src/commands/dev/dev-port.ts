@@ -1,4 +1,5 @@
-// Which port `millrace dev` takes: the usual one, unless something else has it. On many desks that is an Apache Kafka.
+// Which port `millrace dev` takes: the usual one, unless something else has it. On many desks that
+// is an Apache Kafka.
 
 import { get } from "node:http";
 import { createServer } from "node:net";

@@ -1,5 +1,5 @@
-// `millrace dev`: a broker for development in the project's folder, demo records on a key, and a program beside it that ends with
-// it. Where a Millrace runs already, that one is used.
+// `millrace dev`: a broker for development in the project's folder, demo records on a key, and a
+// program beside it that ends with it. Where a Millrace runs already, that one is used.
 
 import { spawn } from "node:child_process";
 import { developmentConfig } from "@millrace/broker";

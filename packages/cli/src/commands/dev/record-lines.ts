@@ -1,5 +1,5 @@
-// Says what happens in a broker for development: topics that appear, and their records, a few lines each second. An ordinary
-// consumer reads them; the broker looks at no value.
+// Says what happens in a broker for development: topics that appear, and their records, a few lines
+// each second. An ordinary consumer reads them; the broker looks at no value.
 
 import type { Admin } from "@millrace/client-admin";
 import { Consumer, type ConsumerRecord } from "@millrace/client-consumer";

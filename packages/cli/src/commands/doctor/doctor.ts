@@ -1,4 +1,5 @@
-// `millrace doctor`: from the URL up to a record there and back, step by step, until one fails; then what to do.
+// `millrace doctor`: from the URL up to a record there and back, step by step, until one fails;
+// then what to do.
 
 import type { ClusterDescription } from "@millrace/client-admin";
 import { ClusterClient } from "@millrace/client-core";
@@ -142,7 +143,9 @@ async function examineBehind(
   }
 }
 
-/** Where clients are sent to after the first response: the usual trap behind containers and proxies. */
+/**
+ * Where clients are sent to after the first response: the usual trap behind containers and proxies.
+ */
 async function examineAdvertised(
   examination: Examination,
   cluster: ClusterDescription,

@@ -1,5 +1,5 @@
-// The doctor's steps from the WebSocket upward: the upgrade, `hello`, the addresses that metadata names, and a record
-// there and back.
+// The doctor's steps from the WebSocket upward: the upgrade, `hello`, the addresses that metadata
+// names, and a record there and back.
 
 import { randomBytes } from "node:crypto";
 import { request as httpRequest } from "node:http";
@@ -179,7 +179,9 @@ export function compareVersions(hello: Hello): Versions {
   return { message, ...(missing.length > 0 ? { warning } : {}) };
 }
 
-/** Names of requests that this client sends and the broker does not take in the version spoken here. */
+/**
+ * Names of requests that this client sends and the broker does not take in the version spoken here.
+ */
 function unsupportedApis(hello: Hello): readonly string[] {
   const offered = new Map(hello.apis.map((api) => [api.apiKey, api]));
   return Object.entries(apis).flatMap(([name, { key, minVersion, maxVersion }]) => {

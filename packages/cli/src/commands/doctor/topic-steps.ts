@@ -1,5 +1,6 @@
-// The doctor's steps for a topic: whether its partitions can be used, and a record there and back. The record goes to a
-// topic of its own with the same configuration, which is deleted again: a consumer of the user's topic may not expect it.
+// The doctor's steps for a topic: whether its partitions can be used, and a record there and back.
+// The record goes to a topic of its own with the same configuration, which is deleted again: a
+// consumer of the user's topic may not expect it.
 
 import { randomUUID } from "node:crypto";
 import { Admin, type TopicDescription } from "@millrace/client-admin";
@@ -14,7 +15,10 @@ interface StepOptions {
   readonly timeoutMs: number;
 }
 
-/** Runs `step` for at most `timeoutMs`; whatever it throws becomes a diagnosis. @throws Unhealthy */
+/**
+ * Runs `step` for at most `timeoutMs`; whatever it throws becomes a diagnosis.
+ * @throws Unhealthy
+ */
 async function within<Result>(
   { signal, timeoutMs }: StepOptions,
   what: string,

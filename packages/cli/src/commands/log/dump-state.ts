@@ -1,5 +1,5 @@
-// `log dump` of what is not a log: producer snapshots, Kafka's and Millrace's, and the files of the commit journal. A
-// table, or one JSON object per line.
+// `log dump` of what is not a log: producer snapshots, Kafka's and Millrace's, and the files of the
+// commit journal. A table, or one JSON object per line.
 
 import { basename } from "node:path";
 import { createNodeRuntime } from "@millrace/runtime/node";

@@ -1,5 +1,6 @@
-// `millrace log dump FILE`: what is in a segment or index file, batch by batch, and record by record if asked; in a
-// snapshot, or in a file of the commit journal. Works without a broker, on files of Apache Kafka as well.
+// `millrace log dump FILE`: what is in a segment or index file, batch by batch, and record by
+// record if asked; in a snapshot, or in a file of the commit journal. Works without a broker, on
+// files of Apache Kafka as well.
 
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";

@@ -1,4 +1,5 @@
-// `millrace log repair DIR --topic-partition T-P`: shows what of a damaged log would be set aside; `--apply` does it.
+// `millrace log repair DIR --topic-partition T-P`: shows what of a damaged log would be set aside;
+// `--apply` does it.
 
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";

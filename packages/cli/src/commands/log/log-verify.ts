@@ -1,5 +1,5 @@
-// `millrace log verify DIR`: every batch and index below a data directory, read and checked; a table of
-// findings; exit code 1 when something is damaged.
+// `millrace log verify DIR`: every batch and index below a data directory, read and checked; a
+// table of findings; exit code 1 when something is damaged.
 
 import { relative, resolve } from "node:path";
 import { createNodeRuntime } from "@millrace/runtime/node";

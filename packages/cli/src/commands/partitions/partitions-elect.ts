@@ -1,4 +1,5 @@
-// `millrace partitions elect [TOPIC...]`: preferred leaders, or, by explicit word, any replica that is there.
+// `millrace partitions elect [TOPIC...]`: preferred leaders, or, by explicit word, any replica that
+// is there.
 
 import { Admin } from "@millrace/client-admin";
 import { Argument, Command } from "commander";

@@ -1,4 +1,5 @@
-// Typing records: each line is acknowledged before the next prompt; an error is told and the conversation goes on.
+// Typing records: each line is acknowledged before the next prompt; an error is told and the
+// conversation goes on.
 
 import { createInterface } from "node:readline";
 import type { Producer, ProducerRecord, RecordMetadata } from "@millrace/client-producer";
@@ -8,7 +9,10 @@ import { describeError } from "../../describe-error.js";
 export const placeOf = (metadata: RecordMetadata): string =>
   metadata.offset < 0 ? `${metadata.partition}` : `${metadata.partition}@${metadata.offset}`;
 
-/** Ends with `exit`, Ctrl-D or Ctrl-C, with exit code 0: all of them are how one leaves a conversation. */
+/**
+ * Ends with `exit`, Ctrl-D or Ctrl-C, with exit code 0: all of them are how one leaves a
+ * conversation.
+ */
 export async function produceInteractively(
   context: CommandContext,
   producer: Producer,

@@ -1,4 +1,5 @@
-// From a line to a record: headers, key and value, each divided by what the user says. Bytes stay bytes.
+// From a line to a record: headers, key and value, each divided by what the user says. Bytes stay
+// bytes.
 
 import type { RecordHeader } from "@millrace/protocol";
 import { CliError } from "../../cli-error.js";

@@ -1,4 +1,5 @@
-// Cuts a stream of bytes into lines, without taking them for text: what is between two delimiters arrives as it is.
+// Cuts a stream of bytes into lines, without taking them for text: what is between two delimiters
+// arrives as it is.
 
 import { lineError } from "./input-line.js";
 
@@ -68,7 +69,9 @@ function asBuffer(chunk: Uint8Array): Buffer {
   return Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
 }
 
-/** Joins only the pieces that hold these bytes, so that a long line is not copied for each chunk. */
+/**
+ * Joins only the pieces that hold these bytes, so that a long line is not copied for each chunk.
+ */
 function lastBytes(pieces: readonly Buffer[], count: number): Buffer {
   let tail: Buffer = Buffer.alloc(0);
   for (let index = pieces.length - 1; index >= 0 && tail.length < count; index -= 1) {

@@ -1,4 +1,5 @@
-// Log lines as a small web shop would write them: something to produce when there is nothing at hand.
+// Log lines as a small web shop would write them: something to produce when there is nothing at
+// hand.
 
 export interface LogLine {
   /** The service: lines of one keep their order. */

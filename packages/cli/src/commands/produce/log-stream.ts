@@ -25,7 +25,10 @@ export interface LogStreamResult {
   readonly perPartition: ReadonlyMap<number, number>;
 }
 
-/** Resolves when `signal` is aborted or `max` lines are sent. @throws what can never succeed, such as a deleted topic */
+/**
+ * Resolves when `signal` is aborted or `max` lines are sent.
+ * @throws what can never succeed, such as a deleted topic
+ */
 export async function streamLogLines(
   context: CommandContext,
   options: LogStreamOptions,

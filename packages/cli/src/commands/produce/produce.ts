@@ -1,4 +1,5 @@
-// `millrace produce TOPIC`: a record for each line of a file, a pipe, or the keyboard; or a stream of log lines.
+// `millrace produce TOPIC`: a record for each line of a file, a pipe, or the keyboard; or a stream
+// of log lines.
 
 import { type FileHandle, open } from "node:fs/promises";
 import type { ClusterClient, TopicMetadata } from "@millrace/client-core";

@@ -1,5 +1,5 @@
-// The user that commands log in as: from the environment, or from the profile, which names a file with the password. Never from
-// the command line, which every user of a machine can read.
+// The user that commands log in as: from the environment, or from the profile, which names a file
+// with the password. Never from the command line, which every user of a machine can read.
 
 import { statSync } from "node:fs";
 import type { Auth } from "@millrace/client-core";

@@ -1,5 +1,5 @@
-// Which profile counts for a command line, and what options default to because of it. An explicit --profile beats
-// MILLRACE_BOOTSTRAP, which beats a profile that was chosen earlier.
+// Which profile counts for a command line, and what options default to because of it. An explicit
+// --profile beats MILLRACE_BOOTSTRAP, which beats a profile that was chosen earlier.
 
 import { cleanEnvironment } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
@@ -34,8 +34,8 @@ interface ChosenProfile {
 }
 
 /**
- * Undefined where no file can be read and none is needed: a service or a container often runs as a user without a home
- * of its own. A file that can be read but not understood is told.
+ * Undefined where no file can be read and none is needed: a service or a container often runs as a
+ * user without a home of its own. A file that can be read but not understood is told.
  */
 function findFile(env: Environment, isNeeded: boolean): readonly [string, ProfileFile] | undefined {
   try {

@@ -1,5 +1,6 @@
-// Profiles: named defaults in one JSON file of the user's, so that a broker need not be named each time. Here is the
-// file and its shape; which profile counts, and what its values mean for options, is in profile-defaults.ts.
+// Profiles: named defaults in one JSON file of the user's, so that a broker need not be named each
+// time. Here is the file and its shape; which profile counts, and what its values mean for options,
+// is in profile-defaults.ts.
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -56,7 +57,10 @@ export function profileValueProblem(key: ProfileKey, value: unknown): string | u
   return isFine ? undefined : `${key} takes ${profileKeys[key]}`;
 }
 
-/** `$XDG_CONFIG_HOME/millrace/config.json`, by default below `~/.config`. @throws a system error without a home */
+/**
+ * `$XDG_CONFIG_HOME/millrace/config.json`, by default below `~/.config`.
+ * @throws a system error without a home
+ */
 export function profilePath(env: Readonly<Record<string, string | undefined>>): string {
   const base = env["XDG_CONFIG_HOME"] || join(env["HOME"] || homedir(), ".config");
   return join(base, "millrace", "config.json");
@@ -92,7 +96,10 @@ const isAbsent = (code: unknown): boolean => code === "ENOENT" || code === "ENOT
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-/** @throws Error with the reason. Unknown keys are refused: a misspelt one would do nothing, silently. */
+/**
+ * @throws Error with the reason. Unknown keys are refused: a misspelt one would do nothing,
+ *   silently.
+ */
 export function parseProfileFile(value: unknown): ProfileFile {
   if (!isObject(value) || !isObject(value["profiles"] ?? {})) {
     throw new Error('expected {"current": NAME, "profiles": {NAME: {...}}}');

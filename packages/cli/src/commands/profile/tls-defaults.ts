@@ -20,7 +20,10 @@ export interface TlsSources {
   readonly profile: Profile | undefined;
 }
 
-/** Undefined: the authorities that Node knows, and no certificate. @throws CliError when a file cannot be read, or is none */
+/**
+ * Undefined: the authorities that Node knows, and no certificate.
+ * @throws CliError when a file cannot be read, or is none
+ */
 export function tlsDefaults(sources: TlsSources): TlsTrust | undefined {
   const trust = trustIn(sources);
   const own = certificateIn(sources);

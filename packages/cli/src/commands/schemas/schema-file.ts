@@ -39,7 +39,9 @@ export function addSchemaFileOptions(command: Command): Command {
     );
 }
 
-/** Avro and JSON Schema are both JSON, so a file counts as one only by a mark that the other lacks. */
+/**
+ * Avro and JSON Schema are both JSON, so a file counts as one only by a mark that the other lacks.
+ */
 function typeOf(path: string, text: string): SchemaType | undefined {
   const extension = extname(path).toLowerCase();
   if (extension === ".avsc" || extension === ".proto") {

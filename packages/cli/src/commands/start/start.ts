@@ -1,5 +1,5 @@
-// `millrace start`: a broker in the foreground. The server package does the work and defines the options; here
-// is what a terminal shows.
+// `millrace start`: a broker in the foreground. The server package does the work and defines the
+// options; here is what a terminal shows.
 
 import { hostname } from "node:os";
 import type { Logger } from "@millrace/runtime";

@@ -1,4 +1,5 @@
-// `millrace top`: what goes through a cluster right now. Without a terminal, or with --once, one picture of it.
+// `millrace top`: what goes through a cluster right now. Without a terminal, or with --once, one
+// picture of it.
 
 import { Admin, type ClusterTraffic, ClusterWatch } from "@millrace/client-admin";
 import { Command } from "commander";

@@ -6,7 +6,9 @@ import { withSuggestion } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import { describeError } from "../../describe-error.js";
 
-/** The first failure is thrown, and told by the one who runs the command; the others are told here. */
+/**
+ * The first failure is thrown, and told by the one who runs the command; the others are told here.
+ */
 export async function throwFirstFailure<Value>(
   { terminal }: CommandContext,
   client: ClusterClient,

@@ -1,5 +1,5 @@
-// `--set KEY=VALUE`, the same in every command that configures a topic; what was probably meant by a key that there is not,
-// and a word about keys that change nothing.
+// `--set KEY=VALUE`, the same in every command that configures a topic; what was probably meant by
+// a key that there is not, and a word about keys that change nothing.
 
 import type { Admin } from "@millrace/client-admin";
 import { plainSetting } from "@millrace/client-core/internal";
@@ -56,7 +56,10 @@ export async function explainingKeys<Result>(
   }
 }
 
-/** Kafka takes `flush.ms` and `flush.messages` alone; here every record is synced anyway, unless `flush=os`. */
+/**
+ * Kafka takes `flush.ms` and `flush.messages` alone; here every record is synced anyway, unless
+ * `flush=os`.
+ */
 export async function noteIdleKeys(
   { signal, terminal }: CommandContext,
   admin: Admin,

@@ -1,5 +1,5 @@
-// `millrace topics alter NAME`: changes some keys of a topic's configuration, all or none, and shows before and after; or
-// how many replicas it has.
+// `millrace topics alter NAME`: changes some keys of a topic's configuration, all or none, and
+// shows before and after; or how many replicas it has.
 
 import { Admin, type ConfigEntry } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";

@@ -1,4 +1,5 @@
-// `millrace topics describe [NAME...]`: a line per topic and a line per partition, under the headings people grep.
+// `millrace topics describe [NAME...]`: a line per topic and a line per partition, under the
+// headings people grep.
 
 import { Admin, type PartitionDescription, type TopicDescription } from "@millrace/client-admin";
 import { flushPolicyText, parseLogConfig, topicConfigProblem } from "@millrace/storage";

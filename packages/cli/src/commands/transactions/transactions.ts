@@ -1,4 +1,5 @@
-// `millrace transactions ...`: those that are open, and a way to end them. Readers of committed records wait behind them.
+// `millrace transactions ...`: those that are open, and a way to end them. Readers of committed
+// records wait behind them.
 
 import { Admin, type TopicDescription, type TransactionListing } from "@millrace/client-admin";
 import { LISTED_TRANSACTIONS_MAX } from "@millrace/protocol";

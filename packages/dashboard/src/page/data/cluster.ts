@@ -1,5 +1,6 @@
-// The page's only way to the broker: the browser SDK, over one client for the whole page. Here is the part that each view needs;
-// records.ts has the rest. Both take it from the packages that the SDK consists of.
+// The page's only way to the broker: the browser SDK, over one client for the whole page. Here is
+// the part that each view needs; records.ts has the rest. Both take it from the packages that the
+// SDK consists of.
 
 import { ClusterClient } from "@millrace/client-core";
 import { type BrowserRuntimeOptions, createBrowserRuntime } from "@millrace/runtime/browser";
@@ -54,7 +55,10 @@ export const admin = new Proxy({} as Admin, {
 /** The broker wants to know who is there. */
 export const isLoginNeeded = signal(false);
 
-/** Rejects when the broker does not know the user, or the password is another. Both are forgotten with the page. */
+/**
+ * Rejects when the broker does not know the user, or the password is another. Both are forgotten
+ * with the page.
+ */
 export async function logIn(auth: Auth): Promise<void> {
   const next = connect(auth);
   try {

@@ -1,4 +1,5 @@
-// The keyboard: single letters outside of inputs, for those who did not switch them off (WCAG 2.1.4).
+// The keyboard: single letters outside of inputs, for those who did not switch them off (WCAG
+// 2.1.4).
 
 import { signal } from "@preact/signals";
 import { stored } from "./stored.js";

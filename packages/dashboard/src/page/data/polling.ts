@@ -10,7 +10,10 @@ export interface Polled<T> {
   reload(): void;
 }
 
-/** `load` is called at once, when `key` changes, and `everyMs` after each response; 0: only when asked to. */
+/**
+ * `load` is called at once, when `key` changes, and `everyMs` after each response; 0: only when
+ * asked to.
+ */
 export function usePolling<T>(
   load: () => Promise<T>,
   everyMs: number,

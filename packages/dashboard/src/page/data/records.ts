@@ -1,4 +1,5 @@
-// Reads and sends records, over the page's connections. Loaded with the first view that does: it is half of the client.
+// Reads and sends records, over the page's connections. Loaded with the first view that does: it is
+// half of the client.
 
 import { Consumer, readDeadLetters } from "@millrace/client-consumer";
 import { type Millrace, Producer } from "millrace";

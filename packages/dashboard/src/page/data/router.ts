@@ -1,5 +1,5 @@
-// Where the page is: a path and a query behind the `#`, so that every view is a link, works behind a proxy's path, and stays
-// out of access logs.
+// Where the page is: a path and a query behind the `#`, so that every view is a link, works behind
+// a proxy's path, and stays out of access logs.
 
 import { signal } from "@preact/signals";
 

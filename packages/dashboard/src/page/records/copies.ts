@@ -25,7 +25,9 @@ const csvHead = "time,partition,offset,key,value,headers,key_format,value_format
 /** Excel reads a file as UTF-8 only when it starts with this mark. */
 const BYTE_ORDER_MARK = "\ufeff";
 
-/** A spreadsheet takes cells that begin with these as formulas: a quote in front makes them text. */
+/**
+ * A spreadsheet takes cells that begin with these as formulas: a quote in front makes them text.
+ */
 function cell(text: string): string {
   const isFormula = /^[=+\-@\t\r]/.test(text) && decimalOf(text) === undefined;
   return `"${(isFormula ? `'${text}` : text).replaceAll('"', '""')}"`;

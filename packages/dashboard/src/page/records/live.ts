@@ -1,4 +1,5 @@
-// Records as they arrive: the newest 2,000 are kept, the page is painted a few times a second, and what is left out is said.
+// Records as they arrive: the newest 2,000 are kept, the page is painted a few times a second, and
+// what is left out is said.
 
 import type { Consumer, ConsumerRecord, Millrace } from "millrace";
 import type { ReadFailure } from "./read-ranges.js";

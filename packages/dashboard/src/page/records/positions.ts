@@ -1,4 +1,5 @@
-// Where to begin, in the words of the command line's `--from`, and the stretches of the partitions that this means.
+// Where to begin, in the words of the command line's `--from`, and the stretches of the partitions
+// that this means.
 
 import { admin, cluster, reason } from "../data/cluster.js";
 import { isUtc } from "../data/format.js";

@@ -1,4 +1,5 @@
-// Says what to show: from where, which partition, which key, which words. All of it stands in the page's address.
+// Says what to show: from where, which partition, which key, which words. All of it stands in the
+// page's address.
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";

@@ -46,7 +46,8 @@ export function useRecords(topic: string, partitionCount: number, query: RecordQ
   const [state, setState] = useState<Pick<Records, "search" | "live" | "error">>(nothing);
   const running = useRef<{ search: RecordSearch; wanted: number } | undefined>(undefined);
   const [attempt, setAttempt] = useState(0);
-  // A time such as "10m" is fixed when it is entered, so the page shows the moment that it read from.
+  // A time such as "10m" is fixed when it is entered, so the page shows the moment that it read
+  // from.
   const from = useMemo(() => parseFrom(query.from), [query.from, isUtc.value, attempt]);
   useEffect(() => {
     let isOver = false;

@@ -45,7 +45,10 @@ export function Dialog({
   );
 }
 
-/** A form in a dialog: one button that does it, disabled while it is done, and what went wrong beside it. */
+/**
+ * A form in a dialog: one button that does it, disabled while it is done, and what went wrong
+ * beside it.
+ */
 export function Form({
   action,
   look = "main",

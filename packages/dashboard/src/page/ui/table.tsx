@@ -1,5 +1,5 @@
-// A table of any length: only the rows in sight are in the page. Rows have one height, so that a place in the list is a place
-// on the screen.
+// A table of any length: only the rows in sight are in the page. Rows have one height, so that a
+// place in the list is a place on the screen.
 
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";

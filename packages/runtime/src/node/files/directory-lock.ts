@@ -1,15 +1,18 @@
-// The lock on a data directory: a Unix domain socket bound inside it, which the kernel drops with its process,
-// however that ends. A dead socket refuses connections, so what a killed process left never blocks a restart.
-// On Windows a named pipe. It does not work between hosts that share a network file system.
+// The lock on a data directory: a Unix domain socket bound inside it, which the kernel drops with
+// its process, however that ends. A dead socket refuses connections, so what a killed process left
+// never blocks a restart. On Windows a named pipe. It does not work between hosts that share a
+// network file system.
 //
-// Binding one fixed name cannot be made race-free: two starters could both find a dead socket, and one would
-// unlink what the other has just bound. So every contender has a socket of its own:
-//   1. bind and listen as `.locking-ID`, then rename to `.lock-ID`: under that name it always listens;
-//   2. list the directory and probe every other `.lock-*`: a dead one is removed (an ID never comes back);
-//   3. a live one with a smaller ID, or one that holds the lock: withdraw. One with a larger ID: wait until
-//      it withdrew (it will have seen us) or says that it holds the lock (it listed before we were there).
-// Of two contenders at least the later one in step 2 sees the other, so at most one holds; the smallest of
-// those that start together wins unless there is a holder.
+// Binding one fixed name cannot be made race-free: two starters could both find a dead socket, and
+// one would unlink what the other has just bound. So every contender has a socket of its own:
+//   1. bind and listen as `.locking-ID`, then rename to `.lock-ID`: under that name it always
+//     listens;
+//   2. list the directory and probe every other `.lock-*`: a dead one is removed (an ID never comes
+//     back);
+//   3. a live one with a smaller ID, or one that holds the lock: withdraw. One with a larger ID:
+//     wait until it withdrew (it will have seen us) or says that it holds the lock (it listed
+//     before we were there). Of two contenders at least the later one in step 2 sees the other, so
+//     at most one holds; the smallest of those that start together wins unless there is a holder.
 
 import { createHash, randomBytes } from "node:crypto";
 import { promises as fs } from "node:fs";
@@ -22,7 +25,10 @@ const BINDING_PREFIX = ".locking-";
 const LOCK_PREFIX = ".lock-";
 /** The holder sends this to every process that connects. */
 const HELD = "held";
-/** How long a contender may leave a probe without a response (a stopped process) before it counts as holder. */
+/**
+ * How long a contender may leave a probe without a response (a stopped process) before it counts as
+ * holder.
+ */
 const ANSWER_TIMEOUT_MS = 2_000;
 
 const locked = (path: string): FileError =>
@@ -163,7 +169,9 @@ function releasable(release: () => Promise<void>): DirectoryLock {
   };
 }
 
-/** @throws FileError `LOCKED`, or the system error when the directory is missing or not writable. */
+/**
+ * @throws FileError `LOCKED`, or the system error when the directory is missing or not writable.
+ */
 export async function lockDirectory(path: string): Promise<DirectoryLock> {
   const directory = await fs.realpath(path);
   return process.platform === "win32" ? lockByPipe(directory) : lockBySocket(directory);

@@ -53,7 +53,8 @@ const openDescriptor = (path: string, mode: OpenMode): Promise<number> =>
 
 async function syncDirectory(path: string): Promise<void> {
   if (process.platform === "win32") {
-    // Windows cannot open a directory for syncing, and its file systems journal names by themselves.
+    // Windows cannot open a directory for syncing, and its file systems journal names by
+    // themselves.
     await promises.stat(path);
     return;
   }
@@ -66,8 +67,9 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * Creates the directory and those above it. Not Node's own recursion: where a parent refuses new entries with
- * ENOENT (procfs) that never ends, and on a read-only file system it reports ENOENT instead of EROFS.
+ * Creates the directory and those above it. Not Node's own recursion: where a parent refuses new
+ * entries with ENOENT (procfs) that never ends, and on a read-only file system it reports ENOENT
+ * instead of EROFS.
  */
 async function createDirectory(path: string): Promise<void> {
   try {

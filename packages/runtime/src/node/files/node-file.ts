@@ -1,6 +1,6 @@
-// One open file over a raw descriptor. node:fs/promises' FileHandle costs twice as much per call. A write is
-// ONE `writev`: its count is the platform's, short counts included (a disk that fills up gives one without an
-// error).
+// One open file over a raw descriptor. node:fs/promises' FileHandle costs twice as much per call. A
+// write is ONE `writev`: its count is the platform's, short counts included (a disk that fills up
+// gives one without an error).
 
 import * as fs from "node:fs";
 import { FileError, type FileHandle } from "../../file-system.js";
@@ -94,8 +94,8 @@ export class NodeFile implements FileHandle {
   }
 
   /**
-   * Waits for operations under way: the kernel gives a closed number to the next file that is opened, and a
-   * late write would land there.
+   * Waits for operations under way: the kernel gives a closed number to the next file that is
+   * opened, and a late write would land there.
    */
   close(): Promise<void> {
     this.#closing ??= this.#closeWhenIdle();

@@ -1,4 +1,5 @@
-// Unix domain sockets by path: their length limit, and what a connection attempt tells about the other side.
+// Unix domain sockets by path: their length limit, and what a connection attempt tells about the
+// other side.
 
 import { randomBytes } from "node:crypto";
 import { promises as fs } from "node:fs";
@@ -11,8 +12,9 @@ import { clearTimeout, setTimeout } from "../real-time.js";
 const MAX_SOCKET_PATH_BYTES = 103;
 
 /**
- * Calls `use` with a path to `name` in `directory` that a socket address can hold: where the real one is too
- * long, one through a short-lived symbolic link. The socket itself lies in `directory` either way.
+ * Calls `use` with a path to `name` in `directory` that a socket address can hold: where the real
+ * one is too long, one through a short-lived symbolic link. The socket itself lies in `directory`
+ * either way.
  */
 export async function withShortPath<Value>(
   directory: string,
@@ -40,7 +42,10 @@ export async function withShortPath<Value>(
  */
 export type ProbeOutcome = "dead" | "gone" | "answered" | "alive";
 
-/** Connects to the socket at `path`, and waits up to `answerTimeoutMs` for a word from the other side. */
+/**
+ * Connects to the socket at `path`, and waits up to `answerTimeoutMs` for a word from the other
+ * side.
+ */
 export function probeSocket(path: string, answerTimeoutMs: number): Promise<ProbeOutcome> {
   return new Promise((resolve) => {
     const socket = createConnection({ path });

@@ -27,9 +27,10 @@ import { WebSocket } from "../websocket/ws.js";
 const MAX_REFUSAL_BYTES = 1_024;
 
 /**
- * RFC 6455 has clients mask with random keys, so that a script in a browser cannot write chosen bytes into a
- * confused proxy's cache (section 10.3). A Node process could write any bytes to any socket anyway: the key 0,
- * which leaves the payload as it is, saves both ends a pass over every byte.
+ * RFC 6455 has clients mask with random keys, so that a script in a browser cannot write chosen
+ * bytes into a confused proxy's cache (section 10.3). A Node process could write any bytes to any
+ * socket anyway: the key 0, which leaves the payload as it is, saves both ends a pass over every
+ * byte.
  */
 const zeroMask = (mask: Buffer): void => void mask.fill(0);
 
@@ -78,7 +79,10 @@ function readRefusal(
   response.on("error", finish);
 }
 
-/** See `Network.dial`. The sockets share one buffer: what a read puts there is taken from there before the next. */
+/**
+ * See `Network.dial`. The sockets share one buffer: what a read puts there is taken from there
+ * before the next.
+ */
 export function createDial(trust: TlsTrust = {}): Network["dial"] {
   const scratch = createScratch();
   return (url, options, attach) =>
@@ -91,8 +95,9 @@ interface InnerOptions extends DialOptions {
 }
 
 /**
- * Options that have ws use a socket which splits messages itself, and give it to `onDialed`. On Windows, where a buffer is
- * taken before there is anything to read, ws makes its own. TLS has sockets of another kind.
+ * Options that have ws use a socket which splits messages itself, and give it to `onDialed`. On
+ * Windows, where a buffer is taken before there is anything to read, ws makes its own. TLS has
+ * sockets of another kind.
  */
 function directly(
   url: string,
@@ -174,7 +179,8 @@ function dial(
       try {
         connection?.attach(attach(connection));
       } catch (error) {
-        // The caller's own error, thrown in the middle of ws's event: it belongs to the caller's promise.
+        // The caller's own error, thrown in the middle of ws's event: it belongs to the caller's
+        // promise.
         settle(() => reject(error));
         webSocket.terminate();
         return;

@@ -1,6 +1,6 @@
-// One port for three protocols: the first byte of a connection tells them apart. HTTP begins with a letter; a message with its
-// size in front begins with the highest byte of that size, which is small; a TLS handshake begins with 22, and what it
-// carries is sorted by its own first byte.
+// One port for three protocols: the first byte of a connection tells them apart. HTTP begins with a
+// letter; a message with its size in front begins with the highest byte of that size, which is
+// small; a TLS handshake begins with 22, and what it carries is sorted by its own first byte.
 
 import type { Server } from "node:http";
 import type { Socket } from "node:net";

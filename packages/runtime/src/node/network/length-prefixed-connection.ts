@@ -1,5 +1,5 @@
-// An accepted connection whose messages carry their size in front, as an int32 that does not count itself (Kafka's
-// framing). Bytes beyond a pause are kept as they came: at most one read.
+// An accepted connection whose messages carry their size in front, as an int32 that does not count
+// itself (Kafka's framing). Bytes beyond a pause are kept as they came: at most one read.
 
 import type { Socket } from "node:net";
 import { toError } from "../../errors.js";

@@ -1,5 +1,6 @@
-// Listening: one HTTP server that upgrades to WebSockets and answers a few plain requests. Everything a client
-// can do wrong ends with that client refused or cut, and a word to `onViolation`.
+// Listening: one HTTP server that upgrades to WebSockets and answers a few plain requests.
+// Everything a client can do wrong ends with that client refused or cut, and a word to
+// `onViolation`.
 
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
@@ -132,7 +133,8 @@ class NodeListener implements Listener {
   stopAccepting(): Promise<void> {
     if (this.#isAccepting) {
       this.#isAccepting = false;
-      // The listening socket is closed when this returns; its callback would wait for every connection.
+      // The listening socket is closed when this returns; its callback would wait for every
+      // connection.
       this.#server.close();
     }
     return Promise.resolve();

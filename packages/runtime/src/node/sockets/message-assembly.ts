@@ -1,5 +1,5 @@
-// Puts a message together from the bytes of a socket, whose length was announced before: into memory of its own, or of a
-// pool that gets it back. A mere claim takes little memory. Pure.
+// Puts a message together from the bytes of a socket, whose length was announced before: into
+// memory of its own, or of a pool that gets it back. A mere claim takes little memory. Pure.
 
 import type { BufferPool } from "../../buffer-pool.js";
 
@@ -9,8 +9,8 @@ const SURE_SHARE = 0.25;
 
 export interface MessageAssemblyOptions {
   /**
-   * While less than this share of a message has come, its memory doubles; then it is taken whole. Default 0.25. With 0
-   * a mere claim takes memory, up to the limit: for peers that one chose.
+   * While less than this share of a message has come, its memory doubles; then it is taken whole.
+   * Default 0.25. With 0 a mere claim takes memory, up to the limit: for peers that one chose.
    */
   readonly sureShare?: number | undefined;
   /** Memory for a message; need not be cleared. */
@@ -20,7 +20,9 @@ export interface MessageAssemblyOptions {
    * because it costs no further memory.
    */
   readonly pool?: Pick<BufferPool, "keeps" | "take" | "takeFree"> | undefined;
-  /** A message is whole. With `release` its memory is the pool's: see `ConnectionEvents.onMessage`. */
+  /**
+   * A message is whole. With `release` its memory is the pool's: see `ConnectionEvents.onMessage`.
+   */
   readonly onMessage: (message: Uint8Array, release: (() => void) | undefined) => void;
 }
 

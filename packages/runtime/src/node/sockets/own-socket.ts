@@ -8,7 +8,10 @@ import type { Duplex } from "node:stream";
 /** How much is read at once. */
 const SCRATCH_BYTES = 64 * 1024;
 
-/** Shared by all sockets of a listener: what a read puts there is taken from there before the next read. */
+/**
+ * Shared by all sockets of a listener: what a read puts there is taken from there before the next
+ * read.
+ */
 export const createScratch = (): Uint8Array => new Uint8Array(SCRATCH_BYTES);
 
 /** Node's handle of a socket: private, but the same from Node 0.1 to 26. */
@@ -29,8 +32,9 @@ export interface OwnSocketOptions {
 }
 
 /**
- * Takes the connection over, or returns undefined and leaves `accepted` as it was (another runtime, TLS, Windows): the
- * caller uses it as it is. `accepted` is destroyed when the new socket closes, so that its server counts right.
+ * Takes the connection over, or returns undefined and leaves `accepted` as it was (another runtime,
+ * TLS, Windows): the caller uses it as it is. `accepted` is destroyed when the new socket closes,
+ * so that its server counts right.
  */
 export function ownSocket(
   accepted: Duplex,

@@ -216,7 +216,10 @@ export class PartialMessages {
     this.#cutDown();
   }
 
-  /** All, in the order of their turns: those that stay as they are, those in need of a place, and the new ones. */
+  /**
+   * All, in the order of their turns: those that stay as they are, those in need of a place, and
+   * the new ones.
+   */
   #sort(nowMs: number): {
     settled: PartialMessage[];
     others: PartialMessage[];

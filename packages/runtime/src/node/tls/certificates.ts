@@ -1,5 +1,6 @@
-// Makes X.509 certificates (RFC 5280) for a broker without any from elsewhere: an authority, and what it signs. One fixed
-// shape each, on the curve P-256. Libraries for it are 20 packages, or know no curves.
+// Makes X.509 certificates (RFC 5280) for a broker without any from elsewhere: an authority, and
+// what it signs. One fixed shape each, on the curve P-256. Libraries for it are 20 packages, or
+// know no curves.
 
 import {
   createHash,
@@ -129,7 +130,10 @@ function ipv6Bytes(host: string): Buffer {
   return Buffer.from([...first, ...zeros, ...last].flatMap((word) => [word >> 8, word & 255]));
 }
 
-/** The subject as it stands in a certificate that this module made: behind version, serial, algorithm, issuer and times. */
+/**
+ * The subject as it stands in a certificate that this module made: behind version, serial,
+ * algorithm, issuer and times.
+ */
 function subjectOf(certificate: string): Buffer {
   const { raw } = new X509Certificate(certificate);
   let at = contentAt(raw, contentAt(raw, 0));

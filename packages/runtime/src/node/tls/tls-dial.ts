@@ -38,7 +38,10 @@ const contextOf = ({ ca, cert, key }: TlsTrust): SecureContextOptions => ({
   ...(ca !== undefined && { ca: typeof ca === "string" ? ca : [...ca] }),
 });
 
-/** @throws Error when a text is no PEM, or the key is another certificate's: each connection would fail of it */
+/**
+ * @throws Error when a text is no PEM, or the key is another certificate's: each connection would
+ *   fail of it
+ */
 export function assertUsable(trust: TlsTrust): void {
   try {
     createSecureContext(contextOf(trust));
@@ -48,7 +51,10 @@ export function assertUsable(trust: TlsTrust): void {
   }
 }
 
-/** Connects. A certificate that is not accepted destroys the socket with an error before anything is read from it. */
+/**
+ * Connects. A certificate that is not accepted destroys the socket with an error before anything is
+ * read from it.
+ */
 export function connectTls({ host, port, takesAnyCertificate, trust }: TlsDialOptions): TLSSocket {
   const { fingerprint } = trust;
   const options: ConnectionOptions = {
@@ -71,7 +77,9 @@ export function connectTls({ host, port, takesAnyCertificate, trust }: TlsDialOp
   return socket;
 }
 
-/** Undefined: the certificate is the one that was named, or that one has signed it for this host. */
+/**
+ * Undefined: the certificate is the one that was named, or that one has signed it for this host.
+ */
 function pinProblem(
   socket: TLSSocket,
   { fingerprint, host }: { readonly fingerprint: string; readonly host: string },
@@ -100,7 +108,8 @@ function pinProblem(
   if (!isSigned) {
     return `its certificate has another fingerprint: ${shown.fingerprint256}`;
   }
-  // An authority may also sign for clients: none of them is a broker. Types know no certificate without usages.
+  // An authority may also sign for clients: none of them is a broker. Types know no certificate
+  // without usages.
   const usages = shown.keyUsage as readonly string[] | undefined;
   if (usages !== undefined && !usages.includes(SERVER_USAGE)) {
     return "its certificate is not for servers";
@@ -114,7 +123,10 @@ function pinProblem(
     : `its certificate is valid from ${shown.validFrom} to ${shown.validTo}`;
 }
 
-/** Codes of OpenSSL's verdicts about a certificate, of which there are many, and of Node's about its name. */
+/**
+ * Codes of OpenSSL's verdicts about a certificate, of which there are many, and of Node's about its
+ * name.
+ */
 const verdicts = /CERT|SIGNATURE|ISSUER|CRL|CHAIN|_CA$|HOSTNAME_MISMATCH/;
 
 /**

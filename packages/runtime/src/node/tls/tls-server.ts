@@ -1,4 +1,5 @@
-// The accepting end of TLS, on sockets that a listener has accepted. Each connection gets the certificate of the moment.
+// The accepting end of TLS, on sockets that a listener has accepted. Each connection gets the
+// certificate of the moment.
 
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";

@@ -4,7 +4,9 @@ import { connectTls as connect } from "./tls-dial.js";
 import type { TlsDialOptions } from "./tls-trust.js";
 
 /**
- * Connects as the clients do. A certificate that is not accepted destroys the socket with an error before anything is read from it.
- * @returns a `TLSSocket` of `node:tls`. It is declared as an object, because not all who import this package have Node's types.
+ * Connects as the clients do. A certificate that is not accepted destroys the socket with an error
+ * before anything is read from it.
+ * @returns a `TLSSocket` of `node:tls`. It is declared as an object, because not all who import
+ *   this package have Node's types.
  */
 export const connectTls = (options: TlsDialOptions): object => connect(options);

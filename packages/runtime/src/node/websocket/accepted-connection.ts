@@ -1,5 +1,5 @@
-// The listener's end of a connection: besides being a connection it is metered (unfinished messages, the size
-// a message announces), and its limit can be changed.
+// The listener's end of a connection: besides being a connection it is metered (unfinished
+// messages, the size a message announces), and its limit can be changed.
 
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";

@@ -1,6 +1,7 @@
-// A socket that is dialed for a WebSocket and read without Node's streams, into one buffer for all, from which messages
-// are copied into memory of their own. The server's response to the upgrade goes to node:http, and everything that is no
-// plain message to ws: both get it as `data`, as from any socket.
+// A socket that is dialed for a WebSocket and read without Node's streams, into one buffer for all,
+// from which messages are copied into memory of their own. The server's response to the upgrade
+// goes to node:http, and everything that is no plain message to ws: both get it as `data`, as from
+// any socket.
 
 import { connect, type Socket } from "node:net";
 import { messageMemory } from "../sockets/bytes.js";
@@ -46,7 +47,9 @@ export class DialedSocket {
     this.socket.once("close", () => this.#splitter.drop());
   }
 
-  /** From now on the socket carries frames. Called while it emits the end of the server's response. */
+  /**
+   * From now on the socket carries frames. Called while it emits the end of the server's response.
+   */
   start(onMessage: (message: Uint8Array) => void): void {
     this.#onMessage = onMessage;
   }

@@ -1,6 +1,7 @@
-// An accepted WebSocket's socket that is read without Node's streams: messages are copied out of the buffer of all sockets
-// into memory of their own. Reading into the messages themselves would save that copy, but Node keeps the last buffer of a
-// socket alive for as long as the socket, an unfinished message included.
+// An accepted WebSocket's socket that is read without Node's streams: messages are copied out of
+// the buffer of all sockets into memory of their own. Reading into the messages themselves would
+// save that copy, but Node keeps the last buffer of a socket alive for as long as the socket, an
+// unfinished message included.
 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";

@@ -1,5 +1,6 @@
-// Follows the frame boundaries in the bytes of a socket, before ws sees them: how much of an unfinished message
-// has arrived, and whether a message announces more than it may have. Pure; keeps no payload.
+// Follows the frame boundaries in the bytes of a socket, before ws sees them: how much of an
+// unfinished message has arrived, and whether a message announces more than it may have. Pure;
+// keeps no payload.
 
 import { payloadLength } from "./frame-header.js";
 
@@ -12,7 +13,9 @@ export class FrameMeter {
   maxFrameBytes: number;
   /** The approximate memory of the unfinished message; 0 between messages. */
   partialBytes = 0;
-  /** Bytes of data frames so far, over the connection's life: progress, as control frames are not. */
+  /**
+   * Bytes of data frames so far, over the connection's life: progress, as control frames are not.
+   */
   dataBytes = 0;
   /** Messages that ended so far. */
   messageCount = 0;
@@ -96,8 +99,8 @@ export class FrameMeter {
   #endFrame(): boolean {
     this.#headerBytes = 0;
     if (this.#isControl) {
-      // Between messages a control frame leaves nothing behind; within one its bytes are gone as well, but
-      // counting them on costs little and keeps this simple.
+      // Between messages a control frame leaves nothing behind; within one its bytes are gone as
+      // well, but counting them on costs little and keeps this simple.
       return !this.#isInMessage;
     }
     if (!this.#isFinal) {

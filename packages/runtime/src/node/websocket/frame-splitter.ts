@@ -1,7 +1,8 @@
-// Takes the messages that Millrace sends (one binary frame each, masked by clients) out of the bytes of a socket, each
-// into memory of its own, or of a pool that gets it back. Pings and pongs are handed on, for a complete WebSocket
-// implementation to answer; and from the first other frame on (fragments, text, close, anything that breaks a rule)
-// all bytes are, because what follows depends on what it makes of that frame. Pure.
+// Takes the messages that Millrace sends (one binary frame each, masked by clients) out of the
+// bytes of a socket, each into memory of its own, or of a pool that gets it back. Pings and pongs
+// are handed on, for a complete WebSocket implementation to answer; and from the first other frame
+// on (fragments, text, close, anything that breaks a rule) all bytes are, because what follows
+// depends on what it makes of that frame. Pure.
 
 import { MessageAssembly, type MessageAssemblyOptions } from "../sockets/message-assembly.js";
 import { payloadLength } from "./frame-header.js";
@@ -17,7 +18,10 @@ const MAX_HEADER_BYTES = 14;
 export interface FrameSplitterOptions extends MessageAssemblyOptions {
   /** Payload bytes allowed per message. From a frame that announces more on, all is handed on. */
   readonly maxFrameBytes: number;
-  /** Whether frames carry masks: those of a client do, those of a server must not (RFC 6455, section 5.1). Default true. */
+  /**
+   * Whether frames carry masks: those of a client do, those of a server must not (RFC 6455, section
+   * 5.1). Default true.
+   */
   readonly isMasked?: boolean;
   /** Bytes that belong to no such message, valid during the call. */
   readonly onOther: (bytes: Uint8Array) => void;

@@ -1,5 +1,5 @@
-// One open WebSocket as a Connection: ws receives and does the handshakes of opening and closing; messages are
-// written to the socket directly. Used by both ends.
+// One open WebSocket as a Connection: ws receives and does the handshakes of opening and closing;
+// messages are written to the socket directly. Used by both ends.
 
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
@@ -43,7 +43,10 @@ export class WebSocketConnection implements Connection {
   #isClosed = false;
   #isPaused = false;
   #isHeldBack = false;
-  /** Messages that came with the bytes of the one during which reading was paused: one socket read, or less. */
+  /**
+   * Messages that came with the bytes of the one during which reading was paused: one socket read,
+   * or less.
+   */
   #held: Received[] = [];
 
   constructor(options: WebSocketConnectionOptions) {
@@ -99,7 +102,10 @@ export class WebSocketConnection implements Connection {
     }
   }
 
-  /** Stops reading from the socket, or reads on; unlike a pause it keeps no whole message from being delivered. */
+  /**
+   * Stops reading from the socket, or reads on; unlike a pause it keeps no whole message from being
+   * delivered.
+   */
   protected holdBack(isHeldBack: boolean): void {
     this.#isHeldBack = isHeldBack;
     if (isHeldBack) {

@@ -1,6 +1,7 @@
-// Writing one binary WebSocket message (RFC 6455, section 5.2) as one frame straight from its chunks. ws would
-// make one frame per chunk, which the receiver joins with another copy. Between ws's own frames (ping, pong,
-// close) this is safe: without compression ws writes every frame whole and at once.
+// Writing one binary WebSocket message (RFC 6455, section 5.2) as one frame straight from its
+// chunks. ws would make one frame per chunk, which the receiver joins with another copy. Between
+// ws's own frames (ping, pong, close) this is safe: without compression ws writes every frame whole
+// and at once.
 //
 //    0                   1                   2                   3
 //    0 1 2 3 4 5 6 7 8 9 0 1 2 3 4 5 6 7 8 9 0 1 2 3 4 5 6 7 8 9 0 1
@@ -19,7 +20,10 @@ export const JOIN_BYTES = 4_096;
 
 /** The part of a socket that a message needs. */
 export interface FrameSink {
-  /** `onDone`: the bytes and all before them were written, or never will be (the socket is destroyed). */
+  /**
+   * `onDone`: the bytes and all before them were written, or never will be (the socket is
+   * destroyed).
+   */
   write(bytes: Uint8Array, onDone?: () => void): boolean;
 }
 
@@ -28,7 +32,10 @@ export const headerBytes = (payloadBytes: number, masked: boolean): number => {
   return 2 + lengthBytes + (masked ? 4 : 0);
 };
 
-/** Writes the header at the start of `target`. A masked frame gets the key 0, which leaves the payload as it is. */
+/**
+ * Writes the header at the start of `target`. A masked frame gets the key 0, which leaves the
+ * payload as it is.
+ */
 function writeHeader(target: Buffer, payloadBytes: number, masked: boolean): void {
   const mask = masked ? MASKED : 0;
   target[0] = FINAL_BINARY;
@@ -77,7 +84,9 @@ export interface WriteMessageOptions {
   readonly onLeft?: (() => void) | undefined;
 }
 
-/** Writes the chunks as one message: small ones joined, large ones as they are, behind the header. */
+/**
+ * Writes the chunks as one message: small ones joined, large ones as they are, behind the header.
+ */
 export function writeMessage(
   sink: FrameSink,
   chunks: readonly Uint8Array[],
@@ -93,7 +102,10 @@ export function writeMessage(
   writeFramed(sink, { frame, payloadAt, chunks, onLeft });
 }
 
-/** Memory for a header, and for the payload behind it when that is small: one short write costs less than a vector. */
+/**
+ * Memory for a header, and for the payload behind it when that is small: one short write costs less
+ * than a vector.
+ */
 export const frameMemory = (headBytes: number, payloadBytes: number): Buffer =>
   Buffer.allocUnsafe(headBytes + (payloadBytes <= JOIN_BYTES ? payloadBytes : 0));
 

@@ -20,9 +20,10 @@ export const webSocketOptions = {
 } as const;
 
 /**
- * Changes ws's message limit on an open connection. ws takes it at the start only; the field is private, so
- * the contract case "raises and lowers the limit of one connection" fails when an upgrade of ws renames it.
- * FrameMeter counts against the same limit as a second line: a message that ws let through is cut there.
+ * Changes ws's message limit on an open connection. ws takes it at the start only; the field is
+ * private, so the contract case "raises and lowers the limit of one connection" fails when an
+ * upgrade of ws renames it. FrameMeter counts against the same limit as a second line: a message
+ * that ws let through is cut there.
  */
 export function setReceiverLimit(webSocket: WebSocket, maxFrameBytes: number): void {
   const { _receiver: receiver } = webSocket as unknown as { _receiver?: { _maxPayload?: number } };
@@ -33,9 +34,10 @@ export function setReceiverLimit(webSocket: WebSocket, maxFrameBytes: number): v
 }
 
 /**
- * Lets go of what ws has gathered of an unfinished message. A socket that is destroyed stays reachable, with all of
- * that, until the event loop has finished its round, in which a thousand others may deliver as much again. ws has
- * no call for it; should an upgrade rename the fields, the memory is freed a round later as before.
+ * Lets go of what ws has gathered of an unfinished message. A socket that is destroyed stays
+ * reachable, with all of that, until the event loop has finished its round, in which a thousand
+ * others may deliver as much again. ws has no call for it; should an upgrade rename the fields, the
+ * memory is freed a round later as before.
  */
 export function dropUnfinishedMessage(webSocket: WebSocket): void {
   const { _receiver: receiver } = webSocket as unknown as {

@@ -1,6 +1,6 @@
 // Loads `ws` so that it also works inside an ES-module bundle. `ws` is CommonJS, and esbuild leaves
-// its `require("events")` calls to a global `require`, which an ES module does not have. The order of
-// the two imports matters: that global exists only while `ws` loads.
+// its `require("events")` calls to a global `require`, which an ES module does not have. The order
+// of the two imports matters: that global exists only while `ws` loads.
 
 import { removeTemporaryRequire } from "./temporary-require.js";
 
