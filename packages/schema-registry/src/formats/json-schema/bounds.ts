@@ -74,7 +74,9 @@ export function brokenBound(shape: Shape, reader: Rules): string | undefined {
     if (bound !== undefined && !isImplied(shape, keyword, bound)) {
       return `${keyword} ${bound}`;
     }
-    const text = reader.exact.get(keyword);
+    // The text of a bound decides only between bounds that are equal as doubles.
+    const isDecided = bound !== undefined && !known(shape, keyword).includes(bound);
+    const text = isDecided ? undefined : reader.exact.get(keyword);
     if (text !== undefined && !shape.of.rules.some(({ exact }) => exact.get(keyword) === text)) {
       return `${keyword} ${text}`;
     }

@@ -10,6 +10,7 @@ const open = (properties, more = {}) => ({ type: "object", properties, ...more }
 const closed = (properties, more = {}) =>
   open(properties, { additionalProperties: false, ...more });
 const tagged = (tag) => open({ tag: { const: tag } }, { required: ["tag"] });
+const upTo = (maximum) => `{"type":"integer","maximum":${maximum}}`;
 const tree = (value) => closed({ value, next: { $ref: "#" } });
 
 describe("JSON Schema compatibility", () => {
@@ -27,6 +28,9 @@ describe("JSON Schema compatibility", () => {
       [],
     ],
     ["overlapping branches", { oneOf: [number, integer] }, integer, ["/"]],
+    ["a lower bound above 2^53", upTo(2n ** 53n), upTo(2n ** 53n + 1n), ["/"]],
+    ["an unchanged bound above 2^53", upTo(2n ** 63n - 1n), upTo(2n ** 63n - 1n), []],
+    ["a bound raised above 2^53", upTo(2n ** 63n - 1n), upTo(2n ** 31n), []],
     ["a changed pattern", { pattern: "a" }, { pattern: "b" }, ["/"]],
     ["an unchanged not", { not: string, minimum: 0 }, { not: string, minimum: 1 }, []],
     ["a changed not", { not: string }, { not: number }, ["/"]],

@@ -24,6 +24,10 @@ const listOf = (value: Json | undefined): Json[] => (Array.isArray(value) ? valu
 const membersOf = (value: Json | undefined): ReadonlyMap<string, Json> =>
   value instanceof Map ? value : noEntries;
 
+/** Above 2^53 different integers share one double, so such a bound also keeps its text. */
+const isRounded = (value: Json | undefined): boolean =>
+  value instanceof JsonNumber && Math.abs(value.value) > Number.MAX_SAFE_INTEGER;
+
 function kindsIn(schema: JsonObject): readonly Kind[] {
   const type = schema.get("type");
   // `nullable` comes from OpenAPI, and Ajv honours it.
@@ -73,7 +77,7 @@ export function readRules(schema: JsonObject, compile: Compile): Rules {
     values: valuesIn(schema),
     numbers: numbersIn(schema),
     exact: new Map(
-      exactKeywords
+      [...exactKeywords, ...numberKeywords.filter((keyword) => isRounded(schema.get(keyword)))]
         .filter((keyword) => (schema.get(keyword) ?? false) !== false)
         .map((keyword) => [keyword, printJson(schema.get(keyword) as Json)]),
     ),
