@@ -38,7 +38,7 @@ export function serverFlags(values: Readonly<Record<string, unknown>>): ServerFl
   const named = serverOptions.map((option) => {
     const commanders = commanderOption(option);
     const value = values[commanders.attributeName()];
-    // Commander turns `no-x` into `x: false`, and without it says `x: true`.
+    // Commander turns `no-x` into `x: false`, and without it yields `x: true`.
     return [option.name, commanders.negate ? value === false || undefined : value];
   });
   return { ...Object.fromEntries(named), configFile };

@@ -1,5 +1,5 @@
 // Notices when the event loop was held up: then no client got a response. A timer that fires late
-// says so and by how much. It only tells; what held the loop up is for a profiler to say.
+// reveals the block and its length. The watch only reports the block; a profiler finds its cause.
 
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 

@@ -1,5 +1,5 @@
-// Makes the first user of a cluster that only serves users. This user creates the others, and says
-// what they may do. The broker makes the password and shows it once.
+// Makes the first user of a cluster that only serves users. This user creates the others, and
+// grants their permissions. The broker makes the password and shows it once.
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -28,7 +28,7 @@ export interface StartNodeOptions {
   readonly config: NodeConfig;
   /** Ends a start that waits for other nodes. */
   readonly signal?: AbortSignalLike | undefined;
-  /** Reads what the platform says of this process. Default: nothing is known. */
+  /** Reads the platform's metrics of this process. Default: nothing is known. */
   readonly readProcess?: (() => ProcessFigures) | undefined;
   /** Checks tokens of an identity provider. Default: none are taken. */
   readonly identityProvider?: BrokerOptions["identityProvider"];

@@ -7,7 +7,7 @@ const DEPTH_MAX = 5;
 const ENTRIES_MAX = 100;
 const TEXT_LENGTH_MAX = 4000;
 
-/** A copy of plain values; whatever has no plain form becomes a text that says what it was. */
+/** A copy of plain values; whatever has no plain form becomes a text that names its type. */
 export function plainFields(fields: object): Record<string, unknown> {
   return plainObject(fields, 0);
 }

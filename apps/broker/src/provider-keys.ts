@@ -1,6 +1,6 @@
 // The public keys of an identity provider: where they come from, and how long they are used. They
-// come from the operator's setting or the provider's discovery document, never from where a token
-// says.
+// come from the operator's setting or the provider's discovery document, never from an address in a
+// token.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "@millrace/protocol";

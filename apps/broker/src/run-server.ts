@@ -1,4 +1,4 @@
-// A server as the foreground of a process: starts it, says on standard output that it listens
+// A server as the foreground of a process: starts it, reports on standard output that it listens
 // (`--json`), waits for a signal or a failure, stops it, and gives the exit code. The caller exits.
 
 import { reasonOf } from "@millrace/protocol";

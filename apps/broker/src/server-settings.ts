@@ -138,7 +138,7 @@ const expected: Readonly<Record<ServerOption["kind"], string>> = {
 };
 
 /**
- * Kubernetes tells every pod where the services of its namespace are. For a service named
+ * Kubernetes gives every pod the addresses of its namespace's services. For a service named
  * `millrace` it sets `MILLRACE_PORT=tcp://10.0.0.1:9092`, which is not a setting.
  */
 function isServiceLink({ name }: ServerOption, text: string): boolean {

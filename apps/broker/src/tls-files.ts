@@ -149,7 +149,7 @@ async function readLists(path: string): Promise<readonly string[]> {
 const read = (option: string, path: string): Promise<string> =>
   readSettingFile(option, path, { isLenient: true });
 
-/** Never says what a file holds: it may be a key. */
+/** No error quotes a file's content, because it may be a key. */
 function assertFits(identity: TlsIdentity, paths: TlsPaths): void {
   const certificate = parseCertificate(identity.certificate, paths.certificate);
   if (identity.clientCa !== undefined) {

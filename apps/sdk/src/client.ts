@@ -206,7 +206,7 @@ export abstract class Client implements AsyncDisposable {
    * Commits the records that `callback` sends, atomically. The client sends them after the callback
    * returns, and sends nothing if it throws. Transactions may run concurrently.
    * @throws what the callback throws; MillraceError `TRANSACTION_ABORTABLE`: rolled back, run it
-   *   again. `isDefinite(error)` tells whether the transaction is surely rolled back. `CLOSED`
+   *   again. `isDefinite(error)` returns whether the transaction is surely rolled back. `CLOSED`
    */
   async transaction<T>(
     callback: (transaction: Transaction) => T | Promise<T>,
@@ -372,7 +372,7 @@ class Children {
   }
 }
 
-/** Everything else says where the brokers are, or is refused as such. */
+/** Any other value is a bootstrap address, or is refused as one. */
 function isObject(
   options: string | readonly string[] | MillraceOptions,
 ): options is MillraceOptions {

@@ -66,7 +66,7 @@ export class OpenTelemetryTracing implements Tracing {
   ): Promise<T> {
     const records = readable(input);
     if (records === undefined) {
-      // The producer says what is wrong with them.
+      // The producer reports their errors.
       return send(input);
     }
     // A record may carry a context already: it was read elsewhere, or its sender knows better. That

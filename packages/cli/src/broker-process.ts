@@ -1,6 +1,6 @@
 // A broker in a process of its own: `millrace start` with these parameters, asked to stop, killed
-// when it does not listen to that. It ends when this process does. Also tells the CPU time it used,
-// where the system says so (Linux).
+// when it does not listen to that. It ends when this process does. It also reports its CPU time,
+// where the system provides that (Linux).
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
@@ -29,7 +29,7 @@ export class BrokerProcess {
   constructor(parameters: readonly string[], onLog: (line: string) => void) {
     const main = fileURLToPath(new URL("./main.cjs", import.meta.url));
     const child = spawn(process.execPath, [main, "start", "--json", ...parameters], {
-      // The channel tells it when this process is gone.
+      // The channel notifies it when this process is gone.
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       env: { ...process.env, NO_COLOR: "1" },
       // Ctrl-C is for this process, which stops the broker itself.

@@ -24,7 +24,7 @@ export interface Connection {
 }
 
 /**
- * Connects, runs `use`, and closes the client, whatever happens. `waiting` tells why a request is
+ * Connects, runs `use`, and closes the client, whatever happens. `waiting` reports why a request is
  * repeated.
  */
 export async function withClient<Result>(

@@ -1,4 +1,4 @@
-// `--compression`: what this platform's codecs are, it says itself.
+// `--compression`: the platform lists its own codecs.
 
 import type { CompressionCodec } from "@millrace/runtime";
 import { nodeCompute } from "@millrace/runtime/node";

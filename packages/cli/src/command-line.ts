@@ -42,7 +42,9 @@ export async function printError(
   return exitCode;
 }
 
-/** Commands that must work whatever the profile file says: those that mend it, and plain help. */
+/**
+ * Commands that must work whatever the profile file contains: those that mend it, and plain help.
+ */
 function readDefaults(argv: readonly string[], env: CommandContext["env"]): CommandDefaults {
   const [first] = commandWords(argv);
   const isIndependent = first === undefined || first === "profile" || first.startsWith("complet");

@@ -113,7 +113,7 @@ const configValues: Rule<Readonly<Record<string, ConfigValue>>> = (value, name) 
 };
 
 const topicSettings = {
-  // The broker says what it takes: -1 is its default.
+  // The broker validates the value: -1 is its default.
   partitions: optional(integerFrom(-1, INT32_MAX)),
   replicationFactor: optional(integerFrom(-1, 0x7fff)),
   config: optional(configValues),

@@ -1,5 +1,5 @@
-// A cluster's traffic as one: what each node says of itself, added up, and what changed since the
-// time before.
+// A cluster's traffic as one: each node's statistics, added up, and what changed since the time
+// before.
 
 import type { NodeId } from "@millrace/protocol";
 import type { Admin } from "./admin.js";
@@ -37,7 +37,7 @@ interface Counted {
 const SPAN_MS_MIN = 500;
 const SPAN_MS_MAX = 60_000;
 const NODE_TIMEOUT_MS = 5_000;
-/** A node that says nothing for this long is silent while others answer. */
+/** A node that does not respond for this long is silent while others answer. */
 const SILENT_AFTER_MS = 1_000;
 
 /** Reads a cluster's statistics again and again. */

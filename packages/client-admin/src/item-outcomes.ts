@@ -18,7 +18,7 @@ export type Outcome<Value> =
   | { readonly ok: true; readonly value: Value }
   | { readonly ok: false; readonly error: MillraceError };
 
-/** One of several results: `ok` tells which of the two it is. */
+/** One of several results: `ok` distinguishes the two. */
 export type ItemResult<Value> =
   | ({ readonly ok: true } & Value)
   | { readonly ok: false; readonly name: string; readonly error: MillraceError };

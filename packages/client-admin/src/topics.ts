@@ -45,7 +45,7 @@ export interface NewTopic extends TopicSettings {
 export interface CreateTopicsOptions extends CallOptions {
   /**
    * A topic of that name is fine, and stays as it is: `partitions`, `replicationFactor` and
-   * `config` are for a new one. The result then says `created: false`, and how many partitions the
+   * `config` are for a new one. The result then has `created: false`, and how many partitions the
    * topic has.
    */
   readonly ifNotExists?: boolean | undefined;

@@ -135,7 +135,7 @@ const assignedPartition = {
   topicId: optional(rule<string>("a topic's id", (value) => typeof value === "string")),
 } satisfies OptionTable<AssignedPartition>;
 
-/** As the protocol says them. */
+/** The protocol's values for the isolation levels. */
 export const isolationLevels = { committed: 1, uncommitted: 0 } as const;
 
 /** The rule and the default of each option. */

@@ -230,7 +230,7 @@ export class ConsumerCore {
   #partitionFailed(state: PartitionState, error: MillraceError): void {
     if (error.code === "OFFSET_OUT_OF_RANGE") {
       this.#fetcher.rest(state, error);
-      // First everything that was fetched before is handed out; then the broker says it again.
+      // First everything that was fetched before is handed out; then the broker repeats the error.
       if (state.position === state.fetchOffset) {
         state.lose();
         this.subscription.update();

@@ -132,7 +132,7 @@ export class DeadLetterTopic {
     return letters;
   }
 
-  /** It has records, and none of them says where it failed: something else is in this topic. */
+  /** It has records, and none of them names a source topic: something else is in this topic. */
   get isForeign(): boolean {
     return this.#hasRecords && !this.#hasOrigin;
   }

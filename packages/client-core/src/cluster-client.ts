@@ -43,7 +43,7 @@ export class ClusterClient {
   readonly #backoff: Backoff;
   readonly #pool: ConnectionPool;
   readonly #correlationIds = new CorrelationIds();
-  /** Nodes that could not be reached where metadata says they are. */
+  /** Nodes that could not be reached at their addresses in the metadata. */
   readonly #suspects = new Set<NodeId>();
   readonly #closing = new AbortSource();
   readonly #channel: DiagnosticsChannel;
@@ -252,7 +252,10 @@ export class ClusterClient {
     return brokers.length === 1 ? [] : shuffled(nodeIds, this.runtime.random);
   }
 
-  /** Where metadata says the node is; asks again when it does not know, or was wrong. */
+  /**
+   * Returns the node's address from the metadata, which is refreshed if the address is missing or
+   * wrong.
+   */
   async #resolveUrl(nodeId: NodeId): Promise<string> {
     if (this.#urlOf(nodeId) === undefined || this.#suspects.has(nodeId)) {
       await this.metadata.refresh([]);

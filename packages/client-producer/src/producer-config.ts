@@ -64,8 +64,8 @@ export interface ProducerOptions {
   readonly compressionLevel?: number | undefined;
   /**
    * Compresses a record that its topic would refuse as too large, with the strongest codecs of the
-   * platform, whatever `compression` says. For records that were read from another topic, such as
-   * dead letters. Default false.
+   * platform, whatever `compression` is set to. For records that were read from another topic, such
+   * as dead letters. Default false.
    */
   readonly compressToFit?: boolean | undefined;
   /** Selects the partition of a record without `partition`. Default `"sticky"`. */

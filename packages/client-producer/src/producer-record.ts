@@ -14,7 +14,7 @@ export interface RecordMetadata {
    */
   readonly offset: Offset;
   /**
-   * The record's own, or the broker's when the topic says `message.timestamp.type=LogAppendTime`.
+   * The record's own, or the broker's when the topic has `message.timestamp.type=LogAppendTime`.
    */
   readonly timestamp: TimestampMs;
   /** On how many replicas the record was when it was acknowledged; 0 with `acks: 0`. */

@@ -59,7 +59,7 @@ export class Host<Task extends Waiter> {
   }
 
   /**
-   * Does what a decision says, and returns how to undo it.
+   * Applies a decision, and returns how to undo it.
    * @param source the place of the first record, and the timer that submitted the command: it is
    *   over
    */

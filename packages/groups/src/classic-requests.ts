@@ -54,7 +54,7 @@ export interface ClassicMemberName {
 }
 
 export interface ClassicSync extends ClassicMemberName {
-  /** The protocol that the member believes the group has, if it says so (KIP-559). */
+  /** The protocol that the member believes the group has, if it sends one (KIP-559). */
   readonly protocolType?: string | null;
   readonly protocolName?: string | null;
   /** From the leader; empty from the others. */

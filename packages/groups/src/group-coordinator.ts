@@ -301,7 +301,7 @@ export class GroupCoordinator {
   }
 
   #hear({ groupId, memberId }: MemberName, client: ClientInfo): void {
-    // When it fails, the request behind it does too, and says why.
+    // When it fails, the request behind it does too, and reports the cause.
     this.#submit({ kind: "heard", groupId, memberId, client }).catch(() => undefined);
   }
 

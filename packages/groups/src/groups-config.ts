@@ -12,7 +12,7 @@ export interface GroupsConfig {
    * long.
    */
   readonly disconnectGraceMs: number;
-  /** How long a member may take to give up a partition, unless it says otherwise. */
+  /** How long a member may take to give up a partition, unless it sets its own timeout. */
   readonly rebalanceTimeoutMs: number;
   /** `group.consumer.max.size`: members of one group. */
   readonly groupSizeMax: number;

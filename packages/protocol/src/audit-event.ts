@@ -17,7 +17,7 @@ export interface AuditEvent {
   readonly address: string;
   /** The broker that was asked. */
   readonly nodeId: number;
-  /** The API's name, as the protocol has it; empty: `changes` says how many events are missing. */
+  /** The API's name, as the protocol has it; empty: `changes` counts the missing events. */
   readonly request: string;
   /** The requested changes, in words. */
   readonly changes: readonly string[];

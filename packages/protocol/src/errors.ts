@@ -7,7 +7,7 @@ interface WireErrorRow {
   readonly retriable: boolean;
   /** The client's metadata is out of date. */
   readonly refreshMetadata: boolean;
-  /** A sentence for people; says what to do. */
+  /** A sentence for people, with the remedy. */
   readonly summary: string;
 }
 

@@ -38,7 +38,8 @@ const noRecords = new Uint8Array(0);
 /**
  * The message as chunks: the head, then the record chunks as they were given. `records` are all
  * partitions' batches in the order of the body's list; an API that carries records always has the
- * element, if empty. `version` is what `commonVersions` says of the receiver; default: the highest.
+ * element, if empty. `version` is what `commonVersions` returns for the receiver; default: the
+ * highest.
  * @throws MillraceError `INVALID_ARGUMENT` naming a field that cannot be written (NaN, -0, out of
  *   range).
  */

@@ -52,7 +52,7 @@ export interface LogState {
   readonly voters: readonly VotersEntry[];
 }
 
-/** One batch of an `append` message, as its header says. */
+/** One batch of an `append` message, as its header describes it. */
 export interface BatchFacts {
   readonly baseOffset: Offset;
   readonly endOffset: Offset;

@@ -183,7 +183,7 @@ export interface AcceptedConnection extends Connection {
   setMaxMessageBytes?(bytes: number): void;
 }
 
-/** Why an upgrade is refused, with the HTTP status that says it. */
+/** The reason for refusing an upgrade, with its HTTP status. */
 export interface UpgradeRefusal {
   readonly status: number;
   readonly reason: string;

@@ -14,7 +14,7 @@ import { RegistryState } from "./state/registry-state.js";
 /** A request yields to other work between its steps, after this long. */
 const SLICE_MS = 5;
 
-/** What the registry needs from the platform. */
+/** The parts of the runtime that the registry uses. */
 export interface RegistryRuntime {
   /** Divides long requests into slices. */
   readonly clock: Pick<Clock, "defer" | "monotonicMs">;

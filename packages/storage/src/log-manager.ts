@@ -215,7 +215,7 @@ export class LogManager {
     this.#removals.run(path, async () => {
       await log.closeFiles();
       // A full disk needs the space for the checkpoints. While they name the log, its directory
-      // says that it is not lost.
+      // shows that it is not lost.
       await emptyDirectory(this.#runtime.fileSystem, path);
       await this.#checkpointer.store();
       await this.#runtime.fileSystem.removeDirectory(path);

@@ -14,7 +14,8 @@ export interface ConfigKeyMeaning {
   /** A value that makes sense and is not the default, as it is written in a configuration. */
   readonly example: string;
   /**
-   * The wording for "no limit": "never", "for ever". A value of -1 or the largest number says it.
+   * The wording for "no limit": "never", "for ever". A value of -1 or the largest number means
+   * that.
    */
   readonly unlimited?: string | undefined;
 }
@@ -96,7 +97,7 @@ const flag = (documentation: string): BooleanKey => ({
   documentation,
 });
 
-/** Marks a key as stored only. Its documentation says why. */
+/** Marks a key as stored only. Its documentation gives the reason. */
 const withoutEffect = <Key extends TopicConfigKey>(key: Key): Key => ({
   ...key,
   hasNoEffect: true,

@@ -157,8 +157,8 @@ export class TestBroker implements AsyncDisposable {
 
   /**
    * The next sync fails. To a broker that is final: it acknowledges nothing that waits for the
-   * sync, and stops. `failed` tells; `restart()` brings it back, and forgets a sync that did not
-   * come to fail.
+   * sync, and stops. `failed` reports it; `restart()` brings it back, and forgets a sync that did
+   * not come to fail.
    */
   failNextSync(): void {
     this.#parts.faults.failNextSync();
@@ -270,8 +270,8 @@ export class TestBroker implements AsyncDisposable {
   }
 
   /**
-   * The broker's own client. Faults are true for it as well, so it says so instead of waiting for
-   * ever.
+   * The broker's own client. Faults are true for it as well, so it reports that instead of waiting
+   * for ever.
    */
   #admission(): Millrace {
     this.#checkOpen();

@@ -44,7 +44,7 @@ export interface ListedTransaction extends Omit<TransactionRecordBody, "epoch"> 
 interface Owned {
   /** The principal that asks. The producer is hidden from all other principals. */
   readonly owner: string;
-  /** As a client of Kafka says it. */
+  /** The fields are those that a Kafka client sends. */
   readonly transactionalId?: string | undefined;
 }
 
@@ -87,7 +87,8 @@ interface Exchanges {
       Owned & {
         readonly partitions: readonly TopicPartitions[];
         /**
-         * The client itself says it, before it writes: it has one epoch for all its transactions.
+         * The client itself announces the partition, before it writes: it has one epoch for all its
+         * transactions.
          */
         readonly isAnnounced?: boolean;
       },

@@ -54,8 +54,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Resolves when the command's decision is committed. @throws MillraceError as the command's
-   * decision says, and as `Shard` does
+   * Resolves when the command's decision is committed. @throws MillraceError as the command
+   * decides, and as `Shard` does
    */
   submit<K extends CommandKind>(command: CommandOf<K>): Promise<AnswerOf<K>> {
     return this.#transactions.submit(command as TransactionCommand) as Promise<AnswerOf<K>>;

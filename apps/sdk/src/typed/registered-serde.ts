@@ -72,7 +72,7 @@ function codecSerde<In, Out>(
   const { schemaType } = codec.source;
   const readers = new Map<number | string, PayloadReader<Out>>();
   const load = async (id: number | string): Promise<void> => {
-    // Any other failure says nothing about the record, so `onInvalid` must not skip it.
+    // Any other failure is unrelated to the record, so `onInvalid` must not skip it.
     const writer = await fetchSource(registry, id).catch((error: unknown) => {
       throw isNotFound(error) ? invalid(`the registry has no schema ${id}`) : error;
     });

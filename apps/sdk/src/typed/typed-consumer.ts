@@ -115,8 +115,8 @@ export class TypedConsumer<Key, Value>
   }
 
   /**
-   * As `Consumer.run`. A record that does not fit fails the run, or counts as handled, as
-   * `onInvalid` says.
+   * As `Consumer.run`. A record that does not fit fails the run, or counts as handled, according to
+   * `onInvalid`.
    */
   run(
     handler: (record: TypedRecord<Key, Value>, tx: RecordTransaction) => unknown,

@@ -61,7 +61,7 @@ export function serialize<KeyIn, ValueIn>(
   };
 }
 
-/** Nothing was sent: whatever a serde throws here says that the record does not fit. */
+/** Nothing was sent: whatever a serde throws here means that the record does not fit. */
 function written<T>(topic: string, part: "key" | "value", work: () => T): T {
   try {
     return work();

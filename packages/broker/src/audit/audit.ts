@@ -22,7 +22,7 @@ import { DailyLogins, MinuteLimit } from "./audited-logins.js";
 import { byOutcome, type Outcome, outcomesIn } from "./outcomes.js";
 
 const DAY_MS = 86_400_000;
-/** It says who did what: for a year, unless it grows beyond this. */
+/** The audit log is kept for a year, unless it grows beyond this. */
 const topic = {
   name: AUDIT_TOPIC,
   partitions: 1,

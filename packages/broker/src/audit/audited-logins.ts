@@ -35,7 +35,7 @@ export class MinuteLimit {
     this.#max = max;
   }
 
-  /** Counts one more, and says whether it is too many. */
+  /** Counts one more, and returns whether it is too many. */
   isExceeded(nowMs: number): boolean {
     if (nowMs - this.#beganMs >= MINUTE_MS) {
       this.#beganMs = nowMs;

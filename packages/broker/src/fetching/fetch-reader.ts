@@ -105,7 +105,7 @@ export class FetchReader<Slice extends LogSlice> {
   #bytesLeft: number;
   #countedBytes = 0;
 
-  /** `nextStep` is called between steps: a promise says when to go on. */
+  /** `nextStep` is called between steps: the reader continues when its promise resolves. */
   constructor(
     broker: BrokerServices,
     request: {

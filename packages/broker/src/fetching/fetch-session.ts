@@ -91,7 +91,7 @@ export class FetchSession {
       known.highWatermark = answer.highWatermark;
       known.logStartOffset = answer.logStartOffset;
       if (answer.errorCode !== 0) {
-        // The first response without the error is news, whatever it says.
+        // The first response without the error is news, whatever its content.
         known.highWatermark = -1;
       }
       if (answer.recordsLength > 0) {

@@ -61,7 +61,7 @@ export class ReplicaSession implements FollowerSession {
   readonly #followed = new Map<string, Followed>();
   /** These partitions have records or an error for the follower. */
   readonly #due = new Set<string>();
-  /** Their high watermark moved: the next response says so. */
+  /** Their high watermark moved: the next response reports it. */
   readonly #stale = new Set<string>();
   #epoch = 0;
   #endWait: (() => void) | undefined;
@@ -85,7 +85,7 @@ export class ReplicaSession implements FollowerSession {
   }
 
   /**
-   * Takes in what the follower says of its logs.
+   * Applies the follower's report of its logs.
    * @throws MillraceError when it is not the request that comes next
    */
   update(request: Request): void {
@@ -107,8 +107,8 @@ export class ReplicaSession implements FollowerSession {
   }
 
   /**
-   * How far the follower has flushed a log. Returns whether it may forget the log, which it says is
-   * damaged.
+   * How far the follower has flushed a log. Returns whether it may forget the log, which it reports
+   * as corrupt.
    */
   flushed(place: RequestOf<"replicaProgress">["partitions"][number]): boolean {
     const lookup = this.#partitions.find(place.topicId, place.partition);

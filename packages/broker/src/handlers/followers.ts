@@ -25,7 +25,7 @@ export const replicaProgress: ConnectionOperation<"replicaProgress"> = {
   },
 };
 
-/** A new incarnation says so before it fetches: nothing of the one before it counts. */
+/** A new incarnation announces itself before it fetches: nothing of the one before it counts. */
 function sessionOf(
   broker: BrokerServices,
   caller: CallConnection,

@@ -159,7 +159,7 @@ function whenDecided(started: readonly (Pending | Produced)[], callback: () => v
   }
 }
 
-/** The byte string must be what the list says, and each partition stands in it once. */
+/** The byte string must match the list, and each partition stands in it once. */
 function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void {
   let total = 0;
   for (const { recordsLength } of request.partitions) {

@@ -100,7 +100,7 @@ export function joinTransaction(
   return broker.groups.transactions.submit<"join">(producerId, command);
 }
 
-/** Undefined when it is none: the partition says what is wrong. */
+/** Undefined when it is none: the partition reports the problem. */
 function headerOf(batch: Uint8Array): ReturnType<typeof readBatchHeader> | undefined {
   try {
     return readBatchHeader(batch);

@@ -12,7 +12,7 @@ const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 const REBOOTSTRAP_REQUIRED = 129;
 
 /**
- * Versions 0 to 2 of Produce are listed and not served: librdkafka tells by them whether it may
+ * Versions 0 to 2 of Produce are listed and not served: librdkafka infers from them whether it may
  * compress (KAFKA-18659), and no client that uses them writes records in a format that is still
  * taken.
  */

@@ -44,7 +44,7 @@ export const joinGroup: KafkaOperation<"joinGroup"> = {
         clientPrefix:
           cut(groupInstanceId ?? call.caller.clientId ?? "", MEMBER_PREFIX_MAX) || undefined,
         sessionTimeoutMs,
-        // Version 0 lacks it, and kafkajs writes 0 when its user says nothing.
+        // Version 0 lacks it, and kafkajs writes 0 when its user sets nothing.
         rebalanceTimeoutMs:
           request.rebalanceTimeoutMs > 0 ? request.rebalanceTimeoutMs : sessionTimeoutMs,
         protocolType,

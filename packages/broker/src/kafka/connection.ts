@@ -39,7 +39,7 @@ const BARE_TOKEN: RequestHeader = {
 };
 const BARE_LOGIN: Admitted = { name: "saslAuthenticate", header: BARE_TOKEN };
 
-/** Kafka's protocol tells clients no limits for requests in flight; `isStuck` bounds them. */
+/** Kafka's protocol gives clients no limits for requests in flight; `isStuck` bounds them. */
 const NO_LIMITS = { maxRequests: Number.POSITIVE_INFINITY, maxBytes: Number.POSITIVE_INFINITY };
 
 interface Received extends Admitted, Held {
@@ -135,9 +135,7 @@ export class KafkaConnection extends BaseConnection {
     this.facts.introduced(software);
   }
 
-  /**
-   * A request of a Kafka client holds batches of many partitions; nothing tells the client a limit.
-   */
+  /** A request of a Kafka client holds batches of many partitions; the client learns no limit. */
   raiseFrameLimit(): void {
     if (this.#isKnown && !this.credentials.mustAuthenticate) {
       this.socket.setMaxFrameBytes(this.options.broker.config["connection.max.in.flight.bytes"]);

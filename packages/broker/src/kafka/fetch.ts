@@ -32,8 +32,8 @@ const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): 
   `${topicId}:${partition}`;
 
 /**
- * Returns the response for one partition. Not who leads instead: Kafka says it from version 16 on,
- * and @platformatic/kafka cannot read a response with that field.
+ * Returns the response for one partition. The new leader is omitted: Kafka sends it from version 16
+ * on, and @platformatic/kafka cannot read a response with that field.
  */
 function partitionAnswer(fetched: Fetched, slice: Sent | undefined, isolation: Isolation) {
   const code = kafkaCode(fetched.errorCode);

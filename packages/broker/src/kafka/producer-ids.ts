@@ -28,7 +28,7 @@ export const initProducerId: KafkaOperation<"initProducerId"> = {
     if (transactionalId === "") {
       throw new MillraceError("INVALID_REQUEST", "a transactional.id has at least one character");
     }
-    // @platformatic/kafka says 0 when it means none. That id was never issued.
+    // @platformatic/kafka sends 0 when it means none. That id was never issued.
     const former = producerId > 0 ? { producerId, epoch: producerEpoch } : null;
     const timeoutMs = request.transactionTimeoutMs;
     const next = await takeOver(broker, { transactionalId, former, timeoutMs }, call);

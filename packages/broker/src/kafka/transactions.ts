@@ -32,7 +32,7 @@ interface Known {
   readonly abortable: number;
 }
 
-/** Runs a request to the coordinator, and tells older clients what they understand. */
+/** Runs a request to the coordinator, and maps its errors for older clients. */
 async function coordinated<T>(
   { version }: KafkaCall,
   known: Known,
@@ -147,7 +147,7 @@ function problemWith(broker: BrokerServices, { name, partitions }: Topic, call: 
   return partitions.every((partition) => partition >= 0 && partition < count) ? 0 : UNKNOWN_TOPIC;
 }
 
-/** The client says itself where it writes to. */
+/** The client announces its partitions itself. */
 const announce = (
   broker: BrokerServices,
   request: TransactionName & {

@@ -1,5 +1,5 @@
-// Whether a request may be served, as far as its envelope tells: who calls, which API and version,
-// and whether there is room. The one place where that is decided. The table of APIs defines who may
+// Whether a request may be served, judged by its envelope: the caller, the API and version, and
+// whether there is room. The one place where that is decided. The table of APIs defines who may
 // call each.
 
 import {

@@ -163,10 +163,7 @@ export class BrokerListener {
     return this.#options.advertisedUrl ?? `${this.#scheme}://${bracketed(host)}:${this.port}`;
   }
 
-  /**
-   * Where other nodes reach it, as far as the address says it; undefined: it listens on all there
-   * are.
-   */
+  /** The address for other nodes; undefined when the listener is on a wildcard address. */
   get nodeUrl(): string | undefined {
     return wildcards.has(this.#options.host)
       ? undefined

@@ -54,7 +54,7 @@ export class RepeatedWarnings {
   }
 }
 
-/** The logger of a connection: what it warns of as long as `isStranger` says so is one of many. */
+/** The logger of a connection: its warnings are rate-limited while `isStranger` returns true. */
 export class StrangerLogger implements Logger {
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;

@@ -1,6 +1,6 @@
 // The controller notices at once that a broker's process has ended: its connection closes, and its
-// address refuses a new one, or says that it is starting. A broker that does not answer at all is
-// left to its session.
+// address refuses a new one, or reports that it is starting. A broker that does not answer at all
+// is left to its session.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
@@ -103,13 +103,13 @@ export class BrokerWatch {
   }
 
   /**
-   * A broker that reaches others, and that they do not reach, gets no replicas and says nothing of
-   * it.
+   * A broker that reaches others, and that they do not reach, gets no replicas and reports no
+   * error.
    */
   async #tellUnreachable(nodeId: NodeId): Promise<void> {
     const url = this.#options.controller.image.brokers.get(nodeId)?.nodeUrl ?? null;
     const problem = url === null ? undefined : await this.#dial(url);
-    // One that is starting says so.
+    // A starting node reports that.
     if (problem !== undefined && problem.code !== "REJECTED") {
       this.#logger.error(
         { nodeId, url, reason: problem.message },

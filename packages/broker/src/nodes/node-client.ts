@@ -200,7 +200,7 @@ function settingsOf(
     maxFrameBytes: MAX_FRAME_BYTES,
     connectionMaxIdleMs: IDLE_MS,
     live: new Set(),
-    // The proof tells who answers: nodes need no certificates of a common authority.
+    // The proof identifies the peer, so nodes need no common certificate authority.
     isNode: true,
     authenticate: async (step, { mechanisms, security }) => {
       const mechanism = mechanismAmong(mechanisms, { security });

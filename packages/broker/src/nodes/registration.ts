@@ -1,8 +1,8 @@
 // A broker's word to the controller that it is there: at every start a record in the metadata log,
 // then, while another node is the controller, a heartbeat several times a session. On a disk
 // without room for even the record, the broker serves reads and deletions under the leadership it
-// had, takes no records (its partitions have no epoch of this start yet), and says it again until
-// it is written.
+// had, takes no records (its partitions have no epoch of this start yet), and repeats the
+// registration until it is written.
 
 import type { ClusterMetadata, CommandRequest, PartitionsOfTopic } from "@millrace/controller";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";

@@ -1,5 +1,5 @@
-// The part that this node has in a partition, as the metadata says it: it leads the others, follows
-// one of them, or has the only replica. The committed offset is handed from one role to the next.
+// This node's role in a partition, according to the metadata: it leads the others, follows one of
+// them, or has the only replica. The committed offset is handed from one role to the next.
 
 import type { PartitionImage } from "@millrace/controller";
 import type { Offset } from "@millrace/protocol";

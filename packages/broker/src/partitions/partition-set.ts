@@ -1,6 +1,6 @@
 // The partitions this node hosts: follows the metadata, gives every partition of the image its log
 // and its leader state, and takes away what was deleted. Creating and deleting logs is slow, so
-// each topic has a chain of such work, and `whenReady` tells when a topic's is done.
+// each topic has a chain of such work, and `whenReady` resolves when a topic's is done.
 
 import type {
   ClusterMetadata,

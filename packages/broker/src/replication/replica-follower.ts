@@ -1,5 +1,5 @@
-// A partition's replica on a node that follows: asks for what comes next, and does with each
-// response of the leader what follower-step.ts says.
+// A partition's replica on a node that follows: asks for what comes next, and handles each response
+// of the leader as follower-step.ts decides.
 
 import {
   errorName,

@@ -131,7 +131,7 @@ export class Access {
     }
     const { isInternal = false, name } = this.#image.topicsById.get(topicId) ?? {};
     if (isInternal && !this.shows("cluster")) {
-      // It tells of all groups, whatever rule there is for topics of every name.
+      // It reveals all groups, whatever ACL exists for topics of every name.
       return this.problemOf("describe", "cluster", "");
     }
     const problem = name === undefined ? undefined : this.problemOf(operation, "topic", name);

@@ -24,7 +24,7 @@ export interface User {
   readonly rights: readonly TokenRight[] | null;
 }
 
-/** How long a login still holds, as Kafka says it (KIP-368); 0: without end. */
+/** How long a login still holds, in Kafka's form (KIP-368); 0: without end. */
 export const lifetimeOf = ({ expiresAtMs }: User, nowMs: number): number =>
   expiresAtMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, expiresAtMs - nowMs);
 

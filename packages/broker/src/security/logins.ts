@@ -64,7 +64,7 @@ export interface CertificateLogins {
 export interface LoginSettings {
   /** Checks tokens of others than this cluster. Default: none are taken. */
   readonly identityProvider?: TokenChecker | undefined;
-  /** Default: a certificate says nothing. */
+  /** Default: certificates do not log in. */
   readonly certificates?: CertificateLogins | undefined;
   /** Clients are served once they have logged in as a user. Default: all are. */
   readonly requiresLogin?: boolean | undefined;

@@ -1,6 +1,6 @@
-// Which web pages may reach this broker. A browser says in `Origin` which page opened a WebSocket;
-// everything else says nothing and is let in. By default pages from loopback and from the
-// listener's own host are let in. The `Host` header has no say: a page that rebinds its name to
+// Which web pages may reach this broker. A browser names in `Origin` the page that opened a
+// WebSocket; other clients send no origin and are admitted. By default pages from loopback and from
+// the listener's own host are let in. The `Host` header has no say: a page that rebinds its name to
 // 127.0.0.1 controls it. Pure.
 
 export interface OriginPolicy {

@@ -18,7 +18,7 @@ import type { Clock, Timer } from "@millrace/runtime";
 const BURST_MS = 1_000;
 /**
  * Clients give up a request after 30 seconds: none waits longer than this for its quota, besides
- * what `HELD_MAX_MS` says.
+ * `HELD_MAX_MS`.
  */
 const WAIT_MAX_MS = 10_000;
 /** How long records wait at most before they are written. */

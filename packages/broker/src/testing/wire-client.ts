@@ -65,7 +65,7 @@ export class WireClient {
     return client;
   }
 
-  /** Connects and says hello. */
+  /** Connects and sends `hello`. */
   static async open(network: Network, url: string): Promise<WireClient> {
     const client = await WireClient.connect(network, url);
     await client.hello();

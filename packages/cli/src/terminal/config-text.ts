@@ -43,7 +43,7 @@ function inUnit(value: number, unit: ConfigKeyMeaning["unit"]): string | undefin
 type Meaning = Pick<ConfigKeyMeaning, "unit" | "unlimited">;
 
 /**
- * A value as it is written, with what it says behind it. The largest number is only named: its
+ * A value as it is written, with its meaning behind it. The largest number is only named: its
  * digits say nothing.
  */
 export function configText(value: string, meaning: Meaning): string {

@@ -1,6 +1,6 @@
-// Silence is a fault: says on standard error what a command waits for when nothing has moved for
-// two seconds, and that it goes on when it does. A status where someone looks, else a line for each
-// new reason; one line of JSON with --json.
+// Reports on standard error what a command waits for after two seconds without progress, and
+// reports again when it continues. A status where someone looks, else a line for each new reason;
+// one line of JSON with --json.
 
 import { jsonLine } from "./json.js";
 import { formatMs } from "./numbers.js";

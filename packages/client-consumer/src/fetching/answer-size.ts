@@ -42,7 +42,7 @@ export class AnswerSize {
   }
 
   /**
-   * A response came, `elapsedMs` after it was asked for. One that is far from full says nothing:
+   * A response came, `elapsedMs` after it was asked for. One that is far from full is ignored:
    * there was no more.
    */
   came(bytes: number, elapsedMs: number): void {

@@ -1,5 +1,5 @@
-// Keeps the buffer full while records are wanted: says which partitions are to be fetched, and when
-// to look again. The requests are each leader's.
+// Keeps the buffer full while records are wanted: decides which partitions are to be fetched, and
+// when to look again. The requests are each leader's.
 
 import type { Backoff } from "@millrace/client-core";
 import type { MillraceError } from "@millrace/protocol";
@@ -132,8 +132,7 @@ export class Fetcher {
   }
 
   /**
-   * A node that leads nothing any more may lead again later. Its old trouble says nothing about
-   * that time.
+   * A node that leads nothing any more may lead again later. Its old failures do not apply then.
    */
   #forgetOthers(led: ReadonlyMap<number, unknown>): void {
     for (const [nodeId, leader] of this.#leaders) {

@@ -99,8 +99,8 @@ export class Committer {
   }
 
   /**
-   * One attempt, after those before it, with what `commits` says then. Resolves when all of it is
-   * stored.
+   * One attempt, after those before it, with what `commits` returns then. Resolves when all of it
+   * is stored.
    * @throws MillraceError what a request throws; the first partition's error when one was refused.
    *   The others are stored.
    */

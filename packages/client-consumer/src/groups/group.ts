@@ -237,7 +237,7 @@ export class Group implements PartitionSource {
   }
 
   /**
-   * A heartbeat waits for news, and an empty assignment is none. The group's description tells
+   * A heartbeat waits for news, and an empty assignment is none. The group's description shows
    * sooner that this member is a spare one. If that fails, the end of the heartbeat's wait decides.
    */
   async #watchAssignment(): Promise<void> {

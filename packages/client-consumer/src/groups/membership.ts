@@ -103,7 +103,7 @@ export class Membership {
 
   /**
    * Call it before a record is begun. A suspended process may resume anywhere, with records at hand
-   * and before it has read the coordinator's responses. Only the clock tells it then.
+   * and before it has read the coordinator's responses. Only the clock reveals it then.
    */
   checkSession(): void {
     if (!this.#isInDoubt && this.#stoodStill()) {

@@ -7,7 +7,7 @@ import type { Clock } from "@millrace/runtime";
 export interface PersistOptions {
   readonly clock: Pick<Clock, "monotonicMs" | "sleep">;
   readonly backoff: Backoff;
-  /** No further attempt begins when this says so. */
+  /** No further attempt begins when this returns true. */
   isOver(): boolean;
   /** Receives the error of each attempt that is repeated. */
   onRetry(error: unknown): void;

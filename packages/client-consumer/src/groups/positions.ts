@@ -67,7 +67,7 @@ export class Positions implements GroupJournal {
   readonly #contact = new FetchHealth();
   #timer: Timer | undefined;
   #isEnding = false;
-  /** The log says it once for all failures in a row. */
+  /** The log has one line for all failures in a row. */
   #isLate = false;
   #isToldLate = false;
   /** The next commit comes as soon as results want it. */
@@ -201,7 +201,9 @@ export class Positions implements GroupJournal {
     }
   }
 
-  /** Stops committing in the background, and says the last word about everything. Never rejects. */
+  /**
+   * Stops committing in the background, and makes a final commit of all partitions. Never rejects.
+   */
   async close(): Promise<void> {
     this.#isEnding = true;
     this.#timer?.cancel();
@@ -315,7 +317,7 @@ export class Positions implements GroupJournal {
 
   #warn(error: unknown, message: string): void {
     const { code } = error as Partial<MillraceError>;
-    // The partition is another member's: `onLost` tells the user. Or its topic is gone or
+    // The partition is another member's: `onLost` notifies the user. Or its topic is gone or
     // forbidden: the subscription does.
     if (code === undefined || !toldElsewhere.has(code)) {
       this.#options.runtime.logger.warn({ group: this.groupId, error: String(error) }, message);
@@ -329,7 +331,7 @@ const toldElsewhere: ReadonlySet<ErrorName> = new Set([
   "UNKNOWN_TOPIC_ID",
 ]);
 
-/** The log of connections says it. */
+/** The log of connections reports it. */
 const isWithoutBroker = (error: unknown): boolean =>
   isMillraceError(error) &&
   (error.code === "CONNECTION_FAILED" || error.code === "NETWORK_EXCEPTION");

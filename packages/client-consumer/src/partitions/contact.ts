@@ -36,7 +36,7 @@ export class FetchHealth {
     this.#dueAtMs = dueAtMs;
   }
 
-  /** It was given up; that says nothing about the other side. */
+  /** It was given up; that is no failure of the peer. */
   dropped(): void {
     this.#dueAtMs = Number.POSITIVE_INFINITY;
   }

@@ -101,7 +101,7 @@ export async function queryOffsets<Query extends OffsetQuery>(
 
 /**
  * Where these partitions end: behind the last record that consumers can see.
- * @throws MillraceError what a request throws, or a partition's response says
+ * @throws MillraceError what a request throws, or the error in a partition's response
  */
 export async function queryEndOffsets(
   client: ClusterPort,

@@ -123,7 +123,7 @@ export class PartitionState {
     return true;
   }
 
-  /** Goes to where `start` says, as soon as that is known. */
+  /** Moves to `start`, as soon as its offset is known. */
   restart(start: StartPosition): void {
     if (typeof start === "string" || !("offset" in start)) {
       this.#drop();

@@ -80,7 +80,7 @@ export class StartFinder {
     const { topic, partition } = state;
     const { lostOffset: offset, isOfEarlierTopic, truncatedTo } = lost;
     const { config, onGap } = this.#options;
-    // Whatever the rule says: the question is answered.
+    // The lookup is complete, whatever the policy decides.
     state.lookup = undefined;
     const position = { topic, partition, offset, isOfEarlierTopic, truncatedTo };
     const next = resume(position, range, config.onOutOfRange);

@@ -21,8 +21,8 @@ export type StartPosition =
   | "earliest"
   | "latest"
   /**
-   * `topicId`: of the topic the offset was kept for, as `positions()` says. It tells a topic that
-   * was created again. `leaderEpoch`: of the record before. It tells a log that lost that record.
+   * `topicId`: of the topic the offset was kept for, from `positions()`. It detects a recreated
+   * topic. `leaderEpoch`: of the record before. It detects a log that lost that record.
    */
   | {
       readonly offset: Offset;

@@ -1,6 +1,6 @@
 // Which partitions the consumer reads, who leads them, and where they begin. Follows the topics'
 // metadata: new partitions are taken in, new leaders noted, a topic that is gone ends the consumer.
-// `assign` says which partitions these are, and where each begins: the user's options for now, a
+// `assign` decides which partitions these are, and where each begins: the user's options for now, a
 // group later.
 
 import type { Backoff, TopicMetadata } from "@millrace/client-core";
@@ -47,7 +47,7 @@ export class Subscription {
   #isClosed = false;
   #timer: Timer | undefined;
   readonly #starts: StartFinder;
-  /** Topics of a group that were deleted or are hidden now, and whose end the log tells. */
+  /** Topics of a group that were deleted or are hidden now, and whose removal has been logged. */
   readonly #goneTopics = new Set<string>();
   /** The former ids of recreated topics. */
   readonly #formerTopicIds = new Set<TopicId>();

@@ -5,7 +5,7 @@ import type { RequestOf } from "@millrace/protocol";
 import type { Result } from "../partitions/held-results.js";
 import type { Send } from "./record-handler.js";
 
-/** The consumer that requests a commit. The outlet says if its runs cannot be transactional. */
+/** The consumer that requests a commit. The outlet throws if its runs cannot be transactional. */
 export interface TransactionalReader {
   /** Undefined: the consumer is in no group. */
   readonly groupId: string | undefined;

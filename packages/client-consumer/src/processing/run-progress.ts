@@ -97,8 +97,8 @@ export function markOf(
 
 /**
  * Returns the progress to commit with `start`, the processed position. `tasks`: what was taken in
- * and is not done, or done out of turn, in the order of the offsets. `found` says more about
- * records that were not taken in yet. `onCut` is called when attempt counts are left out.
+ * and is not done, or done out of turn, in the order of the offsets. `found` describes records that
+ * were not taken in yet. `onCut` is called when attempt counts are left out.
  */
 export function progressOf(
   start: Offset,

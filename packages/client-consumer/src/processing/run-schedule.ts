@@ -1,5 +1,5 @@
 // Which record a free handler gets next, and how far the partitions are done. Pure: the shell adds
-// records in the order of their offsets, starts what `next` gives, and says what became of it.
+// records in the order of their offsets, starts what `next` gives, and reports its outcome.
 //
 // Records of one lane run one after the other: a lane is a partition, or one key of a partition
 // (records without a key have no order to keep among themselves). A record that is to be tried

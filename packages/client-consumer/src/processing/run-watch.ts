@@ -24,7 +24,7 @@ interface Begun {
   /** No handler has begun a record from this offset on; infinite: the partition is not watched. */
   begunTo: Offset;
   readonly watchedUntilMs: number;
-  /** The commit that says so is under way. */
+  /** The commit that records it is under way. */
   stored: Promise<void> | undefined;
 }
 

@@ -113,7 +113,7 @@ export class Delivery {
     this.#options.checkSession();
   }
 
-  /** The user says that what the loop has at hand is processed. */
+  /** Marks the loop's current record as processed, at the user's request. */
   settle(): void {
     this.#owner?.settle?.();
   }

@@ -1,6 +1,6 @@
 // Reads the addresses a user types. Accepts `ws://host:port`, `wss://host`, and plain `host:port`
-// as in Kafka's bootstrap.servers; everything else is refused with a sentence that says what to
-// write instead. Pure: it resolves no names.
+// as in Kafka's bootstrap.servers; everything else is refused with a message that shows the correct
+// form. Pure: it resolves no names.
 
 import { MillraceError } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";

@@ -108,7 +108,7 @@ export class BrokerConnection implements RequestHolder {
   }
 
   /**
-   * Dials, says hello, and resolves when requests may be sent.
+   * Dials, sends `hello`, and resolves when requests may be sent.
    * @throws MillraceError `CONNECTION_FAILED`, `SSL_AUTHENTICATION_FAILED`, or the error that
    *   `hello` was answered with.
    */
@@ -224,7 +224,7 @@ export class BrokerConnection implements RequestHolder {
     }
   }
 
-  /** Cuts the connection: the cluster says that the node is gone. */
+  /** Cuts the connection: the cluster reports that the node is gone. */
   giveUp(error: MillraceError): void {
     this.#closeError ??= error;
     this.#connection.terminate();

@@ -52,7 +52,7 @@ export function connectError(
   connectTimeoutMs?: number,
 ): MillraceError {
   if (isMillraceError(error)) {
-    // A request of `hello` has what is left of the time; that says nothing to a reader.
+    // A request of `hello` has what is left of the time; that number would confuse a reader.
     const isLate = error.code === "REQUEST_TIMED_OUT" && connectTimeoutMs !== undefined;
     const why = isLate ? `it took more than ${connectTimeoutMs} ms` : reasonOf(error);
     return error.code === "REQUEST_TIMED_OUT" || error.code === "NETWORK_EXCEPTION"

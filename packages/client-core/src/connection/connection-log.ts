@@ -1,6 +1,6 @@
 // Log lines about connections, few enough to read: a broker that is down for an hour makes one line
-// every ten seconds, not one per attempt and client, and each says how many it stands for. Those
-// who read of trouble also read of its end.
+// every ten seconds, not one per attempt and client, and each counts the suppressed ones. Those who
+// read of trouble also read of its end.
 
 import type { MillraceError } from "@millrace/protocol";
 import type { Clock, LogFields, Logger } from "@millrace/runtime";

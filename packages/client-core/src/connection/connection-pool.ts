@@ -70,7 +70,7 @@ export class ConnectionPool {
     return undefined;
   }
 
-  /** Cuts every connection to a node that is gone, though nothing says so there. */
+  /** Cuts every connection to a node that is gone, although the socket has not noticed. */
   giveUp(nodeId: NodeId, error: MillraceError): void {
     for (const channel of this.#channels.values()) {
       if (channel.nodeId === nodeId) {

@@ -5,7 +5,7 @@
 import type { AbortSignalLike, Clock, Timer } from "@millrace/runtime";
 import { AbortSource, abortedError, linkSignals } from "../abort.js";
 
-/** An attempt that says nothing for this long gets company. */
+/** An attempt that has no response for this long gets a parallel one. */
 export const PATIENCE_MS = 1_000;
 
 export type Attempt<T> = (signal: AbortSignalLike) => Promise<T>;

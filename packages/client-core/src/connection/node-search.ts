@@ -100,7 +100,7 @@ export class NodeSearch implements RequestHolder {
     this.#options.onFound(connection, this.#takeAll());
   }
 
-  /** Throws the error that says most: a refusal by a node before "nothing listens there". */
+  /** Throws the most informative error: a refusal by a node before "nothing listens there". */
   async #openFirst(): Promise<BrokerConnection> {
     const { bootstrapUrls, closing, settings } = this.#options;
     const { clock, random } = settings.runtime;

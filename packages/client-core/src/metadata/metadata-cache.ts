@@ -63,7 +63,7 @@ export class MetadataCache {
 
   /**
    * The topic, from the cache or in one request.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` (says how to create it),
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` (explains how to create it),
    *   `INVALID_TOPIC_EXCEPTION`, `ABORTED`, and what a request throws.
    */
   async topic(name: string, options: WaitOptions = {}): Promise<TopicMetadata> {

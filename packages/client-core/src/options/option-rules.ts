@@ -7,7 +7,7 @@ import { mismatch } from "./wording.js";
 /**
  * Returns an option's value, or throws an error that names the option, what it takes, and what
  * came. `Missing` is what holds when the option is not given; a plain rule insists on it. `T` is
- * exact: in an `OptionTable`, a rule that takes more or less than the interface says does not
+ * exact: in an `OptionTable`, a rule that takes more or less than the interface declares does not
  * compile. `warn` receives warnings about unknown members.
  */
 export type Rule<in out T, out Missing = never> = (
@@ -65,7 +65,7 @@ export function oneOf<const T extends readonly (string | number)[]>(
   return rule(expected, (value) => choices.some((choice) => choice === value));
 }
 
-/** A list; each element as `read` says. Returns a copy. */
+/** A list; each element is checked by `read`. Returns a copy. */
 export function listOf<T>(read: Rule<T>): Rule<readonly T[]> {
   return (value, name, warn) => {
     if (!Array.isArray(value)) {
@@ -75,12 +75,12 @@ export function listOf<T>(read: Rule<T>): Rule<readonly T[]> {
   };
 }
 
-/** A text; `what` says of what. */
+/** A text; `what` names its meaning. */
 export function textOf(what: string): Rule<string> {
   return rule(what, (value) => typeof value === "string");
 }
 
-/** An object with these members, which are functions or objects; `expected` says what it is. */
+/** An object with these members, which are functions or objects; `expected` names it in errors. */
 export function objectWith<T extends object>(
   expected: string,
   ...members: readonly (keyof T & string)[]

@@ -1,6 +1,6 @@
 // How every client checks the options that its users pass, in plain JavaScript too. One table for
-// each set of options says what each option takes and what holds without it. The table's type makes
-// it name exactly the options that the interface has, so that the two cannot drift apart.
+// each set of options defines each option's values and default. The table's type makes it name
+// exactly the options that the interface has, so that the two cannot drift apart.
 
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { type Rule, refusal } from "./option-rules.js";
@@ -123,7 +123,7 @@ export function readArgument<T, Given>(
   }
 }
 
-/** A getter may throw anything: the error says where. */
+/** A getter may throw anything: the error names the option. */
 function unreadable(name: string, error: unknown): MillraceError {
   return isMillraceError(error) ? error : refusal(`${name}: reading it failed`, error);
 }

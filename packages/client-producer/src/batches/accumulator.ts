@@ -1,4 +1,4 @@
-// All partitions' queues: takes records, says which batches go into the next request to each
+// All partitions' queues: takes records, decides which batches go into the next request to each
 // leader, and when to ask again. Pure: time, leaders and failures are told to it.
 
 import {
@@ -205,7 +205,7 @@ export class Accumulator {
     return verdict;
   }
 
-  /** Reports records whose delivery timeout is over; `cause` tells why they got no further. */
+  /** Reports records whose delivery timeout is over; `cause` returns why they got no further. */
   expire(nowMs: number, cause: unknown): void {
     if (nowMs < this.#nothingExpiresBeforeMs) {
       return;

@@ -62,7 +62,7 @@ export interface DeliveryFailure {
   readonly definite: boolean;
   readonly topic: string;
   readonly partition?: number | undefined;
-  /** Default: as the code says. */
+  /** Default: the code's own value. */
   readonly retriable?: boolean | undefined;
 }
 

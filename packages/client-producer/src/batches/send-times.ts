@@ -49,7 +49,7 @@ export class SendTimes {
     return this.#steps[0]?.firstDelta ?? 0;
   }
 
-  /** Records have left the batch: `placeOf` says where the others are now. */
+  /** Records have left the batch: `placeOf` returns where the others are now. */
   move(placeOf: (delta: number) => number): void {
     this.#steps = this.#steps.map(({ firstDelta, sentMs }) => ({
       firstDelta: placeOf(firstDelta),

@@ -104,8 +104,8 @@ export function judgeFailure(attempt: FailedAttempt): Verdict {
     case "UNKNOWN_PRODUCER_ID":
     case "INVALID_PRODUCER_EPOCH":
       return judgeSequenceError(attempt);
-    // The topic may have been deleted, created again, or not be known to this broker yet: metadata
-    // tells, and fails the topic's batches if it is gone.
+    // The topic may have been deleted, created again, or not be known to this broker yet: the
+    // metadata decides, and fails the topic's batches if it is gone.
     case "UNKNOWN_TOPIC_ID":
     case "UNKNOWN_TOPIC_OR_PARTITION":
       return "retry";

@@ -1,5 +1,5 @@
-// Moves batches: drains the accumulator into produce requests to the leaders, and tells it what
-// came back. Keeps the metadata of its topics and the producer id fresh. Everything that happens -
+// Moves batches: drains the accumulator into produce requests to the leaders, and passes it the
+// responses. Keeps the metadata of its topics and the producer id fresh. Everything that happens -
 // a new record, a response, new metadata, time - ends in `wake`, and one drain serves all that came
 // up meanwhile.
 

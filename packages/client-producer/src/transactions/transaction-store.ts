@@ -64,7 +64,7 @@ export class TransactionStore {
 
   /**
    * Stores and commits the records, or nothing.
-   * @throws MillraceError `isDefinite(error)` tells whether the transaction is surely rolled back
+   * @throws MillraceError `isDefinite(error)` returns whether the transaction is surely rolled back
    */
   async store(records: readonly TakenRecord[], options: StoreOptions): Promise<void> {
     const topics = await this.#topicsOf(records, options);
@@ -298,7 +298,9 @@ const endedEarly: ReadonlySet<string> = new Set([
   "TRANSACTION_ABORTABLE",
 ]);
 
-/** The same error, which says now that the transaction is surely rolled back, or never began. */
+/**
+ * The same error, now marked to show that the transaction is surely rolled back, or never began.
+ */
 export function nothingCommitted(error: unknown, topic = "NAME"): MillraceError {
   const code = isMillraceError(error) ? error.code : "UNKNOWN_SERVER_ERROR";
   const isLate = endedEarly.has(code);

@@ -66,7 +66,7 @@ export class Transactions {
    * Runs `callback` and commits what it sent: readers see all of it, or nothing. Resolves with what
    * the callback returned.
    * @throws what the callback throws; nothing is sent then. MillraceError as `Producer.send`;
-   *   `isDefinite(error)` tells whether the transaction is surely rolled back.
+   *   `isDefinite(error)` returns whether the transaction is surely rolled back.
    *   `TRANSACTION_ABORTABLE`: the brokers did that; run it again.
    */
   async run<T>(

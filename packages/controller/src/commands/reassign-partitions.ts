@@ -32,8 +32,8 @@ export interface AlterPartitionReassignmentsRequest {
 export interface ReassignedTopic {
   readonly name: string;
   /**
-   * All partitions get this many replicas, where the controller finds best. -1: what `partitions`
-   * says.
+   * All partitions get this many replicas, where the controller finds best. -1: as `partitions`
+   * lists them.
    */
   readonly replicationFactor: number;
   readonly partitions: readonly {

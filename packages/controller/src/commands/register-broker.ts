@@ -1,6 +1,6 @@
-// A broker says that it is there: at every start, with a new incarnation. It leads its partitions
-// under a new epoch, so that nothing of the former incarnation passes for the new one's. Replicas
-// that its disk has lost leave the ISR before anything else happens.
+// A broker registers at every start, with a new incarnation. It leads its partitions under a new
+// epoch, so that nothing of the former incarnation passes for the new one's. Replicas that its disk
+// has lost leave the ISR before anything else happens.
 
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";
@@ -202,8 +202,7 @@ function registrationProblem(
 
 /**
  * Several nodes need records that a node alone does not write. A cluster that has several already
- * goes on to the next version when its operator says so: until then the release before can come
- * back.
+ * moves to the next version on its operator's command: until then the release before can come back.
  */
 function joinedVersion(
   image: MetadataImage,

@@ -31,7 +31,7 @@ export interface ApplyOptions {
 /**
  * Changes the image.
  * @throws ProtocolError `CORRUPT_MESSAGE` when the record contradicts it, `UNSUPPORTED_VERSION`
- *   when it says that the records behind it are of a version that this release does not know
+ *   when it declares that the records behind it are of a version that this release does not know
  */
 export function applyRecord(
   image: MutableMetadataImage,
@@ -73,7 +73,7 @@ export function applyRecord(
       applyVoters(image, record.body, onUndo);
       return;
     case "newLeader":
-      // It says who decides, and changes nothing.
+      // It names the leader, and changes nothing.
       return;
   }
 }

@@ -49,7 +49,7 @@ export class KnownNodes {
     return this.#others;
   }
 
-  /** The log begins at `startOffset`, or is committed, and the image says what came before. */
+  /** The log begins at `startOffset`, or is committed, and the image holds the earlier state. */
   begin({ brokers, voters }: MetadataImage, startOffset: Offset): void {
     if (voters.length > 0) {
       this.#entries = [{ offset: startOffset - 1, voters }];

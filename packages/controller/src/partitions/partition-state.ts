@@ -168,8 +168,8 @@ export function partitionChanges(
 }
 
 /**
- * The records that change every partition of the cluster as `wishOf` says; undefined leaves it as
- * it is.
+ * The records that change every partition of the cluster as `wishOf` specifies; undefined leaves it
+ * as it is.
  */
 export function* changePartitions(
   image: MetadataImage,

@@ -1,5 +1,5 @@
-// Time for tests of state machines: it moves when the test says so, and everything happens inside
-// `turn` and `advance`.
+// Time for tests of state machines: it moves only when the test advances it, and everything happens
+// inside `turn` and `advance`.
 
 import type { Clock, Timer } from "@millrace/runtime";
 

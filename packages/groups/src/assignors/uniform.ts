@@ -82,9 +82,9 @@ function* countsOf(bundles: readonly Bundle[], owners: Owners): Generator<void, 
 }
 
 /**
- * Turns numbers into partitions. `open` says by member how many it gets. Members keep what they
- * have, up to that number. The rest goes round, so that the partitions of a busy topic do not meet
- * at one member.
+ * Turns numbers into partitions. `open` holds each member's count. Members keep what they have, up
+ * to that number. The rest goes round, so that the partitions of a busy topic do not meet at one
+ * member.
  */
 function* handOut(
   bundles: readonly Bundle[],

@@ -66,7 +66,7 @@ export function joinOver(
   }
   const members: Members = [...group.classicMembers];
   const joined = members.filter(([, member]) => member.round === round.round);
-  // One with an instance id is expected back: its session says for how long.
+  // One with an instance id is expected back: its session timeout sets the limit.
   const staying = members.filter(
     ([, member]) => member.round === round.round || member.instanceId !== null,
   );

@@ -1,4 +1,4 @@
-// SyncGroup: the leader says who gets what, the others wait for it. Now the group is written.
+// SyncGroup: the leader sends the assignment, and the others wait for it. Now the group is written.
 
 import type { Moment } from "@millrace/coordinator";
 import type { ClassicSynced } from "../classic-requests.js";

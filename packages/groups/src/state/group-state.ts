@@ -21,15 +21,18 @@ export interface Holding {
   readonly epoch: number;
   /** The partitions that it may consume. */
   readonly partitions: readonly OwnedPartitions[];
-  /** The partitions that it was told to release. Still its own, until it says that it is done. */
+  /**
+   * The partitions that it was told to release. The member still owns these until it acknowledges
+   * the revocation.
+   */
   readonly releasing: readonly OwnedPartitions[];
   /** Volatile: the command id of its newest heartbeat; 0: none yet. */
   readonly heartbeat: number;
 }
 
 /**
- * A name and opaque bytes: what a member of a classic group can do, and what it says to the leader
- * about it.
+ * A name and opaque bytes: what a member of a classic group can do, and its metadata for the
+ * leader.
  */
 export interface ClassicProtocol {
   readonly name: string;

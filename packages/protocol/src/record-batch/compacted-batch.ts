@@ -94,8 +94,8 @@ export function compactedBatch(
 }
 
 /**
- * The batch without any record: it says which offsets and sequence numbers were its own (as Kafka's
- * cleaner writes it).
+ * The batch without any record: it records which offsets and sequence numbers were its own (as
+ * Kafka's cleaner writes it).
  */
 export function emptiedBatch(batch: Uint8Array, compute: Checksum): Uint8Array {
   const whole = batch.slice(0, RECORDS_AT);

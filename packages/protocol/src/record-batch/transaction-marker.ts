@@ -1,6 +1,6 @@
 // The control batch that ends a transaction in a partition, in Kafka's format: one record, whose
-// key says how (version int16 0, type int16: 0 rolled back, 1 committed), and whose value is
-// version int16 0, coordinator epoch int32.
+// key holds the outcome (version int16 0, type int16: 0 rolled back, 1 committed), and whose value
+// is version int16 0, coordinator epoch int32.
 
 import type { Compute } from "@millrace/runtime";
 import { readInt16, writeInt16, writeInt32 } from "../big-endian.js";

@@ -1,6 +1,6 @@
 // Zigzag varints as in RecordBatch v2 (and Protocol Buffers' sint32/sint64): 7 bits a byte, least
-// significant first, the top bit says that more follow. 64-bit values are safe integers; others are
-// refused.
+// significant first, the top bit means that more follow. 64-bit values are safe integers; others
+// are refused.
 
 const TWO_32 = 0x100000000;
 const VARLONG_BYTES_MAX = 10;

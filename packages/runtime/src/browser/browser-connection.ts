@@ -1,4 +1,4 @@
-// One WebSocket of a browser as a Connection. A browser tells nothing of its buffers but
+// One WebSocket of a browser as a Connection. A browser exposes nothing of its buffers but
 // `bufferedAmount`, so drains are found by polling, only while something is buffered; and it cannot
 // stop reading.
 

@@ -1,6 +1,6 @@
-// The outside of zstd frames (RFC 8878, section 3.1): where each ends, how much it says it holds,
-// and how much its blocks can give. Block headers are walked, contents are not looked at: enough to
-// take no more memory than a frame can fill.
+// The outside of zstd frames (RFC 8878, section 3.1): where each ends, its declared size, and how
+// much its blocks can give. Block headers are walked, contents are not looked at: enough to take no
+// more memory than a frame can fill.
 
 import { malformed } from "./codec-errors.js";
 import { readUint16, readUint32 } from "./little-endian.js";

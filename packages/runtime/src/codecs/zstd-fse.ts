@@ -1,5 +1,5 @@
 // zstd's finite state entropy (RFC 8878, section 4.1): a table per alphabet, in which each state
-// gives a symbol and says how the next state is read.
+// gives a symbol and the way to read the next state.
 
 import { malformed } from "./codec-errors.js";
 import { type BackwardBits, type ForwardBits, highestBit } from "./zstd-bits.js";

@@ -5,7 +5,7 @@
 export interface Address {
   readonly host: string;
   readonly port: number;
-  /** As in the URL: what the `Host` header says. */
+  /** As in the URL: the value of the `Host` header. */
   readonly authority: string;
   readonly path: string;
 }

@@ -186,7 +186,9 @@ export class SimNetwork {
     return back;
   }
 
-  /** @internal The kernel closes a dead process's sockets; a machine without power says nothing. */
+  /**
+   * @internal The kernel closes a dead process's sockets; a machine without power sends nothing.
+   */
   processDied(process: SimProcess, isSilent: boolean): void {
     for (const [key, listener] of [...this.#listeners]) {
       if (listener.process === process) {

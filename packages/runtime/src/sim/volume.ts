@@ -229,7 +229,7 @@ export class Volume {
 
   /**
    * Unsynced changes of names survive as a journal's prefix, or each on its own; unsynced bytes as
-   * `FileInode.losePower` says. `model` forces one model for all.
+   * `FileInode.losePower` decides. `model` forces one model for all.
    */
   losePower(
     prng: Prng,

@@ -1,4 +1,4 @@
-// What the registry needs from a schema format.
+// The registry's interface to a schema format.
 
 import { abridged } from "../registry-error.js";
 

@@ -1,4 +1,4 @@
-// What the registry stores.
+// The registry's records.
 
 import type { SchemaType } from "../formats/format.js";
 

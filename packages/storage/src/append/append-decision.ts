@@ -23,8 +23,8 @@ export const refused = (error: WireErrorName, message: string): AppendRefused =>
 });
 
 /**
- * Takes the batches into the tail, or says why not (then nothing has changed), or finds that they
- * are there already.
+ * Takes the batches into the tail, or returns a refusal (then nothing has changed), or finds that
+ * they are there already.
  */
 export function decideAppend(
   log: LogState,

@@ -9,7 +9,7 @@ import { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.
 import type { LogState } from "../state/log-state.js";
 import { appendObstacle, copyOf, refused, wholeBatches, withOutcome } from "./append-decision.js";
 
-/** Takes the leader's batches into the tail, or says why not; then nothing has changed. */
+/** Takes the leader's batches into the tail, or returns a refusal; then nothing has changed. */
 export function decideFollowerAppend(
   log: LogState,
   fetched: Uint8Array,

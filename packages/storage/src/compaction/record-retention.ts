@@ -1,5 +1,5 @@
 // Which records of one batch a cleaning pass keeps, collected while a walker goes over them: the
-// kept ones as spans of the payload, and what of them the new header says. Pure; the rules are
+// kept ones as spans of the payload, and the new header's fields for them. Pure; the rules are
 // Kafka's (Cleaner.shouldRetainRecord).
 
 import type { RecordWalker } from "@millrace/protocol";

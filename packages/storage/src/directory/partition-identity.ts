@@ -1,4 +1,4 @@
-// Which topic a partition's directory belongs to: the file that says so, and what happens to a log
+// Which topic a partition's directory belongs to: the file that names it, and what happens to a log
 // that lost it.
 
 import { MillraceError } from "@millrace/protocol";

@@ -96,8 +96,8 @@ export class SpaceReserve {
 
   /**
    * Does `work`, which only makes the next start quicker; when the disk is full, gives the reserve
-   * up and does it again. When that is no help either, says so and goes on. `work` must bear being
-   * done twice.
+   * up and does it again. When that is no help either, it logs a warning and continues. `work` must
+   * bear being done twice.
    */
   async useForHints(work: () => Promise<void>): Promise<void> {
     try {
@@ -236,7 +236,7 @@ export class SpaceReserve {
   }
 }
 
-/** As the file system says it, or a commit round. */
+/** The error may come from the file system or from a commit round. */
 function isDiskFull(error: unknown): boolean {
   const cause = error instanceof RoundRefused ? error.cause : error;
   return isFileError(cause, "STORAGE_FULL");

@@ -99,7 +99,7 @@ export function encodeProperties(properties: ReadonlyMap<string, string>): strin
   return `${text}${PROPERTIES_CRC_KEY}=${crcHex(text)}\n`;
 }
 
-/** Undefined when the checksum says so. */
+/** Undefined when the checksum does not match. */
 export function decodeProperties(text: string): Map<string, string> | undefined {
   const properties = new Map<string, string>();
   for (const line of text.split("\n")) {

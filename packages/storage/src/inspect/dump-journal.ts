@@ -23,7 +23,7 @@ export type DumpedJournalEntry =
 export interface DumpedJournalFrame {
   readonly position: number;
   readonly sizeBytes: number;
-  /** Empty when `problem` says why. */
+  /** Empty when `problem` is set. */
   readonly entries: readonly DumpedJournalEntry[];
   readonly problem: string | undefined;
 }

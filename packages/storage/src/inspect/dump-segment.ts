@@ -35,7 +35,7 @@ export interface DumpedBatch {
   readonly position: number;
   readonly header: BatchHeader;
   readonly isCrcValid: boolean;
-  /** Empty unless asked for, or when they cannot be read (then `problem` says why). */
+  /** Empty unless asked for, or when they cannot be read (then `problem` has the cause). */
   readonly records: readonly DecodedRecord[];
   readonly problem: string | undefined;
 }
@@ -150,8 +150,8 @@ async function describe(batch: ScannedBatch, options: DumpOptions): Promise<Dump
 }
 
 /**
- * Indexes hold relative offsets: the file's name says relative to what. A file of another name
- * counts from 0.
+ * Indexes hold relative offsets: the file's name holds their base. A file of another name counts
+ * from 0.
  */
 function baseOffsetOf(path: string): number {
   return parseSegmentFileName(path.slice(path.lastIndexOf("/") + 1))?.baseOffset ?? 0;

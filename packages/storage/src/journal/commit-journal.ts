@@ -1,7 +1,7 @@
 // The commit journal: one append-only file that makes rounds of many logs durable with one write
 // and one sync, when more logs wait than syncs may run at once. The logs' own files are written
 // first, without a sync; the journal syncs them one by one before it reuses a file. Two files take
-// turns. Reading them is journal-replay.ts; ADR 0007 says why it is there and what it must not
+// turns. Reading them is journal-replay.ts; ADR 0007 explains why it is there and what it must not
 // break.
 
 import { FileError, type FileHandle } from "@millrace/runtime";
@@ -193,8 +193,8 @@ export class CommitJournal {
     const frameBytes = JOURNAL_FRAME_HEADER_BYTES + sizeBytes;
     const kind = group[0]?.entry.kind;
     const isRecords = kind === "extent";
-    // A lost extent is still in the log's own file, unless the power went. Nothing else says what
-    // is to be forgotten, or which epochs have begun.
+    // A lost extent is still in the log's own file, unless the power went. Nothing else records
+    // what is to be forgotten, or which epochs have begun.
     const copies = isRecords ? 1 : copiesThatSurvive(frameBytes);
     let generation: Generation | undefined;
     try {

@@ -142,7 +142,7 @@ interface FoundFrame {
   readonly bodyAt: number;
   readonly bodyCrc: number;
   readonly end: number;
-  /** Undefined: the body is not what its checksum says. */
+  /** Undefined: the body does not match its checksum. */
   readonly entries: readonly FoundEntry[] | undefined;
 }
 

@@ -1,4 +1,4 @@
-// How far other replicas have a log, too. The log's owner says it, and the checkpoints keep it for
+// How far other replicas have a log, too. The log's owner sets it, and the checkpoints keep it for
 // the next start.
 
 import type { LogState } from "../state/log-state.js";

@@ -1,5 +1,5 @@
 // One partition's log, as the broker sees it: a face over the parts that do the work. Appends are
-// decided at once (append-decision.ts) and written when the commit scheduler says so
+// decided at once (append-decision.ts) and written when the commit scheduler decides
 // (log-writer.ts); reading is in log-reader.ts, retention and truncation in log-trimming.ts.
 
 import { MillraceError } from "@millrace/protocol";

@@ -38,7 +38,7 @@ export interface SegmentReadOptions {
   readonly from: number;
   /** Base offset of the batch at `from`; undefined when only its place is known. */
   readonly fromOffset: number | undefined;
-  /** Last offset of the batch at `from`, where the index says so. */
+  /** Last offset of the batch at `from`, where the index provides it. */
   readonly fromLastOffset?: number | undefined;
   /** Bytes that may lie between `from` and the batch with `offset`. */
   readonly slackBytes: number;
@@ -257,8 +257,8 @@ class Walk {
   }
 
   /**
-   * The first batch, where only the index says what it is: a wrong offset there may not end the
-   * read as if it were later.
+   * The first batch, where only the index identifies it: a wrong offset there may not end the read
+   * as if it were later.
    */
   #entryProblem(header: BatchHeader): string | undefined {
     const { epochs, fromLastOffset } = this.#options;

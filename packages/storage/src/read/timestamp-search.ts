@@ -1,5 +1,5 @@
-// Finding records by timestamp. Timestamps need not be in order, so an index only says where to
-// begin: batches are walked by their headers from there, and the first that may hold the record is
+// Finding records by timestamp. Timestamps need not be in order, so an index only gives a starting
+// point: batches are walked by their headers from there, and the first that may hold the record is
 // read, verified and decoded.
 
 import {

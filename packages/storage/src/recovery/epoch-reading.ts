@@ -10,7 +10,7 @@ export interface EpochSighting {
   readonly baseOffset: number;
 }
 
-/** A batch whose epoch cannot be what was written, and a neighbour that says so. */
+/** A batch whose epoch cannot be what was written, and a neighbour that proves it. */
 export interface EpochContradiction<Sighting extends EpochSighting> {
   readonly suspect: Sighting;
   readonly witness: Sighting;

@@ -235,7 +235,7 @@ async function durableDamage(
 }
 
 /**
- * The first epoch's entry moves with the log start: where the checkpoint is lost, it says what was
+ * The first epoch's entry moves with the log start: where the checkpoint is lost, it shows what was
  * deleted.
  */
 function knownStart(
@@ -318,7 +318,7 @@ async function recoverSegments(options: SegmentsOptions): Promise<RecoveredSegme
   const last = bases.at(-1);
   if (last === undefined) {
     await durableDamage(options, damage);
-    // Its name says where the log ended, should the checkpoints be lost.
+    // Its name records where the log ended, should the checkpoints be lost.
     const base = Math.max(
       options.logStartOffset ?? 0,
       damage === undefined ? 0 : options.recoveryPoint,

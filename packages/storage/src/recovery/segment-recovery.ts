@@ -98,7 +98,7 @@ export interface ActiveRecoveryOptions {
    */
   readonly isQuarantined: boolean;
   /**
-   * After a clean stop. A size that is set again counts as a write, by which retention tells a
+   * After a clean stop. A size that is set again counts as a write, by which retention judges a
    * file's age.
    */
   readonly isSizeDurable: boolean;

@@ -61,7 +61,7 @@ export class BatchSequence {
       : undefined;
   }
 
-  /** Takes `header` as the next batch, unless it cannot be: then it says why. */
+  /** Takes `header` as the next batch, unless it cannot be: then it returns the reason. */
   accept(header: SequencedHeader): string | undefined {
     const problem = this.problemWith(header);
     if (problem === undefined) {

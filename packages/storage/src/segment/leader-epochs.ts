@@ -1,6 +1,6 @@
 // Which leader epoch wrote which part of a log: KIP-101's cache behind `leader-epoch-checkpoint`.
-// An entry says that its epoch's first record is at `startOffset`; both columns rise. Pure; the log
-// stores it.
+// An entry means that its epoch's first record is at `startOffset`; both columns rise. Pure; the
+// log stores it.
 
 import type { EpochEntry } from "../files/text-checkpoints.js";
 

@@ -84,7 +84,8 @@ export class SegmentIndexes {
   /** The next batch of the segment, which lies at `logBytes`. */
   add(header: BatchHeader, intervalBytes: number): void {
     this.#isDurable = false;
-    // A batch without records has no timestamp that a search could find, whatever its header says.
+    // A batch without records has no timestamp that a search could find, whatever its header
+    // claims.
     const maxTimestamp = header.recordCount === 0 ? -1 : header.maxTimestamp;
     if (this.#logBytes === 0) {
       this.#firstTimestamp = maxTimestamp;

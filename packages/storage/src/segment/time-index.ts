@@ -1,4 +1,4 @@
-// Kafka's time index of one segment, in memory in its file format. An entry says: no batch up to
+// Kafka's time index of one segment, in memory in its file format. An entry means: no batch up to
 // `offset` has a larger timestamp, and the batch that ends at `offset` has it. A hint, like the
 // offset index.
 //
@@ -23,7 +23,7 @@ export class TimeIndex extends IndexEntries<IndexedTimestamp> {
   }
 
   /**
-   * Only an entry with a larger timestamp and offset than the last says anything new; others are
+   * Only an entry with a larger timestamp and offset than the last adds information; others are
    * left out.
    */
   append(entry: IndexedTimestamp): void {

@@ -64,7 +64,7 @@ export function headerBatch(options: Omit<ControlBatchOptions, "baseOffset">): U
   return controlBatch({ ...options, baseOffset: 0 }, HEADER_TYPE, value);
 }
 
-/** The last batch. Its offset says how many records there are before it. */
+/** The last batch. Its offset equals the number of records before it. */
 export function footerBatch(options: ControlBatchOptions): Uint8Array {
   return controlBatch(options, FOOTER_TYPE, new Uint8Array(FOOTER_VALUE_BYTES));
 }
@@ -78,9 +78,7 @@ function controlBatch(options: ControlBatchOptions, type: number, value: Uint8Ar
   return builder.build({ compute, baseOffset, leaderEpoch: id.epoch, isControl: true });
 }
 
-/**
- * Follows the batches of one snapshot, whose CRCs were checked, and says what is wrong with them.
- */
+/** Follows the batches of one snapshot, whose CRCs were checked, and reports their problems. */
 export class SnapshotSequence {
   readonly #epoch: number;
   #nextOffset = 0;

@@ -24,7 +24,7 @@ export interface EpochCheckpointOptions {
   /** The partition's. */
   readonly directory: string;
   readonly epochs: LeaderEpochs;
-  /** The file says the same. */
+  /** The file has the same content. */
   readonly isStored: boolean;
 }
 
@@ -44,7 +44,7 @@ export class EpochCheckpoint extends LeaderEpochs {
     this.#hasOnlyGrown = isStored;
   }
 
-  /** Whether the file says what the entries say. */
+  /** Whether the file matches the entries. */
   get isStored(): boolean {
     return this.#isStored;
   }
@@ -60,14 +60,14 @@ export class EpochCheckpoint extends LeaderEpochs {
   }
 
   /**
-   * Nothing that the file or the journal knows has become wrong: the latest epoch tells which of
+   * Nothing that the file or the journal knows has become wrong: the latest epoch shows which of
    * them is newer.
    */
   get hasOnlyGrown(): boolean {
     return this.#hasOnlyGrown;
   }
 
-  /** Gives the file's content to `write`, which says whether it is durable now. */
+  /** Gives the file's content to `write`, which returns whether it is durable now. */
   async storeInJournal(write: (content: Uint8Array) => Promise<boolean>): Promise<boolean> {
     this.#isJournaled = true;
     this.#isFileBehind = true;

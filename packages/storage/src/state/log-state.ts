@@ -1,6 +1,6 @@
 // The state that the modules of a log share, and the data directory's services for it. State with
 // rules has an owner that asserts them at every change: marks, segments, epochs, truncations,
-// producers, tail. Each other field says what sets it.
+// producers, tail. Each other field documents what sets it.
 
 import type { BufferPool } from "@millrace/runtime";
 import { partitionDirectoryName } from "../files/segment-name.js";

@@ -21,7 +21,7 @@ export async function replayProducers(
   const { fileSystem, compute } = log.runtime;
   const place = { fileSystem, compute, directory: log.directory };
   const loaded = await loadProducerSnapshot(place, endOffset, snapshots);
-  // Batches between an old snapshot and the first segment cannot be replayed any more: what it says
+  // Batches between an old snapshot and the first segment cannot be replayed any more: its content
   // may be outdated, and would refuse its producers for ever. Unknown ones may begin anywhere.
   const isConnected = loaded !== undefined && loaded.offset >= log.segments.first.baseOffset;
   const snapshot = isConnected ? loaded : undefined;

@@ -201,8 +201,8 @@ export class LogTail {
   }
 
   /**
-   * The oldest unwritten batches, until `accept` says no. At most one call's batches are being
-   * written at a time.
+   * The oldest unwritten batches, until `accept` returns false. At most one call's batches are
+   * being written at a time.
    */
   takePending(accept: (batch: PendingBatch) => boolean): PendingBatch[] {
     const taken: PendingBatch[] = [];

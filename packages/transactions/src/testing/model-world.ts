@@ -1,6 +1,6 @@
 // Clients, a coordinator and partitions, from one seed: requests are late, lost and repeated, the
 // coordinator's log refuses and takes back, its leader changes, clients die, and some take over
-// from each other. Afterwards `run` says what is wrong with what readers see.
+// from each other. Afterwards `run` reports the errors in what readers see.
 
 import { Shard } from "@millrace/coordinator";
 import { createModelRuntime, ModelLog } from "@millrace/coordinator/testing";

@@ -18,7 +18,8 @@ export interface PacedLoadOptions {
 }
 
 /**
- * With more unanswered records than this the rate is too much for the broker, and the run says so.
+ * With more unanswered records than this the rate is too much for the broker, and the run reports
+ * that.
  */
 const IN_FLIGHT_MAX = 500_000;
 

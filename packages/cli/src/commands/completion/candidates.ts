@@ -10,8 +10,8 @@ export interface Candidate {
 
 export interface CandidateSources {
   /**
-   * Names of topics; empty when no broker answers quickly. `bootstrap`: what the command line says,
-   * if it does.
+   * Names of topics; empty when no broker answers quickly. `bootstrap`: the address on the command
+   * line, if any.
    */
   readonly topics: (bootstrap: string | undefined) => Promise<readonly string[]>;
   readonly profiles: () => readonly string[];

@@ -1,4 +1,4 @@
-// Reads a topic for `millrace consume`, up to where it is to stop, and says what it waits for.
+// Reads a topic for `millrace consume`, up to where it is to stop, and reports what it waits for.
 
 import { Consumer, type ConsumerBatch, type ConsumerRecord } from "@millrace/client-consumer";
 import type { ClusterClient } from "@millrace/client-core";

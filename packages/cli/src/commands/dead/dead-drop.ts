@@ -1,5 +1,5 @@
-// `millrace dead drop TOPIC`: those records are done with. They stay in the topic as long as its
-// retention says.
+// `millrace dead drop TOPIC`: those records are done with. They stay in the topic until retention
+// removes them.
 
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";

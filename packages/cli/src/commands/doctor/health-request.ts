@@ -34,7 +34,8 @@ function classifyBytes(bytes: Buffer): Answer {
 
 function classifyResponse(response: IncomingMessage, body: string): Answer {
   const { headers, statusCode: status = 0, statusMessage = "" } = response;
-  // Web servers refuse plain HTTP on their TLS port with a 400 that says so, Millrace with 426.
+  // Web servers refuse plain HTTP on their TLS port with a 400 that names the cause, Millrace with
+  // 426.
   const mentionsTls = /HTTPS? (?:port|server)|TLS|SSL/i.test(`${statusMessage} ${body}`);
   return status === 426 || (status === 400 && mentionsTls)
     ? { kind: "tls" }

@@ -99,7 +99,7 @@ export async function checkUpgrade(
 
 const HELLO_FRAME_BYTES_MAX = 1024 * 1024;
 
-/** Dials and says hello. @throws Unhealthy */
+/** Dials and sends `hello`. @throws Unhealthy */
 export async function sayHello(address: Address, timeoutMs: number): Promise<Hello> {
   const answered = new Promise<Uint8Array>((resolve, reject) => {
     const fail = (message: string): void =>

@@ -66,7 +66,7 @@ function jsonOf(batch: DumpedBatch | DumpedGap, options: DumpOptions): string {
   const records = Array.from(batch.records, (record) => {
     const { offset, timestamp, key, value, headers } = record;
     const whole = jsonRecord({ topic: "", partition: 0, offset, timestamp, key, value, headers });
-    // The file, not the record, says which topic and partition this is.
+    // The file, not the record, determines the topic and partition.
     const { topic: _topic, partition: _partition, ...rest } = whole;
     return rest;
   });

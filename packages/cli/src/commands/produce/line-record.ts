@@ -1,4 +1,4 @@
-// From a line to a record: headers, key and value, each divided by what the user says. Bytes stay
+// From a line to a record: headers, key and value, each divided by the user's separator. Bytes stay
 // bytes.
 
 import type { RecordHeader } from "@millrace/protocol";

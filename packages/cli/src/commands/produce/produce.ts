@@ -74,7 +74,7 @@ function noteOf({ terminal }: CommandContext, { json }: OutputOptions): Note {
   return (text) => terminal.note(json ? jsonLine({ note: text }) : `note: ${text}`);
 }
 
-/** @throws CliError that names the line that failed, and says what is stored */
+/** @throws CliError that names the line that failed, and the stored lines */
 async function sendAll(
   { signal, terminal }: CommandContext,
   sender: LineSender,

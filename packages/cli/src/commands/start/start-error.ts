@@ -1,5 +1,5 @@
-// Why `millrace start` did not start, and what to do. When a broker has the port already, it says
-// so.
+// Why `millrace start` did not start, and what to do. When a broker has the port already, the error
+// names it.
 
 import { ListenError } from "@millrace/runtime";
 import { type ServerSettings, serverDefaults, serverExitCodeOf } from "@millrace/server";

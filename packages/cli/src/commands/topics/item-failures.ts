@@ -1,4 +1,4 @@
-// Commands about several things: tells every failure, and ends with the first one's exit code.
+// Commands about several things: reports every failure, and ends with the first one's exit code.
 
 import type { ItemResult } from "@millrace/client-admin";
 import type { ClusterClient } from "@millrace/client-core";

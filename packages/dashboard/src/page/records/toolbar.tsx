@@ -32,7 +32,7 @@ const positions = [
   ["offset", "From an offset"],
 ] as const;
 
-/** The entry of the list for what the address says. */
+/** The entry of the list for the current address. */
 function positionOf(from: string): string {
   if (from === "latest") {
     return "";

@@ -1,4 +1,4 @@
-// Bytes as people read them. All of it is text in the page, whatever it says.
+// Bytes as people read them. All of it is text in the page, whatever its content.
 
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";

@@ -7,7 +7,7 @@ import { Icon, type IconName } from "./icons.js";
 
 type Tone = "good" | "warn" | "bad" | "plain";
 
-/** A state as a word and a shape: colour alone tells some people nothing. */
+/** A state as a word and a shape: colour alone is not accessible. */
 export function State({
   tone,
   children,

@@ -1,4 +1,4 @@
-// Says that a list is not whole, because a node says nothing.
+// Warns that a list is incomplete, because a node does not respond.
 
 import type { ClusterTraffic } from "millrace";
 import type { JSX } from "preact";

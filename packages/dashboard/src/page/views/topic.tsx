@@ -29,7 +29,7 @@ const tabs = [
   ["Configuration", "config"],
 ] as const;
 
-/** The figures of a leader that says nothing for this long are left out. */
+/** The figures of a leader that does not respond for this long are left out. */
 const LEADER_TIMEOUT_MS = 2_000;
 
 export function TopicView({

@@ -4,15 +4,13 @@
 // network file system.
 //
 // Binding one fixed name cannot be made race-free: two starters could both find a dead socket, and
-// one would unlink what the other has just bound. So every contender has a socket of its own:
-//   1. bind and listen as `.locking-ID`, then rename to `.lock-ID`: under that name it always
-//     listens;
-//   2. list the directory and probe every other `.lock-*`: a dead one is removed (an ID never comes
-//     back);
-//   3. a live one with a smaller ID, or one that holds the lock: withdraw. One with a larger ID:
-//     wait until it withdrew (it will have seen us) or says that it holds the lock (it listed
-//     before we were there). Of two contenders at least the later one in step 2 sees the other, so
-//     at most one holds; the smallest of those that start together wins unless there is a holder.
+// one would unlink what the other has just bound. So every contender has a socket of its own: 1.
+// bind and listen as `.locking-ID`, then rename to `.lock-ID`: under that name it always listens;
+// 2. list the directory and probe every other `.lock-*`: a dead one is removed (an ID never comes
+// back); 3. a live one with a smaller ID, or one that holds the lock: withdraw. One with a larger
+// ID: wait until it withdrew (it will have seen us) or reports that it holds the lock (it listed
+// before we were there). Of two contenders at least the later one in step 2 sees the other, so at
+// most one holds; the smallest of those that start together wins unless there is a holder.
 
 import { createHash, randomBytes } from "node:crypto";
 import { promises as fs } from "node:fs";

@@ -1,4 +1,4 @@
-// Unix domain sockets by path: their length limit, and what a connection attempt tells about the
+// Unix domain sockets by path: their length limit, and what a connection attempt reveals about the
 // other side.
 
 import { randomBytes } from "node:crypto";

@@ -64,7 +64,7 @@ export function sortByFirstByte(server: Server, options: FirstByteOptions): void
   );
 }
 
-/** Gives up on a socket that closes, fails or says nothing in time. */
+/** Gives up on a socket that closes, fails or sends nothing in time. */
 function whenFirstRead(
   socket: Socket,
   timeoutMs: number,

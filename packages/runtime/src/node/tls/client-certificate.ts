@@ -9,7 +9,7 @@ import { nowMs } from "../real-time.js";
 /** Node takes the first certificate out of the chain each time it is asked, so it is asked once. */
 const known = new WeakMap<TLSSocket, ClientCertificate | string>();
 
-/** A text says why the certificate proves nothing; undefined: the client has shown none. */
+/** A string is the reason why the certificate is invalid; undefined: the client has shown none. */
 export const clientCertificateOf = (socket: TLSSocket): ClientCertificate | string | undefined =>
   known.get(socket);
 

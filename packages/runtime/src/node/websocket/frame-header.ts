@@ -1,5 +1,5 @@
-// The length of a WebSocket frame's payload, as its header says (RFC 6455, section 5.2). Byte by
-// byte: a DataView for each frame costs more than all else that is read of it.
+// The length of a WebSocket frame's payload, from its header (RFC 6455, section 5.2). Byte by byte:
+// a DataView for each frame costs more than all else that is read of it.
 
 export function payloadLength(header: Uint8Array): number {
   const length = (header[1] ?? 0) & 127;

@@ -130,7 +130,7 @@ export class WebSocketConnection implements Connection {
     this.#webSocket.terminate();
   }
 
-  /** Cuts the connection and says why in the close reason's `error`. */
+  /** Cuts the connection and puts the cause in the close reason's `error`. */
   fail(error: Error): void {
     this.#error ??= error;
     this.terminate();

@@ -1,5 +1,5 @@
-// What is known about the values of a writer's schema. Every answer may describe more values than
-// the schema allows, but never fewer, so a proof that rests on it holds.
+// The known constraints on the values of a writer's schema. Every answer may describe more values
+// than the schema allows, but never fewer, so a proof that rests on it holds.
 
 import type { Budget } from "../format.js";
 import type { Json } from "../json-text.js";
