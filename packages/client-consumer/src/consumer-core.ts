@@ -29,6 +29,11 @@ import { BatchReader } from "./reading/batch-reader.js";
 import { Delivery } from "./reading/delivery.js";
 
 export class ConsumerCore {
+  /**
+   * The public object. A client closes its consumers through weak references to these, and a running
+   * loop refers only to the core.
+   */
+  readonly owner: object;
   readonly client: ClusterPort;
   readonly #ownsClient: boolean;
   readonly config: ConsumerConfig;
@@ -46,7 +51,8 @@ export class ConsumerCore {
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ConsumerConstructorOptions) {
+  constructor(options: ConsumerConstructorOptions, owner: object) {
+    this.owner = owner;
     const { client, ownsClient, config } = readConsumerOptions(options);
     this.client = client;
     this.#ownsClient = ownsClient;

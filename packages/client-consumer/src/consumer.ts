@@ -32,7 +32,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(options: ConsumerConstructorOptions) {
-    this.#core = new ConsumerCore(options);
+    this.#core = new ConsumerCore(options, this);
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord> {

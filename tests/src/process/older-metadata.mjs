@@ -4,7 +4,7 @@
 import { register } from "node:module";
 import { isMainThread } from "node:worker_threads";
 
-const newest = /(const NEWEST_KNOWN = )4;/;
+const newest = /(const NEWEST_KNOWN = )\d+;/;
 
 if (isMainThread) {
   // The hooks live in a thread of their own, which loads this file again.

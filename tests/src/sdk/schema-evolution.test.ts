@@ -3,10 +3,10 @@
 import { createTestBroker } from "@millrace/testing";
 import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import { type } from "arktype";
+import { Millrace, type SerdeLike, text } from "millrace";
 import * as v from "valibot";
 import { afterAll, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { Millrace, type SerdeLike, text } from "../index.js";
 
 type Validator = SerdeLike<unknown>;
 

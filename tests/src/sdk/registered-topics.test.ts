@@ -3,12 +3,12 @@
 import { createTestBroker } from "@millrace/testing";
 import { toStandardJsonSchema } from "@valibot/to-json-schema";
 import { type } from "arktype";
+import { isDefinite, json, Millrace, nullable, type SerdeLike, text } from "millrace";
+import { avro } from "millrace/avro";
+import { protobuf } from "millrace/protobuf";
 import * as v from "valibot";
 import { afterAll, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { avro } from "../avro.js";
-import { isDefinite, json, Millrace, nullable, type SerdeLike, text } from "../index.js";
-import { protobuf } from "../protobuf.js";
 
 const broker = await createTestBroker();
 const client = new Millrace(broker.url);
