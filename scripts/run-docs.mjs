@@ -26,7 +26,7 @@ import { packInto, root } from "./packing.js";
 
 /** What a reader reads, one page after the other, in the same folder. */
 const readers = [
-  ["README.md"],
+  ["README.md", "docs/http.md"],
   [
     "apps/broker/README.md",
     "packages/client-producer/README.md",

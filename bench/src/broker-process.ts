@@ -2,7 +2,7 @@
 // CPU seconds and its memory, from /proc (Linux). Measures nothing by itself.
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -31,6 +31,13 @@ export interface ProcessFigures {
 export function cpuSeconds(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
   return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
+/** The scheduler's count has nanoseconds; that of `/proc/PID/stat` has only ticks. */
+export function cpuMicroseconds(pid: number): number {
+  const tasks = readdirSync(`/proc/${pid}/task`);
+  const times = tasks.map((task) => readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8"));
+  return times.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1_000, 0);
 }
 
 export function processFigures(pid: number): ProcessFigures {

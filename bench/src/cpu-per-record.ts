@@ -4,12 +4,11 @@
 // broker process and SDK; they take turns in short slices, so that a noisy machine affects both alike.
 // Prints the medians, and the median of the rounds' ratios. Linux only.
 
-import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import type * as Sdk from "millrace";
-import { BrokerProcess } from "./broker-process.js";
+import { BrokerProcess, cpuMicroseconds } from "./broker-process.js";
 
 const { values } = parseArgs({
   options: {
@@ -45,13 +44,6 @@ async function open(checkout: string): Promise<Side> {
   await client.admin().createTopic("bench", { config: { flush: "os" } });
   const compression = values.compression as Sdk.ProducerOptions["compression"];
   return { broker, client, producer: client.producer({ compression }) };
-}
-
-/** The scheduler's count has nanoseconds; that of `/proc/PID/stat` has only ticks. */
-function cpuMicroseconds(pid: number): number {
-  const tasks = readdirSync(`/proc/${pid}/task`);
-  const times = tasks.map((task) => readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8"));
-  return times.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1_000, 0);
 }
 
 async function slice(side: Side, [perSend, sends]: readonly [number, number]): Promise<Cost> {

@@ -49,6 +49,8 @@ export interface NodeConfig {
   readonly clampReplication?: boolean;
   /** Whether clients that speak Kafka's protocol are served, too. Default true. */
   readonly servesKafka?: boolean;
+  /** Whether the HTTP API for topics is served. Default true. */
+  readonly servesHttpApi?: boolean;
   readonly broker: BrokerConfig;
   readonly storage?: Partial<StorageConfig>;
   /** Topics that shall exist. */

@@ -107,6 +107,7 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
     softwareVersion: config.softwareVersion,
     advertisedUrl: config.advertisedUrl,
     rack: config.rack,
+    servesHttpApi: config.servesHttpApi,
     requiresLogin: config.requiresLogin,
     certificates: config.certificates,
     identityProvider: options.identityProvider,

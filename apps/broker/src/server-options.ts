@@ -51,6 +51,7 @@ export interface ServerSettings {
   readonly topics?: string;
   readonly clampReplication?: boolean;
   readonly noKafka?: boolean;
+  readonly noHttpApi?: boolean;
   /** Broker configuration by dotted key. */
   readonly config?: Readonly<Record<string, string>>;
   readonly logLevel?: LogLevelName;
@@ -168,6 +169,13 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--no-kafka",
     environment: "MILLRACE_NO_KAFKA",
     description: "do not serve clients that speak Apache Kafka's protocol",
+  },
+  {
+    name: "noHttpApi",
+    kind: "boolean",
+    flag: "--no-http-api",
+    environment: "MILLRACE_NO_HTTP_API",
+    description: "do not serve the HTTP API for topics under /v1",
   },
   {
     name: "advertise",

@@ -264,6 +264,7 @@ async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
     allowedOrigins: options.allowedOrigins ?? [],
     clampReplication: options.clampReplication ?? false,
     servesKafka: options.noKafka !== true,
+    servesHttpApi: options.noHttpApi !== true,
     requiresLogin: options.requireLogin === true || options.requireTlsClient === true,
     certificates: certificateLogins(options),
     createsFirstUser: options.secure ?? false,

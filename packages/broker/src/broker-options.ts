@@ -21,6 +21,8 @@ export interface BrokerOptions extends LoginSettings {
   /** The address advertised to nodes and clients. Default: the address that each client used. */
   readonly advertisedUrl?: string | undefined;
   readonly rack?: string | undefined;
+  /** Whether the routes under `/v1` exist. Default: true. */
+  readonly servesHttpApi?: boolean | undefined;
   /** The metrics, shared with the parts that start before the broker. */
   readonly figures?: BrokerMetrics | undefined;
   /** Reads the CPU and memory usage of this process. */

@@ -15,6 +15,7 @@ import { clientsFeature } from "./features/clients.js";
 import type { Feature, WaitFor } from "./features/feature.js";
 import { groupsFeature } from "./features/groups.js";
 import { Housekeeping } from "./features/housekeeping.js";
+import { httpApiFeature } from "./features/http-api.js";
 import { membershipFeature } from "./features/membership.js";
 import { monitoringFeature } from "./features/monitoring.js";
 import { partitionsFeature } from "./features/partitions.js";
@@ -72,6 +73,7 @@ export class Broker {
       clientsFeature(context, this.#connections, listener),
       groupsFeature(context),
       schemaRegistryFeature(context),
+      httpApiFeature(context, options.servesHttpApi ?? true),
       shardsFeature(context),
       auditFeature(context),
       storageFeature(context),

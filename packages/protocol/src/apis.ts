@@ -150,6 +150,12 @@ export const apis = {
   describeTopics: forClients(75, topics.describeTopicsRequest, topics.describeTopicsResponse),
   /** Millrace's own: Kafka has no such API. */
   describeStats: forClients(1000, stats.describeStatsRequest, stats.describeStatsResponse),
+  forwardProduce: forNodes(
+    1060,
+    nodes.forwardProduceRequest,
+    nodes.forwardProduceResponse,
+    "request",
+  ),
   schemaRegistry: forClients(1030, registry.schemaRegistryRequest, registry.schemaRegistryResponse),
   drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
   replicaProgress: forNodes(

@@ -1,5 +1,6 @@
 // Plain HTTP on a listener's port: requests with bounded bodies, and responses that may stream.
 
+import type { ConnectionSecurity } from "./connection-security.js";
 import type { AbortSignalLike } from "./platform.js";
 
 /** A plain HTTP request, or the request for a WebSocket upgrade. */
@@ -12,6 +13,8 @@ export interface HttpRequest {
   readonly remoteAddress: string;
   /** Whether the request came over TLS. */
   readonly isEncrypted?: boolean;
+  /** The TLS properties of a plain request's connection, such as the client's certificate. */
+  readonly security?: ConnectionSecurity | undefined;
   /**
    * Reads the whole body; an upgrade has none. The listener holds no body in memory before this
    * call, and refuses a declared length above `maxBytes` without reading. A handler that lets the
@@ -19,6 +22,11 @@ export interface HttpRequest {
    * @throws HttpBodyError
    */
   readBody?(maxBytes: number): Promise<Uint8Array>;
+  /**
+   * Counts the request as a connection until its response, so that new sockets cannot displace a
+   * long poll. Returns false if the listener has no room for another connection.
+   */
+  countAsConnection?(): boolean;
   /** Aborts when the exchange ends early: the client left or was cut, or the listener closed. */
   readonly signal?: AbortSignalLike;
 }

@@ -13,6 +13,7 @@ export {
   ComputeError,
   type ServerCompute,
 } from "./compute.js";
+export type { ClientCertificate, ConnectionSecurity } from "./connection-security.js";
 export { type ConsoleLoggerOptions, createConsoleLogger } from "./console-logger.js";
 export { crc32c } from "./crc32c.js";
 export {
@@ -35,11 +36,9 @@ export { HttpBodyError, type HttpRequest, type HttpResponse } from "./http.js";
 export { type LogFields, type Logger, type LogLevel, printable, silentLogger } from "./logger.js";
 export {
   type AcceptedConnection,
-  type ClientCertificate,
   type CloseReason,
   type Connection,
   type ConnectionEvents,
-  type ConnectionSecurity,
   DialError,
   type DialOptions,
   ListenError,

@@ -12,6 +12,7 @@ import { launchChromium } from "./chromium.js";
 import { dashboardScenario } from "./dashboard-scenario.js";
 import { exampleScenario } from "./example-scenario.js";
 import { groupScenario } from "./group-scenario.js";
+import { httpScenario } from "./http-scenario.js";
 import { loginScenario } from "./login-scenario.js";
 import { pageScenario } from "./page-scenario.js";
 import { Report } from "./report.js";
@@ -51,6 +52,7 @@ async function main(): Promise<boolean> {
     await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
     await exampleScenario({ browser, report, bundle: example });
     await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
+    await httpScenario({ browser, report, dataDirectory: join(folder, "http") });
     await loginScenario({ browser, report, dataDirectory: join(folder, "login") });
   } finally {
     await browser.close();

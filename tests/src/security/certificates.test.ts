@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
+import { get } from "node:https";
 import { join } from "node:path";
 import { type CertificateAndKey, createCertificate } from "@millrace/runtime/node";
 import type { RunningServer, ServerOptions } from "@millrace/server";
@@ -182,6 +183,18 @@ describe("a certificate", () => {
     expect(await outcome(withPassword.listTopics())).toBe("SASL_AUTHENTICATION_FAILED");
     const withBoth = clientOf(server, { tls: tlsOf(good), auth: alice }).admin();
     expect(await outcome(withBoth.listTopics())).toBe("served");
+    const auth = `${alice.username}:${alice.password}`;
+    const statusOf = (path: string, options: object) =>
+      new Promise((resolve) => {
+        const target = { host: "127.0.0.1", port: server.port, path, agent: false };
+        get({ ...target, ...options }, (response) => resolve(response.resume().statusCode));
+      });
+    for (const path of ["/v1/topics/orders", "/subjects"]) {
+      expect([await statusOf(path, { ca, auth }), await statusOf(path, tlsOf(good))]).toEqual([
+        401, 200,
+      ]);
+    }
+    expect(await statusOf("/metrics", { ca, auth })).toBe(200);
   });
 
   it("ends its connection when a user with a password gets the same name", async () => {

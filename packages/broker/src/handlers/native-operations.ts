@@ -15,6 +15,7 @@ import * as describeStats from "./describe-stats.js";
 import * as describeTopics from "./describe-topics.js";
 import * as fetch from "./fetch.js";
 import * as followers from "./followers.js";
+import * as forwardProduce from "./forward-produce.js";
 import * as groups from "./groups.js";
 import type { ConnectionOperation } from "./handler.js";
 import * as hello from "./hello.js";
@@ -48,6 +49,7 @@ const exported: Operations = {
   ...describeTopics,
   ...fetch,
   ...followers,
+  ...forwardProduce,
   ...groups,
   ...hello,
   ...initProducerId,

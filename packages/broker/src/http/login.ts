@@ -1,10 +1,11 @@
-// Logins over HTTP: Basic (RFC 7617) and Bearer (RFC 6750), over TLS or loopback only.
+// Logins over HTTP: a client certificate, Basic (RFC 7617) and Bearer (RFC 6750). A secret is
+// accepted only over TLS or loopback.
 
 import { fromBase64, textBytes } from "@millrace/client-core";
 import { MillraceError, parseToken } from "@millrace/protocol";
 import type { HttpRequest } from "@millrace/runtime";
 import type { User } from "../security/login.js";
-import type { Logins } from "../security/logins.js";
+import type { Logins, Visitor } from "../security/logins.js";
 
 const COLON = 0x3a;
 
@@ -24,19 +25,47 @@ export const loginRequired = (request: HttpRequest): MillraceError =>
         "this request requires a login, which the broker accepts only over https://",
       );
 
+interface LoginOptions {
+  /** The login by credentials in the URL, which replace the `Authorization` header. */
+  readonly fromUrl?: (() => Promise<User>) | undefined;
+  readonly ignoresCertificates?: boolean | undefined;
+}
+
 /**
- * Returns the user of the request's credentials; undefined if it has none.
- * @throws MillraceError for credentials that are malformed, wrong, or sent in plain text
+ * Returns undefined for an anonymous caller, where the broker admits those. As on a connection, a
+ * password or token takes precedence over a certificate.
+ * @throws MillraceError for credentials that are missing, malformed, wrong, or sent in plain text
  */
-export async function authenticate(
+export async function logIn(
   request: HttpRequest,
-  logins: Pick<Logins, "byPassword" | "byProviderToken">,
+  logins: Logins,
+  { fromUrl, ignoresCertificates = false }: LoginOptions = {},
+): Promise<User | undefined> {
+  const visitor = { remoteAddress: `${request.remoteAddress}:0`, security: request.security };
+  let certified: User | undefined;
+  if (!ignoresCertificates) {
+    certified = logins.byCertificate(visitor);
+    logins.assertCertificate(visitor);
+  }
+  if (fromUrl !== undefined && !isConfidential(request)) {
+    throw loginRequired(request);
+  }
+  const user = (await (fromUrl?.() ?? byHeader(request, logins, visitor))) ?? certified;
+  if (user === undefined ? logins.isRequired : !logins.isCurrent(user)) {
+    throw loginRequired(request);
+  }
+  return user;
+}
+
+async function byHeader(
+  request: HttpRequest,
+  logins: Logins,
+  visitor: Visitor,
 ): Promise<User | undefined> {
   const { authorization } = request.headers;
   if (authorization === undefined) {
     return undefined;
   }
-  const visitor = { remoteAddress: `${request.remoteAddress}:0` };
   const [, token] = /^Bearer +([\w.~+/-]+=*)$/i.exec(authorization) ?? [];
   if (token !== undefined && isConfidential(request)) {
     const own = parseToken(token);

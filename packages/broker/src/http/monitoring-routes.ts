@@ -55,6 +55,7 @@ export const monitoringRoutes: readonly Route[] = [
     encode: metricsResponse,
     // A scraper may have its credentials before the broker has its users.
     isOpenToAll,
+    ignoresCertificates: true,
     whileStarting: () => metricsResponse(startingMetrics()),
   }),
 ];

@@ -71,6 +71,7 @@ describe.each([true, false])("every route, with requiresLogin %s", (requiresLogi
         "GET /",
         "GET /index.html",
         "GET /assets/x",
+        "GET /v1/openapi.json",
       ]);
       const guarded = routes.filter(({ access }) => access !== "public").map(lineOf);
       expect(guarded).toContain("GET /metrics");
@@ -119,6 +120,9 @@ describe("an unknown path or method", () => {
       expect([await statusOf("GET /nothing"), await statusOf("PUT /health")]).toEqual([404, 405]);
       expect([await statusOf("GET *"), await statusOf("GET /livez?x=%zz")]).toEqual([404, 200]);
       expect(await statusOf("GET /nothing", {}, { broker: undefined })).toBe(503);
+      // An EventSource would give up after 503.
+      const headers = { accept: "text/event-stream" };
+      expect(await statusOf("GET /v1/x", { headers }, { broker: undefined })).toBe(200);
     }));
 });
 

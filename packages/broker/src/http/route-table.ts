@@ -5,9 +5,10 @@ import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { HttpBodyError, type HttpRequest, type HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { createCaller } from "../requests/caller.js";
-import type { User } from "../security/login.js";
-import { authenticate, loginRequired } from "./login.js";
-import { errorResponse, failure, notFound } from "./responses.js";
+import { preflight, sharedWith } from "./cors.js";
+import { logIn, loginRequired } from "./login.js";
+import { decodeParams, parseQuery, splitAt } from "./query.js";
+import { errorResponse, eventStream, failure, notFound } from "./responses.js";
 import type { OperationRoute, Route, RouteRequest, Site } from "./route.js";
 import { Router } from "./router.js";
 
@@ -17,14 +18,30 @@ export interface HttpContext {
   readonly broker: BrokerServices | undefined;
   /** The named listener that accepted the request; undefined for the main port. */
   readonly listenerName?: string | undefined;
-  /** Returns the reason why the web page that sent the request may not change anything. */
+  /** Returns the reason why the web page that sent the request may not use the broker. */
   readonly originProblem?: () => string | undefined;
+  /** Returns the reason why the `Host` header could be the name of a foreign web page. */
+  readonly publicHostProblem?: () => string | undefined;
 }
 
 const noBody = new Uint8Array(0);
 
-const starting = (): HttpResponse =>
-  errorResponse(new MillraceError("BROKER_NOT_AVAILABLE", "the broker is starting"));
+/** An EventSource gives up after any status but 200, and reconnects after an empty stream. */
+const starting = ({ headers }: HttpRequest): HttpResponse =>
+  headers["accept"] === "text/event-stream"
+    ? eventStream(": the broker is starting\n\n")
+    : errorResponse(new MillraceError("BROKER_NOT_AVAILABLE", "the broker is starting"));
+
+/** @throws an error that no client has caused */
+function responseTo(error: unknown, route?: OperationRoute): HttpResponse {
+  if (isMillraceError(error)) {
+    return (route?.encodeError ?? errorResponse)(error);
+  }
+  if (error instanceof HttpBodyError) {
+    return failure(error.status, error.message);
+  }
+  throw error;
+}
 
 export class RouteTable {
   readonly #router = new Router<Route>();
@@ -36,21 +53,11 @@ export class RouteTable {
   }
 
   async serve(http: HttpRequest, context: HttpContext): Promise<HttpResponse> {
-    try {
-      return await this.#dispatch(http, context);
-    } catch (error) {
-      if (isMillraceError(error)) {
-        return errorResponse(error);
-      }
-      if (error instanceof HttpBodyError) {
-        return failure(
-          error.status,
-          error.message,
-          error.status === 503 ? { "retry-after": "1" } : {},
-        );
-      }
-      throw error;
-    }
+    const response = await this.#dispatch(http, context).catch(responseTo);
+    const { origin } = http.headers;
+    return origin === undefined || context.originProblem?.() !== undefined
+      ? response
+      : sharedWith(origin, response);
   }
 
   async #dispatch(http: HttpRequest, context: HttpContext): Promise<HttpResponse> {
@@ -75,9 +82,13 @@ export class RouteTable {
     if (route.access === "public") {
       return route.respond(request);
     }
-    return broker === undefined
-      ? (route.whileStarting ?? starting)()
-      : await runOperation(route, request, { ...context, broker });
+    if (broker === undefined) {
+      return route.whileStarting?.() ?? starting(http);
+    }
+    const response = await runOperation(route, request, { ...context, broker }).catch(
+      (error: unknown) => responseTo(error, route),
+    );
+    return { ...response, headers: { ...response.headers, ...route.headers } };
   }
 
   /** Where logins are required, only users learn which paths exist. */
@@ -87,12 +98,15 @@ export class RouteTable {
     broker: BrokerServices | undefined,
   ): Promise<HttpResponse> {
     if (broker === undefined) {
-      return starting();
-    }
-    if (broker.logins.isRequired) {
-      await userOf(http, broker);
+      return starting(http);
     }
     const allow = this.#router.methodsAt(path).join(", ").replace("GET", "GET, HEAD");
+    if (http.method === "OPTIONS" && "access-control-request-method" in http.headers) {
+      return preflight(http, allow);
+    }
+    if (broker.logins.isRequired) {
+      await logIn(http, broker.logins);
+    }
     return allow === "" ? notFound : failure(405, "method not allowed", { allow });
   }
 }
@@ -100,17 +114,30 @@ export class RouteTable {
 async function runOperation(
   route: OperationRoute,
   request: RouteRequest,
-  { broker, listenerName, originProblem }: HttpContext & { readonly broker: BrokerServices },
+  context: HttpContext & { readonly broker: BrokerServices },
 ): Promise<HttpResponse> {
+  const { broker, listenerName, originProblem, publicHostProblem } = context;
   const { http } = request;
   // A browser sends a foreign page's POST without asking first, with the credentials that it has.
-  const foreignPage = route.method === "GET" ? undefined : originProblem?.();
+  const foreignPage = originProblem?.();
   if (foreignPage !== undefined) {
     throw new MillraceError("CLUSTER_AUTHORIZATION_FAILED", foreignPage);
   }
-  const user = route.isOpenToAll?.(broker) === true ? undefined : await userOf(http, broker);
+  const user =
+    route.isOpenToAll?.(broker) === true
+      ? undefined
+      : await logIn(http, broker.logins, {
+          fromUrl: route.loginFromUrl?.(request),
+          ignoresCertificates: route.ignoresCertificates,
+        });
+  const isAtRisk = user === undefined && route.refusesPublicHosts === true;
+  const foreignHost = isAtRisk ? publicHostProblem?.() : undefined;
+  if (foreignHost !== undefined) {
+    return failure(421, foreignHost);
+  }
   const { maxBodyBytes } = route;
-  const body = maxBodyBytes === undefined ? undefined : await http.readBody?.(maxBodyBytes);
+  const maxBytes = typeof maxBodyBytes === "function" ? maxBodyBytes(request) : maxBodyBytes;
+  const body = maxBytes === undefined ? undefined : await http.readBody?.(maxBytes);
   const caller = createCaller(broker, {
     user,
     remoteAddress: `${http.remoteAddress}:0`,
@@ -123,43 +150,5 @@ async function runOperation(
   } catch (error) {
     const isDenied = isMillraceError(error) && error.code.endsWith("_AUTHORIZATION_FAILED");
     throw isDenied && user === undefined ? loginRequired(http) : error;
-  }
-}
-
-/** Returns undefined for an anonymous caller, where the broker admits those. */
-async function userOf(http: HttpRequest, { logins }: BrokerServices): Promise<User | undefined> {
-  const user = await authenticate(http, logins);
-  if (user === undefined && logins.isRequired) {
-    throw loginRequired(http);
-  }
-  return user;
-}
-
-export function splitAt(text: string, separator: string): [before: string, after: string] {
-  const at = text.indexOf(separator);
-  return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + 1)];
-}
-
-export const decodeParams = (params: Readonly<Record<string, string>>): Record<string, string> =>
-  Object.fromEntries(Object.entries(params).map(([name, value]) => [name, percentDecode(value)]));
-
-export function parseQuery(query: string): Map<string, string> {
-  const pairs = query.replaceAll("+", " ").split("&").filter(Boolean);
-  return new Map(
-    pairs.map((pair) => {
-      const [name, value] = splitAt(pair, "=");
-      return [percentDecode(name), percentDecode(value)];
-    }),
-  );
-}
-
-function percentDecode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    throw new MillraceError(
-      "INVALID_REQUEST",
-      `the URL part ${JSON.stringify(text)} is not percent-encoded UTF-8: write a literal % as %25`,
-    );
   }
 }

@@ -1,12 +1,14 @@
 // An HTTP route either names an operation, which the request pipeline authorizes, limits and
 // audits, or is declared public. There is no third kind.
 
+import type { MillraceError } from "@millrace/protocol";
 import type { HttpRequest, HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { Health } from "../monitoring/health.js";
 import type { Caller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
 import { createCall, type Operation } from "../requests/operation.js";
+import type { User } from "../security/login.js";
 
 /** The broker as one request sees it. All of it is available while the broker starts. */
 export interface Site {
@@ -48,7 +50,17 @@ interface OperationRouteOptions extends RoutePattern {
   /** The operation's name in the audit log and in error messages. */
   readonly name: string;
   /** The body is read only after the login. Default: the route reads no body. */
-  readonly maxBodyBytes?: number;
+  readonly maxBodyBytes?: number | ((request: RouteRequest) => number);
+  /** Headers of every response, also of errors. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Default: `errorResponse`. */
+  readonly encodeError?: (error: MillraceError) => HttpResponse;
+  /** Returns the login by credentials in the URL; undefined if the URL has none. */
+  readonly loginFromUrl?: (request: RouteRequest) => (() => Promise<User>) | undefined;
+  /** A client certificate is neither required nor a login. */
+  readonly ignoresCertificates?: boolean;
+  /** Anonymous callers must use a host name that no foreign web page can have. */
+  readonly refusesPublicHosts?: boolean;
   /** Returns whether anonymous callers get the full response, so that credentials are ignored. */
   readonly isOpenToAll?: (broker: BrokerServices) => boolean;
   /** The response to every caller while the broker starts. Default: 503. */

@@ -17,6 +17,7 @@ export const metricsCatalogue = {
     "Background operations that keep failing; /health names their causes.",
   ),
   millrace_connections: gauge("Open connections of clients."),
+  millrace_http_event_streams: gauge("Open event streams of the HTTP API."),
   millrace_connections_opened_total: counter("Connections that were accepted."),
   millrace_connections_refused_total: counter(
     "Connections that were refused or closed, by reason.",

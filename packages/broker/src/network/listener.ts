@@ -19,12 +19,13 @@ import { type BrokerConfig, effectiveBrokerConfig } from "../broker-config.js";
 import type { BrokerServices } from "../broker-services.js";
 import { dashboardRoutes } from "../http/dashboard-routes.js";
 import { isOpenToAll, monitoringRoutes, withoutNames } from "../http/monitoring-routes.js";
+import { failure } from "../http/responses.js";
 import type { Route, Site } from "../http/route.js";
 import { RouteTable } from "../http/route-table.js";
 import type { BrokerMetrics, RefusalCause } from "../monitoring/broker-metrics.js";
 import type { Health } from "../monitoring/health.js";
 import { NODE_QUERY, RUNNING_QUERY } from "../nodes/node-url.js";
-import { hostProblem } from "../security/host.js";
+import { hostProblem, publicHostProblem } from "../security/host.js";
 import { originProblem } from "../security/origin.js";
 import type { BootstrapListener } from "./bootstrap-listener.js";
 import { UNAUTHENTICATED_MAX } from "./connections.js";
@@ -312,9 +313,10 @@ export class BrokerListener {
     const host = request.headers["host"];
     const allowedHosts = allowedOrigins.map((origin) => origin.replace(/^https?:\/\//, ""));
     const ownHosts = [...this.#ownHosts(), ...allowedHosts];
-    const problem = hostProblem(host, { listenHost: this.#options.host, ownHosts });
+    const hostPolicy = { listenHost: this.#options.host, ownHosts };
+    const problem = hostProblem(host, hostPolicy);
     if (problem !== undefined) {
-      return { status: 421, body: `${problem}\n` };
+      return failure(421, problem);
     }
     const door = this.#door;
     const health = (): Health => {
@@ -335,6 +337,7 @@ export class BrokerListener {
       broker: door?.guards,
       listenerName: named?.name,
       originProblem: () => this.#originProblem(request.headers["origin"], named),
+      publicHostProblem: () => publicHostProblem(host, hostPolicy),
     });
   }
 

@@ -17,6 +17,7 @@ import { topicText } from "../requests/audit-texts.js";
 import { clusterResource, topicResource } from "../requests/authorization.js";
 import type { Steps } from "../requests/caller.js";
 import type { RegistryHost } from "./registry-host.js";
+import { encodeError } from "./registry-routes.js";
 
 const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -94,5 +95,6 @@ export const importRoute = (host: RegistryHost): Route =>
       },
     },
     decode: ({ params }) => params["topic"] ?? "",
+    encodeError,
     encode: (importedVersions) => json(200, { importedVersions }),
   });

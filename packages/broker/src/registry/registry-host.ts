@@ -12,7 +12,7 @@ import {
   text,
   tuple,
 } from "@millrace/protocol";
-import { tokenRight } from "@millrace/protocol/internal";
+import { forwardedUser } from "@millrace/protocol/internal";
 import {
   answerWithoutLog,
   operationNames,
@@ -25,6 +25,7 @@ import type { BrokerServices } from "../broker-services.js";
 import type { ShardHost } from "../coordinators/shard-host.js";
 import { takenByUser } from "../partitions/internal-topic.js";
 import type { Caller } from "../requests/caller.js";
+import { forwardedUserOf } from "../security/login.js";
 
 /** How long a request waits for a new leader. Several clients do not retry by themselves. */
 const FAILOVER_WAIT_MS = 10_000;
@@ -40,7 +41,7 @@ const command = map({
   parameters: array(tuple({ name: anyText, value: anyText })),
   body: anyText,
   /** The leader applies the user's ACLs to subjects that the path does not name. */
-  user: nullable(map({ name: anyText, rights: nullable(array(tokenRight)) })),
+  user: nullable(forwardedUser),
 });
 type Command = Infer<typeof command>;
 
@@ -75,12 +76,10 @@ export class RegistryHost {
    * @throws MillraceError a retriable error while the topic has no leader
    */
   async execute(request: SchemaRequest, caller: Caller): Promise<string> {
-    const { user } = caller.credentials;
     const { errorCode, text: body } = await this.#answer(caller, {
       ...request,
       parameters: Array.from(request.parameters, ([name, value]) => ({ name, value })),
-      user:
-        user === undefined ? null : ({ name: user.name, rights: user.rights } as Command["user"]),
+      user: forwardedUserOf(caller.credentials.user),
     });
     if (errorCode !== 0) {
       throw new RegistryError(errorCode, body);

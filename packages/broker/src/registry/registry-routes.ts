@@ -1,9 +1,14 @@
 // Confluent's REST API. Each route is an operation of the request pipeline.
 
 import { type AclOperation, MillraceError } from "@millrace/protocol";
-import { createTextDecoder } from "@millrace/runtime";
-import { isChange, type OperationName, subjectName } from "@millrace/schema-registry";
-import { text } from "../http/responses.js";
+import { createTextDecoder, type HttpResponse } from "@millrace/runtime";
+import {
+  isChange,
+  type OperationName,
+  RegistryError,
+  subjectName,
+} from "@millrace/schema-registry";
+import { errorResponse, json, text } from "../http/responses.js";
 import {
   type OperationAdapter,
   operationRoute,
@@ -114,6 +119,11 @@ function changesOf({ body, operation, parameters, subject }: SchemaRequest): str
   return [words.filter(Boolean).join(" ")];
 }
 
+export const encodeError = (error: MillraceError): HttpResponse =>
+  error instanceof RegistryError
+    ? json(error.status, { error_code: error.registryCode, message: error.reason })
+    : errorResponse(error);
+
 export const registryAdapters = (host: RegistryHost): RegistryAdapter[] =>
   table.map(([method, path, name, authorize]) => ({
     method,
@@ -128,6 +138,7 @@ export const registryAdapters = (host: RegistryHost): RegistryAdapter[] =>
     },
     decode: (route, body) => decode(name, route, body),
     encode: (body) => text(200, body, headers),
+    encodeError,
   }));
 
 export const registryRoutes = (host: RegistryHost): Route[] =>

@@ -23,9 +23,25 @@ export function hostProblem(
   hostHeader: string | undefined,
   policy: HostPolicy,
 ): string | undefined {
-  if (hostHeader === undefined || !isLoopbackHost(policy.listenHost.toLowerCase())) {
-    return undefined;
-  }
+  return hostHeader !== undefined && isLoopbackHost(policy.listenHost.toLowerCase())
+    ? unknownHostProblem(hostHeader, policy)
+    : undefined;
+}
+
+/** Names without a dot, and those under these suffixes, cannot be registered in the public DNS. */
+const privateName = /^[^.]+$|\.(internal|local|localhost|svc|home\.arpa)$/;
+
+/** Like `hostProblem`, for a listener on any address. It admits the names of private networks. */
+export function publicHostProblem(
+  hostHeader: string | undefined,
+  policy: HostPolicy,
+): string | undefined {
+  return hostHeader === undefined || privateName.test(withoutPort(hostHeader))
+    ? undefined
+    : unknownHostProblem(hostHeader, policy);
+}
+
+function unknownHostProblem(hostHeader: string, policy: HostPolicy): string | undefined {
   const host = withoutPort(hostHeader);
   const isKnown =
     isLoopbackHost(host) ||

@@ -2,6 +2,7 @@
 
 import { BEARER_MECHANISM } from "@millrace/client-core";
 import { MillraceError, type TokenRight } from "@millrace/protocol";
+import type { ForwardedUser } from "@millrace/protocol/internal";
 import type { ScramExchange } from "./scram-exchange.js";
 import { isScram } from "./scram-hashes.js";
 
@@ -23,6 +24,15 @@ export interface User {
   /** A token's maximum permissions; null for all of its user's. */
   readonly rights: readonly TokenRight[] | null;
 }
+
+/** Returns what another node needs to apply a caller's ACLs; null for an anonymous caller. */
+export const forwardedUserOf = (user: User | undefined): ForwardedUser | null =>
+  user === undefined
+    ? null
+    : {
+        name: user.name,
+        rights: user.rights?.map((right) => ({ keyPrefix: null, ...right })) ?? null,
+      };
 
 /** How long a login still holds, in Kafka's form (KIP-368); 0: without end. */
 export const lifetimeOf = ({ expiresAtMs }: User, nowMs: number): number =>

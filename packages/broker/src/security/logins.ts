@@ -148,12 +148,17 @@ export class Logins {
     return visitor.security === undefined ? own : [...own, PLAIN_MECHANISM];
   }
 
-  /** @param mechanisms that the client may use */
-  begin(visitor: Visitor, mechanisms: readonly string[]): Login {
-    const isMissing = visitor.security?.clientCertificate === undefined;
+  /** @throws MillraceError `SASL_AUTHENTICATION_FAILED` if a required certificate is missing */
+  assertCertificate({ security }: Pick<Visitor, "security">): void {
+    const isMissing = security?.clientCertificate === undefined;
     if (isMissing && this.#options.certificates?.isRequired === true) {
       throw failed("this broker serves only clients that show a certificate");
     }
+  }
+
+  /** @param mechanisms that the client may use */
+  begin(visitor: Visitor, mechanisms: readonly string[]): Login {
+    this.assertCertificate(visitor);
     return new Login({
       mechanisms,
       createExchange: (mechanism) =>
@@ -372,6 +377,11 @@ export class Logins {
    * An unknown user gets a verifier that no password matches, and that is the same on all nodes.
    */
   #verifierOf(name: string, mechanism: string = SCRAM_MECHANISM): Verifier {
+    const token = findToken(this.#options.controller.image, name);
+    // A token's id cannot be guessed, so the time for it need not equal that for an unknown name.
+    if (token !== undefined && mechanism === SCRAM_MECHANISM) {
+      return token.verifier;
+    }
     const { image } = this.#options.controller;
     const secret = textBytes(securitySecret(image) ?? this.#ownSecret);
     // Real credentials have a salt for each mechanism, so made-up ones have, too.

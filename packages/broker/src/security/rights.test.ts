@@ -70,6 +70,7 @@ interface Place {
 type Guarded = Exclude<ApiName, "hello" | "authenticate" | NodeApi>;
 type NodeApi =
   | "envelope"
+  | "forwardProduce"
   | "raft"
   | "brokerHeartbeat"
   | "fetchSnapshot"
@@ -507,7 +508,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(10);
+      expect(forNodes).toHaveLength(11);
     }));
 });
 

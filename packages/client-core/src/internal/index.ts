@@ -11,12 +11,15 @@ export { InputError, quoteInput } from "./input-error.js";
 export { type PasswordKeys, passwordKeys } from "./password-keys.js";
 export { plainSetting } from "./plain-setting.js";
 export {
+  base64Of,
   type DecodedRecord,
   decodeRecordLine,
+  decodeRecordObject,
   encodeRecordLine,
   type JsonBytes,
   jsonBytes,
   jsonRecord,
+  parseRecordLine,
   type StoredRecord,
 } from "./record-json.js";
 export { parseMoment, parseStartPosition, type StartPosition } from "./start-position.js";

@@ -38,6 +38,15 @@ const BASE64_PIECE_BYTES = 3 * 2_048;
 const FIELDS = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
+/** Encodes bytes of any length. */
+export function base64Of(bytes: Uint8Array): string {
+  let base64 = "";
+  for (let at = 0; at < bytes.length; at += BASE64_PIECE_BYTES) {
+    base64 += toBase64(bytes.subarray(at, at + BASE64_PIECE_BYTES));
+  }
+  return base64;
+}
+
 /** Returns a string for UTF-8, and base64 for other bytes. */
 export function jsonBytes(bytes: Uint8Array | null): JsonBytes {
   if (bytes === null) {
@@ -47,11 +56,7 @@ export function jsonBytes(bytes: Uint8Array | null): JsonBytes {
     return decoder.decode(bytes);
   } catch {
     // The fatal decoder throws for bytes that are not UTF-8.
-    let base64 = "";
-    for (let at = 0; at < bytes.length; at += BASE64_PIECE_BYTES) {
-      base64 += toBase64(bytes.subarray(at, at + BASE64_PIECE_BYTES));
-    }
-    return { base64 };
+    return { base64: base64Of(bytes) };
   }
 }
 
@@ -142,16 +147,36 @@ function headersOf(json: unknown): RecordHeader[] {
  * @throws InputError
  */
 export function decodeRecordLine(line: string): DecodedRecord {
+  return decodeRecordObject(parseRecordLine(line), line);
+}
+
+const notARecord = (line: string): InputError =>
+  malformed(`Expected a record such as {"key": "a", "value": "b"}, got ${quoteInput(line)}.`);
+
+/** @throws InputError unless the line is a JSON object */
+export function parseRecordLine(line: string): Readonly<Record<string, unknown>> {
   let json: unknown;
   try {
     json = JSON.parse(line);
   } catch {
     throw malformed(`Expected one JSON object on each line, got ${quoteInput(line)}.`);
   }
-  if (!isObject(json) || !("value" in json)) {
-    throw malformed(
-      `Expected a record such as {"key": "a", "value": "b"}, got ${quoteInput(line)}.`,
-    );
+  if (!isObject(json)) {
+    throw notARecord(line);
+  }
+  return json;
+}
+
+/**
+ * @param line the object's text, for messages
+ * @throws InputError
+ */
+export function decodeRecordObject(
+  json: Readonly<Record<string, unknown>>,
+  line: string,
+): DecodedRecord {
+  if (!("value" in json)) {
+    throw notARecord(line);
   }
   const unknown = Object.keys(json).find((field) => !FIELDS.includes(field) && field !== "decoded");
   if (unknown !== undefined) {

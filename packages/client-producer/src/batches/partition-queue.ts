@@ -17,7 +17,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
   type RecordInput,
 } from "@millrace/protocol";
-import { provesNotAppended } from "./delivery-errors.js";
+import { provesNotAppended } from "@millrace/protocol/internal";
 import { ProducerBatch } from "./producer-batch.js";
 import { judgeFailure, SequenceCounter, type Verdict } from "./sequence.js";
 

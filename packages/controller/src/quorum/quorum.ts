@@ -3,6 +3,7 @@
 // does to the log is done before the next one.
 
 import { batchHeaders, type LeaderEpoch, type NodeId, reasonOf } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
 import {
   type BatchFacts,
   type FollowerProgress,
@@ -22,7 +23,6 @@ import {
   type Timer,
 } from "@millrace/runtime";
 import type { OtherNodes, QuorumMessage } from "../cluster-metadata.js";
-import { joined } from "../log/joined.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
 import { storedVote } from "./stored-vote.js";

@@ -2,6 +2,7 @@
 // controller, their commands.
 
 import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
 import type {
@@ -11,7 +12,6 @@ import type {
   QuorumMessage,
 } from "../cluster-metadata.js";
 import type { CommandName } from "../commands/index.js";
-import { joined } from "../log/joined.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 
 const FETCH_BYTES_MAX = 1024 * 1024;

@@ -4,7 +4,9 @@
  */
 
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
+export { provesNotAppended } from "../definite-errors.js";
+export { joined } from "../joined.js";
 export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
-export { tokenRight } from "../messages/tokens.js";
+export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export { usualLengths, variant } from "../schema.js";

@@ -5,8 +5,10 @@ import {
   array,
   boolean,
   bytes,
+  type Infer,
   integer,
   map,
+  nullable,
   oneOf,
   optional,
   sparse,
@@ -15,6 +17,8 @@ import {
   uuid,
 } from "../schema.js";
 import { int32, safeInteger } from "./fields.js";
+import { produceRequest, produceResponse } from "./produce.js";
+import { tokenRight } from "./tokens.js";
 
 /** The requests and answers of commands hold up to this. */
 const COMMAND_BYTES_MAX = NODE_FRAME_BYTES_MAX;
@@ -51,6 +55,21 @@ export const envelopeResponse = map({
   /** Metadata that holds every record before this offset shows what the command did. */
   endOffset: safeInteger,
 });
+
+export const forwardedUser = map({
+  name: text(),
+  /** The limits of the user's token; null for a login without such limits. */
+  rights: nullable(array(tokenRight)),
+});
+export type ForwardedUser = Infer<typeof forwardedUser>;
+
+export const forwardProduceRequest = map({
+  /** The user whose permissions apply; null for an anonymous client. */
+  user: nullable(forwardedUser),
+  request: produceRequest,
+});
+
+export const forwardProduceResponse = map({ response: produceResponse });
 
 export const fetchSnapshotRequest = map({
   /** Which one: the offset behind its last record, and the epoch of that record. */

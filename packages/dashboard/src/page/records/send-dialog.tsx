@@ -6,8 +6,9 @@ import { useState } from "preact/hooks";
 import { count } from "../data/format.js";
 import { sharedProducer } from "../data/records.js";
 import { link } from "../data/router.js";
-import { Choices, notify } from "../ui/bits.js";
+import { Choices, notify, Snippet } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
+import { curlCommands } from "../views/snippets.js";
 import { hex } from "./cbor-text.js";
 import { textOf } from "./decoding.js";
 
@@ -116,6 +117,8 @@ export function SendDialog({
           />
         </Field>
       </Form>
+      <h3>Send and follow with curl</h3>
+      <Snippet label="the commands" code={curlCommands(topic)} />
     </Dialog>
   );
 }

@@ -3,21 +3,26 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import type { ConnectionSecurity } from "../../connection-security.js";
 import { toError } from "../../errors.js";
 import {
   bodyTooLarge,
   failureResponse,
   HttpBodyError,
+  type HttpRequest,
   type HttpResponse,
   tooManyStreams,
 } from "../../http.js";
 import type { ListenOptions } from "../../network.js";
 import { clearTimeout, setTimeout } from "../real-time.js";
+import { securityOf } from "../tls/tls-security.js";
 import { toHttpRequest } from "./http-answers.js";
 
 export interface HttpExchangesOptions extends Pick<ListenOptions, "limits" | "onHttpRequest"> {
-  /** Returns whether the socket may stay open for a stream, and counts it as a connection if so. */
-  admitStream(socket: Socket): boolean;
+  /** Returns whether the socket may count as a connection, and reports it otherwise. */
+  hasRoom(socket: Socket): boolean;
+  /** As `PendingHandshakes.suspend`. */
+  suspendHandshake(socket: Socket): () => void;
   report(socket: Socket, reason: string): void;
 }
 
@@ -30,14 +35,28 @@ export class HttpExchanges {
   readonly #options: HttpExchangesOptions;
   /** Bytes of the bodies whose requests have no response yet. */
   #bodyBytes = 0;
-  #streamCount = 0;
+  #connectionCount = 0;
+  /** The responses that are due soon, unlike those of streams and long polls. */
+  readonly #due = new Set<ServerResponse>();
+  readonly #securities = new WeakMap<Socket, ConnectionSecurity | undefined>();
 
   constructor(options: HttpExchangesOptions) {
     this.#options = options;
   }
 
-  get streamCount(): number {
-    return this.#streamCount;
+  /** The number of open streams and long polls. */
+  get connectionCount(): number {
+    return this.#connectionCount;
+  }
+
+  /** Resolves when the present requests, except streams and long polls, are answered or cut. */
+  async whenAnswered(): Promise<void> {
+    const whenClosed = (response: ServerResponse): Promise<unknown> =>
+      new Promise((resolve) => {
+        response.once("close", resolve).req.socket.once("close", resolve);
+      });
+    const open = [...this.#due].filter(({ req }) => !req.socket.destroyed);
+    await Promise.all(open.map(whenClosed));
   }
 
   /** Serves one request. Never rejects: a handler that fails gives 500 and is reported. */
@@ -47,17 +66,34 @@ export class HttpExchanges {
     response.once("close", () => response.writableFinished || abort.abort());
     // A client that leaves in the middle of its request needs no response.
     request.on("error", () => {});
+    // A socket that is in use is the last to be displaced.
+    this.#options.suspendHandshake(socket)();
+    this.#due.add(response);
+    let resumeHandshake: (() => void) | undefined;
+    const countAsConnection = (): boolean => {
+      if (resumeHandshake === undefined && this.#options.hasRoom(socket)) {
+        resumeHandshake = this.#options.suspendHandshake(socket);
+        this.#connectionCount++;
+        this.#due.delete(response);
+      }
+      return resumeHandshake !== undefined;
+    };
     try {
-      const answer = await this.#handle(request, response, abort.signal);
+      const answer = await this.#handle(request, response, {
+        signal: abort.signal,
+        countAsConnection,
+      });
       if (answer.stream === undefined || request.method === "HEAD") {
         writeWhole(response, answer);
-      } else if (this.#options.admitStream(socket)) {
+      } else if (countAsConnection()) {
         await this.#writeStream(response, answer, abort.signal);
       } else {
         writeWhole(response, tooManyStreams);
       }
       if (answer.stream !== undefined) {
         abort.abort();
+      } else if (socket.writableLength > 0) {
+        await this.#until("finish", response, abort.signal);
       }
     } catch (error) {
       if (!(error instanceof HttpBodyError || abort.signal.aborted)) {
@@ -68,13 +104,19 @@ export class HttpExchanges {
       } else {
         writeWhole(response, failureResponse(error));
       }
+    } finally {
+      this.#due.delete(response);
+      if (resumeHandshake !== undefined) {
+        this.#connectionCount--;
+        resumeHandshake();
+      }
     }
   }
 
   async #handle(
     request: IncomingMessage,
     response: ServerResponse,
-    signal: AbortSignal,
+    controls: Required<Pick<HttpRequest, "signal" | "countAsConnection">>,
   ): Promise<HttpResponse> {
     let heldBytes = 0;
     let isHandled = false;
@@ -90,7 +132,8 @@ export class HttpExchanges {
     try {
       return await this.#options.onHttpRequest({
         ...toHttpRequest(request),
-        signal,
+        security: this.#securityOf(request.socket),
+        ...controls,
         readBody: (maxBytes) => {
           body ??= readBody(request, response, { maxBytes, reserve });
           return body;
@@ -102,30 +145,33 @@ export class HttpExchanges {
     }
   }
 
+  /** Reading a certificate is too slow to repeat for each request of a connection. */
+  #securityOf(socket: Socket): ConnectionSecurity | undefined {
+    if (!this.#securities.has(socket)) {
+      this.#securities.set(socket, securityOf(socket));
+    }
+    return this.#securities.get(socket);
+  }
+
   async #writeStream(
     response: ServerResponse,
     { status, headers, body, stream }: HttpResponse,
     signal: AbortSignal,
   ): Promise<void> {
-    this.#streamCount++;
-    try {
-      // The socket has left the pending handshakes, so it must not stay for another request.
-      response.writeHead(status, { ...defaultHeaders, ...headers, connection: "close" });
-      response.flushHeaders();
-      response.write(body);
-      for await (const chunk of stream ?? []) {
-        if (!signal.aborted && !response.write(chunk)) {
-          await this.#until("drain", response, signal);
-        }
-        if (signal.aborted) {
-          return;
-        }
+    // The end of the stream is also the end of its connection.
+    response.writeHead(status, { ...defaultHeaders, ...headers, connection: "close" });
+    response.flushHeaders();
+    response.write(body);
+    for await (const chunk of stream ?? []) {
+      if (!signal.aborted && !response.write(chunk)) {
+        await this.#until("drain", response, signal);
       }
-      response.end();
-      await this.#until("finish", response, signal);
-    } finally {
-      this.#streamCount--;
+      if (signal.aborted) {
+        return;
+      }
     }
+    response.end();
+    await this.#until("finish", response, signal);
   }
 
   /** Waits for the client to read what was written, and cuts a client that does not. */
@@ -187,7 +233,10 @@ function readBody(
       length += chunk.copy(buffer, length);
     };
     request.on("data", take);
-    request.once("end", () => resolve(new Uint8Array(buffer.buffer, buffer.byteOffset, length)));
+    request.once("end", () => {
+      request.off("close", incomplete);
+      resolve(new Uint8Array(buffer.buffer, buffer.byteOffset, length));
+    });
     request.once("close", incomplete);
     if (request.headers.expect !== undefined) {
       response.writeContinue();

@@ -2,13 +2,9 @@
 // itself (Kafka's framing). Bytes beyond a pause are kept as they came: at most one read.
 
 import type { Socket } from "node:net";
+import type { ConnectionSecurity } from "../../connection-security.js";
 import { toError } from "../../errors.js";
-import type {
-  AcceptedConnection,
-  CloseReason,
-  ConnectionEvents,
-  ConnectionSecurity,
-} from "../../network.js";
+import type { AcceptedConnection, CloseReason, ConnectionEvents } from "../../network.js";
 import { monotonicMs } from "../real-time.js";
 import { messageMemory } from "../sockets/bytes.js";
 import { MessageAssembly } from "../sockets/message-assembly.js";

@@ -82,7 +82,8 @@ class NodeListener implements Listener {
     this.#exchanges = new HttpExchanges({
       limits: options.limits,
       onHttpRequest: (request) => options.onHttpRequest(request),
-      admitStream: (socket) => this.#admitStream(socket),
+      hasRoom: (socket) => this.#hasRoom(socket),
+      suspendHandshake: (socket) => this.#handshakes.suspend(socket),
       report: (socket, reason) => this.#report(socket, reason),
     });
     this.#server = createServer({
@@ -127,7 +128,7 @@ class NodeListener implements Listener {
   }
 
   get connectionCount(): number {
-    return this.#connections.size + this.#exchanges.streamCount;
+    return this.#connections.size + this.#exchanges.connectionCount;
   }
 
   stopAccepting(): Promise<void> {
@@ -160,8 +161,10 @@ class NodeListener implements Listener {
       for (const connection of [...this.#connections]) {
         connection.terminate();
       }
+      this.#server.closeAllConnections();
     }, graceMs);
     await whenEmpty;
+    await this.#exchanges.whenAnswered();
     clearTimeout(timeout);
     clearInterval(this.#sweep);
     clearInterval(this.#turns);
@@ -251,11 +254,9 @@ class NodeListener implements Listener {
     }
   }
 
-  #admitStream(socket: Socket): boolean {
+  #hasRoom(socket: Socket): boolean {
     const refusal = this.#roomProblem();
-    if (refusal === undefined) {
-      this.#handshakes.settle(socket);
-    } else {
+    if (refusal !== undefined) {
       this.#report(socket, refusal.reason);
     }
     return refusal === undefined;

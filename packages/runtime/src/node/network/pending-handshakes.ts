@@ -15,18 +15,34 @@ export class PendingHandshakes {
 
   add(socket: Socket): void {
     const peer = peerOf(socket);
-    const [oldest] = this.#sockets;
-    if (this.#sockets.size >= PENDING_HANDSHAKES_MAX && oldest !== undefined) {
-      this.#sockets.delete(oldest[0]);
-      oldest[1].destroy();
-    }
-    this.#sockets.set(peer, socket);
+    this.#seat(peer, socket);
     socket.once("close", () => this.#forget(peer, socket));
   }
 
   /** It is a connection from now on. */
   settle(socket: Socket): void {
     this.#sockets.delete(peerOf(socket));
+  }
+
+  /** Frees the socket's slot. Returns the function that gives it a slot again, as the newest. */
+  suspend(socket: Socket): () => void {
+    const peer = peerOf(socket);
+    const known = this.#sockets.get(peer);
+    this.#sockets.delete(peer);
+    return () => {
+      if (known?.destroyed === false) {
+        this.#seat(peer, known);
+      }
+    };
+  }
+
+  #seat(peer: string, socket: Socket): void {
+    const [oldest] = this.#sockets;
+    if (this.#sockets.size >= PENDING_HANDSHAKES_MAX && oldest !== undefined) {
+      this.#sockets.delete(oldest[0]);
+      oldest[1].destroy();
+    }
+    this.#sockets.set(peer, socket);
   }
 
   #forget(peer: string, socket: Socket): void {

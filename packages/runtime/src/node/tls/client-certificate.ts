@@ -3,7 +3,7 @@
 
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import type { ClientCertificate } from "../../network.js";
+import type { ClientCertificate } from "../../connection-security.js";
 import { nowMs } from "../real-time.js";
 
 /** Node takes the first certificate out of the chain each time it is asked, so it is asked once. */

@@ -2,7 +2,7 @@
 
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import type { ConnectionSecurity } from "../../network.js";
+import type { ConnectionSecurity } from "../../connection-security.js";
 import { clientCertificateOf } from "./client-certificate.js";
 
 /** RFC 9266, section 4.2. */

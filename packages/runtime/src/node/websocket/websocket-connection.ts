@@ -4,13 +4,9 @@
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 import { closeReasonText } from "../../close-reason.js";
+import type { ConnectionSecurity } from "../../connection-security.js";
 import { toError } from "../../errors.js";
-import type {
-  CloseReason,
-  Connection,
-  ConnectionEvents,
-  ConnectionSecurity,
-} from "../../network.js";
+import type { CloseReason, Connection, ConnectionEvents } from "../../network.js";
 import { toUint8Array } from "../sockets/bytes.js";
 import { addressOf } from "../sockets/socket-address.js";
 import { securityOf } from "../tls/tls-security.js";

@@ -1,0 +1,229 @@
+// The OpenAPI description of the routes under /v1. A test holds every response against it.
+
+import { PARTITIONS_MAX } from "./cursor.js";
+import { LIMIT_DEFAULT, LIMIT_MAX, liveModes } from "./read-request.js";
+import { encodings } from "./record-lines.js";
+
+export const LINK_SECONDS_DEFAULT = 3_600;
+export const LINK_SECONDS_MAX = 7 * 86_400;
+
+type Json = Readonly<Record<string, unknown>>;
+
+const ref = (name: string): Json => ({ $ref: `#/components/schemas/${name}` });
+const string = { type: "string" } as const;
+const count = { type: "integer", minimum: 0 } as const;
+const text = { type: ["string", "null"] } as const;
+const base64 = { type: "string", contentEncoding: "base64" } as const;
+const list = (items: Json): Json => ({ type: "array", items });
+
+const object = (properties: Json, required: readonly string[]): Json => ({
+  type: "object",
+  properties,
+  required,
+  additionalProperties: false,
+});
+
+const query = (name: string, schema: Json, description: string): Json => ({
+  name,
+  in: "query",
+  schema,
+  description,
+});
+
+const response = (description: string, schema: string): Json => ({
+  description,
+  content: { "application/json": { schema: ref(schema) } },
+});
+
+const failures = (descriptions: Readonly<Record<number, string>>): Json =>
+  Object.fromEntries(
+    Object.entries({
+      400: "The request is malformed. The message names the parameter or the line.",
+      401: "The credentials are missing, wrong or expired.",
+      403: "The caller lacks the permission, or the web page's origin is not allowed.",
+      404: "The topic or the partition does not exist.",
+      421: "The broker does not know the name in the Host header.",
+      429: "A quota is exceeded. Nothing was stored. Repeat after Retry-After.",
+      503: "A leader or enough replicas are missing. Nothing was stored. Repeat after Retry-After.",
+      ...descriptions,
+    }).map(([status, description]) => [status, response(description, "Error")]),
+  );
+
+function schemas(): Json {
+  const problem = { code: string, message: string, retriable: { type: "boolean" } };
+  const outcome = object(
+    {
+      partition: count,
+      offset: count,
+      error: object(
+        {
+          ...problem,
+          definite: { type: "boolean", description: "The record is surely not stored." },
+        },
+        [...Object.keys(problem), "definite"],
+      ),
+    },
+    ["partition"],
+  );
+  const header = object({ key: string, value: text, valueBase64: base64 }, ["key"]);
+  const record = {
+    partition: count,
+    offset: count,
+    timestamp: { type: "integer", description: "Milliseconds since 1970." },
+    key: text,
+    keyBase64: base64,
+    value: { description: "Text, or any JSON with encoding=json. Null is a tombstone." },
+    valueBase64: base64,
+    headers: list(header),
+  };
+  return {
+    Record: object(record, ["partition", "offset", "timestamp", "headers"]),
+    Page: object(
+      {
+        records: list(ref("Record")),
+        cursor: { ...string, description: "The offset parameter of the next request." },
+        upToDate: { type: "boolean", description: "The page ends where the topic ends." },
+      },
+      ["records", "cursor", "upToDate"],
+    ),
+    Sent: object({ records: list(outcome) }, ["records"]),
+    Link: object({ path: string, expiresAtMs: count }, ["path", "expiresAtMs"]),
+    Error: object(
+      {
+        ...problem,
+        error: { ...string, description: "The same as message." },
+        error_code: { type: "integer" },
+        cursor: {
+          ...string,
+          description: "With 410: the valid cursor that skips the fewest records.",
+        },
+        records: list(outcome),
+      },
+      Object.keys(problem),
+    ),
+  };
+}
+
+const send = (): Json => ({
+  operationId: "send",
+  summary: "Sends one record, or many as NDJSON, with acks=all.",
+  parameters: [
+    query("key", string, "The key of each record that has none."),
+    query(
+      "partition",
+      { ...count, maximum: 0x7fffffff },
+      "The partition of each record that names none.",
+    ),
+    query("headers", string, "HTTP headers to store as record headers, separated by commas."),
+    query(
+      "encoding",
+      { enum: ["text", "json"] },
+      "With json, a line's string value keeps its quotes.",
+    ),
+  ],
+  requestBody: {
+    description: "The value, byte for byte. In NDJSON each line is a record with at least a value.",
+    content: {
+      "application/json": { schema: {} },
+      "application/octet-stream": { schema: { type: "string", format: "binary" } },
+      "application/x-ndjson": { schema: string },
+    },
+  },
+  responses: {
+    200: response("Every record is stored on all in-sync replicas.", "Sent"),
+    ...failures({
+      413: "The body exceeds the topic's max.message.bytes. Nothing was stored.",
+      504: "Some records may be stored. The field records has the outcome of each.",
+    }),
+  },
+});
+
+const read = (): Json => ({
+  operationId: "read",
+  summary: "Reads committed records as a page, a long poll or server-sent events.",
+  parameters: [
+    query(
+      "offset",
+      { ...string, default: "-1" },
+      "-1 for the start, now, a cursor, or an offset of one partition.",
+    ),
+    query(
+      "partition",
+      string,
+      `At most ${PARTITIONS_MAX} partitions, separated by commas. Default: all.`,
+    ),
+    query("live", { enum: liveModes }, "Waits up to 25 seconds for records, or streams them."),
+    query(
+      "encoding",
+      { enum: encodings },
+      "The form of values. Bytes that do not fit it come as valueBase64.",
+    ),
+    query(
+      "limit",
+      { type: "integer", minimum: 1, maximum: LIMIT_MAX, default: LIMIT_DEFAULT },
+      "The most records of a page.",
+    ),
+    {
+      name: "Last-Event-ID",
+      in: "header",
+      schema: string,
+      description: "A cursor that replaces offset.",
+    },
+  ],
+  security: [{}, { basic: [] }, { bearer: [] }, { link: [] }],
+  responses: {
+    200: {
+      description: "A page. With live=sse, each event's data is a Record and its id is a cursor.",
+      content: {
+        "application/json": { schema: ref("Page") },
+        "text/event-stream": {},
+      },
+    },
+    ...failures({
+      410: "The records at the cursor were removed, or the topic was created again.",
+      500: "The stored batch at the cursor is damaged.",
+    }),
+  },
+});
+
+const createLink = (): Json => ({
+  operationId: "createLink",
+  summary: "Signs a link that reads this topic until it expires or its token is revoked.",
+  parameters: [
+    query(
+      "seconds",
+      { type: "integer", minimum: 1, maximum: LINK_SECONDS_MAX, default: LINK_SECONDS_DEFAULT },
+      "The link's lifetime.",
+    ),
+  ],
+  security: [{ bearer: [] }],
+  responses: { 200: response("The link.", "Link"), ...failures({}) },
+});
+
+export function openApi(): Json {
+  const parameters = [
+    {
+      name: "topic",
+      in: "path",
+      required: true,
+      schema: { ...string, pattern: "^[a-zA-Z0-9._-]{1,249}$" },
+    },
+  ];
+  return {
+    openapi: "3.1.0",
+    info: { title: "Millrace HTTP API", version: "1" },
+    security: [{}, { basic: [] }, { bearer: [] }],
+    paths: {
+      "/v1/topics/{topic}": { parameters, post: send(), get: read() },
+      "/v1/topics/{topic}/links": { parameters, post: createLink() },
+    },
+    components: {
+      schemas: schemas(),
+      securitySchemes: {
+        basic: { type: "http", scheme: "basic" },
+        bearer: { type: "http", scheme: "bearer" },
+        link: { type: "apiKey", in: "query", name: "link" },
+      },
+    },
+  };
+}

@@ -1,0 +1,108 @@
+// Converts a POST to the records that it sends.
+
+import { textBytes } from "@millrace/client-core";
+import { type DecodedRecord, InputError, quoteInput } from "@millrace/client-core/internal";
+import type { RecordHeader } from "@millrace/protocol";
+import { createTextDecoder } from "@millrace/runtime";
+import type { RouteRequest } from "../http/route.js";
+import { choiceIn, invalid, numberIn, refuseUnknown } from "./parameters.js";
+import { decodeLine, type Encoding } from "./record-lines.js";
+
+export interface SendRequest {
+  readonly topic: string;
+  /**
+   * Parses the body step by step.
+   * @throws MillraceError `INVALID_REQUEST`, with the number of a malformed line
+   */
+  readonly records: Iterable<DecodedRecord>;
+}
+
+const LINE_FEED = 0x0a;
+const NDJSON = /^application\/(x-ndjson|ndjson|jsonl|x-jsonlines)\s*(;|$)/i;
+const SECRET_HEADERS = ["authorization", "proxy-authorization", "cookie"];
+const decoder = createTextDecoder({ fatal: true });
+
+export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Array): SendRequest {
+  refuseUnknown(query, ["key", "partition", "headers", "encoding"]);
+  const { "content-encoding": compression = "identity", "content-type": type = "" } = http.headers;
+  if (compression.toLowerCase() !== "identity") {
+    throw invalid(
+      `the Content-Encoding ${quoteInput(compression)} is not supported: send the body uncompressed`,
+    );
+  }
+  const key = query.get("key");
+  const encoding = choiceIn(query, "encoding", ["text", "json"]) ?? "text";
+  const single: DecodedRecord = {
+    partition: numberIn(query, "partition"),
+    timestamp: undefined,
+    key: key === undefined ? null : textBytes(key),
+    value: body,
+    headers: copiedHeaders(query.get("headers"), http.headers),
+  };
+  const topic = params["topic"] ?? "";
+  return { topic, records: NDJSON.test(type) ? linesOf(body, encoding, single) : [single] };
+}
+
+/** Returns the named HTTP headers as record headers. An absent header is left out. */
+function copiedHeaders(
+  list: string | undefined,
+  sent: Readonly<Record<string, string>>,
+): RecordHeader[] {
+  const names = new Set(list?.toLowerCase().split(/\s*,\s*/));
+  const secret = SECRET_HEADERS.find((name) => names.has(name));
+  if (secret !== undefined) {
+    throw invalid(`the header ${secret} holds credentials, and cannot be stored`);
+  }
+  return Object.entries(sent)
+    .filter(([key]) => names.has(key))
+    .map(([key, text]) => ({
+      key,
+      // HTTP servers read each byte of a header as one character.
+      value: Uint8Array.from(text, (character) => character.charCodeAt(0)),
+    }));
+}
+
+/** @param defaults the key, partition and headers from the query */
+function* linesOf(
+  body: Uint8Array,
+  encoding: Encoding,
+  defaults: DecodedRecord,
+): Generator<DecodedRecord> {
+  for (let start = 0, number = 1; start < body.length; number++) {
+    const found = body.indexOf(LINE_FEED, start);
+    const end = found < 0 ? body.length : found;
+    const record =
+      end === start ? undefined : recordOf(body.subarray(start, end), number, encoding);
+    start = end + 1;
+    if (record !== undefined) {
+      yield {
+        ...record,
+        key: record.key ?? defaults.key,
+        partition: record.partition ?? defaults.partition,
+        headers: [...defaults.headers, ...record.headers],
+      };
+    }
+  }
+}
+
+/** Returns undefined for a blank line. */
+function recordOf(
+  bytes: Uint8Array,
+  number: number,
+  encoding: Encoding,
+): DecodedRecord | undefined {
+  let line: string;
+  try {
+    // This also removes a byte-order mark and a carriage return.
+    line = decoder.decode(bytes).trim();
+  } catch {
+    throw invalid(
+      `line ${number} is not UTF-8: save the file as UTF-8, and use valueBase64 for bytes`,
+    );
+  }
+  try {
+    return line === "" ? undefined : decodeLine(line, encoding);
+  } catch (error) {
+    throw error instanceof InputError ? invalid(`line ${number}: ${error.message}`) : error;
+  }
+}

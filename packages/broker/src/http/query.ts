@@ -1,0 +1,32 @@
+// Decodes the parts of a URL.
+
+import { MillraceError } from "@millrace/protocol";
+
+export function splitAt(text: string, separator: string): [before: string, after: string] {
+  const at = text.indexOf(separator);
+  return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + 1)];
+}
+
+export const decodeParams = (params: Readonly<Record<string, string>>): Record<string, string> =>
+  Object.fromEntries(Object.entries(params).map(([name, value]) => [name, percentDecode(value)]));
+
+export function parseQuery(query: string): Map<string, string> {
+  const pairs = query.replaceAll("+", " ").split("&").filter(Boolean);
+  return new Map(
+    pairs.map((pair) => {
+      const [name, value] = splitAt(pair, "=");
+      return [percentDecode(name), percentDecode(value)];
+    }),
+  );
+}
+
+function percentDecode(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      `the URL part ${JSON.stringify(text)} is not percent-encoded UTF-8: write a literal % as %25`,
+    );
+  }
+}
