@@ -1,6 +1,7 @@
 // The registry's interface to a schema format.
 
 import { abridged } from "../registry-error.js";
+import type { Work } from "./work.js";
 
 export const schemaTypes = ["AVRO", "JSON", "PROTOBUF"] as const;
 export type SchemaType = (typeof schemaTypes)[number];
@@ -11,9 +12,9 @@ export interface ParsedSchema {
   /** The base64 file descriptor, if a Protobuf schema was given as one. */
   readonly descriptor?: string | undefined;
   /** Returns the canonical text, also without insignificant differences in order. */
-  normalized(): string;
+  normalized(): Work<string>;
   /** Returns a Protobuf schema as a base64 file descriptor. */
-  serialized?(): string;
+  serialized?(): Work<string>;
 }
 
 /** A place where the reader's schema cannot read the writer's data. */
@@ -27,13 +28,14 @@ export interface Format<Parsed extends ParsedSchema = ParsedSchema> {
    * @param references the referenced schemas, by the name under which the text uses them
    * @throws RegistryError `invalidSchema`
    */
-  parse(text: string, references: ReadonlyMap<string, Parsed>): Parsed;
+  parse(text: string, references: ReadonlyMap<string, Parsed>): Work<Parsed>;
   /** @throws TooComplex */
-  compare(reader: Parsed, writer: Parsed, budget: Budget): readonly Incompatibility[];
+  compare(reader: Parsed, writer: Parsed, budget: Budget): Work<readonly Incompatibility[]>;
 }
 
 /** Counted steps give every node the same verdict under any load, which a clock would not. */
-const STEPS_MAX = 100_000;
+const STEPS_MAX = 1_000_000;
+const STEPS_PER_SLICE = 256;
 /** Named types can form chains that are far deeper than the text is nested. */
 const RECURSION_MAX = 300;
 export const INCOMPATIBILITIES_MAX = 10;
@@ -44,6 +46,7 @@ class TooComplex extends Error {}
 export class Budget {
   #steps = 0;
   #depth = 0;
+  #pauseAtStep = 0;
 
   spend(steps = 1): void {
     this.#steps += steps;
@@ -53,26 +56,29 @@ export class Budget {
   }
 
   /** Runs one level of a recursion. */
-  descend<T>(work: () => T): T {
+  *descend<T>(work: Work<T>): Work<T> {
     this.spend();
+    if (this.#steps >= this.#pauseAtStep) {
+      this.#pauseAtStep = this.#steps + STEPS_PER_SLICE;
+      yield;
+    }
     if (++this.#depth > RECURSION_MAX) {
       throw new TooComplex(`the comparison descends more than ${RECURSION_MAX} levels`);
     }
-    const result = work();
+    const result = yield* work;
     this.#depth--;
     return result;
   }
 }
 
 /** Returns why the reader cannot read all of the writer's data; nothing if it provably can. */
-export function incompatibilities<Parsed extends ParsedSchema>(
+export function* incompatibilities<Parsed extends ParsedSchema>(
   format: Format<Parsed>,
   reader: Parsed,
   writer: Parsed,
-): readonly Incompatibility[] {
+): Work<readonly Incompatibility[]> {
   try {
-    return format
-      .compare(reader, writer, new Budget())
+    return (yield* format.compare(reader, writer, new Budget()))
       .slice(0, INCOMPATIBILITIES_MAX)
       .map(({ path, reason }) => ({ path: abridged(path), reason: abridged(reason, 500) }));
   } catch (error) {

@@ -2,6 +2,7 @@
 // look like integers, and has no limit on nesting.
 
 import { invalidSchema } from "../registry-error.js";
+import { finish, type Work } from "./work.js";
 
 export class JsonNumber {
   readonly text: string;
@@ -23,23 +24,28 @@ const literals = [true, false, null] as const;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
+const VALUES_PER_SLICE = 256;
 
 class JsonReader {
   readonly #text: string;
   readonly #depthMax: number;
   #at = 0;
+  #count = 0;
 
   constructor(text: string, depthMax: number) {
     this.#text = text;
     this.#depthMax = depthMax;
   }
 
-  document(): Json {
-    const value = this.#value(1);
+  *document(): Work<Json> {
+    const value = yield* this.#value(1);
     return this.#peek() === undefined ? value : this.#fail("the end of the text");
   }
 
-  #value(depth: number): Json {
+  *#value(depth: number): Work<Json> {
+    if (++this.#count % VALUES_PER_SLICE === 0) {
+      yield;
+    }
     const first = this.#peek();
     if (first !== "{" && first !== "[") {
       return first === '"' ? this.#string() : this.#scalar();
@@ -48,28 +54,28 @@ class JsonReader {
       throw invalidSchema(`the JSON text is nested deeper than ${this.#depthMax} levels`);
     }
     this.#at++;
-    return first === "{" ? this.#object(depth) : this.#array(depth);
+    return yield* first === "{" ? this.#object(depth) : this.#array(depth);
   }
 
-  #object(depth: number): JsonObject {
+  *#object(depth: number): Work<JsonObject> {
     const object: JsonObject = new Map();
     if (this.#accept("}")) {
       return object;
     }
     do {
       const key = this.#peek() === '"' ? this.#string() : this.#fail("a key in double quotes");
-      object.set(key, this.#accept(":") ? this.#value(depth + 1) : this.#fail("a colon"));
+      object.set(key, this.#accept(":") ? yield* this.#value(depth + 1) : this.#fail("a colon"));
     } while (this.#accept(","));
     return this.#accept("}") ? object : this.#fail("a comma or }");
   }
 
-  #array(depth: number): Json[] {
+  *#array(depth: number): Work<Json[]> {
     const items: Json[] = [];
     if (this.#accept("]")) {
       return items;
     }
     do {
-      items.push(this.#value(depth + 1));
+      items.push(yield* this.#value(depth + 1));
     } while (this.#accept(","));
     return this.#accept("]") ? items : this.#fail("a comma or ]");
   }
@@ -130,22 +136,44 @@ class JsonReader {
 }
 
 /** @throws RegistryError `invalidSchema` */
-export const parseJson = (text: string, depthMax: number): Json =>
+export const parseJson = (text: string, depthMax: number): Work<Json> =>
   new JsonReader(text, depthMax).document();
 
 export const alphabetically = (one: string, other: string): number =>
   one < other ? -1 : Number(one > other);
 
+type KeyOrder = (one: string, other: string) => number;
+
 /** Returns compact JSON. Keys keep their order unless `order` is given. */
-export function printJson(value: Json, order?: (one: string, other: string) => number): string {
+export function* writeJson(value: Json, order?: KeyOrder): Work<string> {
+  const parts: string[] = [];
   if (value instanceof Map) {
-    const keys = order === undefined ? [...value.keys()] : [...value.keys()].sort(order);
-    const member = (key: string): string =>
-      `${JSON.stringify(key)}:${printJson(value.get(key) as Json, order)}`;
-    return `{${keys.map(member).join(",")}}`;
+    for (const key of order === undefined ? value.keys() : [...value.keys()].sort(order)) {
+      const member = value.get(key) as Json;
+      parts.push(
+        `${JSON.stringify(key)}:${scalarText(member) ?? (yield* writeJson(member, order))}`,
+      );
+    }
+    yield;
+    return `{${parts.join(",")}}`;
   }
   if (Array.isArray(value)) {
-    return `[${value.map((item) => printJson(item, order)).join(",")}]`;
+    for (const item of value) {
+      parts.push(scalarText(item) ?? (yield* writeJson(item, order)));
+    }
+    yield;
+    return `[${parts.join(",")}]`;
   }
-  return value instanceof JsonNumber ? value.text : JSON.stringify(value);
+  return scalarText(value) as string;
 }
+
+function scalarText(value: Json): string | undefined {
+  if (value instanceof JsonNumber) {
+    return value.text;
+  }
+  return typeof value === "object" && value !== null ? undefined : JSON.stringify(value);
+}
+
+/** Like `writeJson`, for a small part of a schema. */
+export const printJson = (value: Json, order?: KeyOrder): string =>
+  scalarText(value) ?? finish(writeJson(value, order));

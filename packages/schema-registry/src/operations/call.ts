@@ -17,7 +17,7 @@ export interface Call {
   /** Returns whether the caller may see a subject's name, or read its schemas. */
   may(operation: "describe" | "read", subject: string): boolean;
   /** Lets other work run, if this request has held the event loop for a while. */
-  pause(): Promise<void> | undefined;
+  readonly pause: () => Promise<void> | undefined;
 }
 
 export interface Plan {

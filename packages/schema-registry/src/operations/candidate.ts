@@ -3,6 +3,7 @@
 import { createTextEncoder } from "@millrace/runtime";
 import type { ParsedSchema } from "../formats/format.js";
 import { alphabetically } from "../formats/json-text.js";
+import { inSlices, type Work } from "../formats/work.js";
 import { SCHEMA_BYTES_MAX } from "../limits.js";
 import { invalidSchema, RegistryError, refusal } from "../registry-error.js";
 import { contentOf } from "../state/fields.js";
@@ -47,12 +48,16 @@ function pinned(call: Call, reference: Reference, includesDeleted: boolean): Ref
   return { ...reference, version: target.version };
 }
 
-function inStoredForm(content: Content, parsed: ParsedSchema, isNormalized: boolean): Content {
+function* inStoredForm(
+  content: Content,
+  parsed: ParsedSchema,
+  isNormalized: boolean,
+): Work<Content> {
   if (!isNormalized) {
     return { ...content, schema: parsed.canonical };
   }
   const references = content.references.toSorted((a, b) => alphabetically(a.name, b.name));
-  return { ...content, schema: parsed.normalized(), references };
+  return { ...content, schema: yield* parsed.normalized(), references };
 }
 
 /** @throws RegistryError `invalidSchema`, `forbidden` */
@@ -62,10 +67,12 @@ export async function readCandidate(call: Call, body: Fields): Promise<Candidate
   const references = given.references.map((each) => pinned(call, each, flag(call, "deleted")));
   const loader = new SchemaLoader(call);
   const parsed = await loader.parse({ ...given, references }, call.subject);
-  await call.pause();
   const isNormalized =
     flag(call, "normalize") || call.state.configOf(call.subject).normalize === true;
-  const content = inStoredForm({ ...given, references }, parsed, isNormalized);
+  const content = await inSlices(
+    inStoredForm({ ...given, references }, parsed, isNormalized),
+    call.pause,
+  );
   return { content, parsed, isNormalized, loader };
 }
 
@@ -88,7 +95,7 @@ async function storedKeyOf(call: Call, stored: Version, candidate: Candidate): P
   if (key === undefined) {
     try {
       const parsed = await loader.parse(stored, stored.subject);
-      key = keyOf(call, inStoredForm(stored, parsed, isNormalized));
+      key = keyOf(call, await inSlices(inStoredForm(stored, parsed, isNormalized), call.pause));
       keys.set(stored, key);
     } catch (error) {
       // An imported schema that this registry cannot parse equals none that it can.

@@ -2,6 +2,7 @@
 
 import { INCOMPATIBILITIES_MAX, incompatibilities, type ParsedSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
+import { inSlices } from "../formats/work.js";
 import { RegistryError } from "../registry-error.js";
 import { isFields } from "../state/fields.js";
 import { stableJson } from "../state/fingerprint.js";
@@ -43,8 +44,8 @@ async function problemsWith(call: Call, candidate: Candidate, old: Version): Pro
   ].filter(({ skippedBy }) => !level.startsWith(skippedBy));
   const problems = [];
   for (const { reader, roles, writer } of directions) {
-    await call.pause();
-    for (const { path, reason } of incompatibilities(format, reader, writer)) {
+    const found = await inSlices(incompatibilities(format, reader, writer), call.pause);
+    for (const { path, reason } of found) {
       problems.push(`${path}: ${reason} (reader: ${roles})`);
     }
   }

@@ -2,6 +2,7 @@
 
 import type { ParsedSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
+import { inSlices } from "../formats/work.js";
 import { DEPTH_MAX, REFERENCED_LENGTH_MAX } from "../limits.js";
 import { invalidSchema } from "../registry-error.js";
 import type { Content, Version } from "../state/records.js";
@@ -50,8 +51,8 @@ export class SchemaLoader {
       throw tooDeep();
     }
     const format = await loadFormat(content.schemaType);
-    await this.#call.pause();
-    return { parsed: format.parse(content.schema, references), height };
+    const parsed = await inSlices(format.parse(content.schema, references), this.#call.pause);
+    return { parsed, height };
   }
 
   async #loadReference(target: Version, chain: readonly Version[]): Promise<Loaded> {

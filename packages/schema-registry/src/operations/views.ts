@@ -1,5 +1,6 @@
 // Versions as responses show them.
 
+import { inSlices } from "../formats/work.js";
 import type { Fields, Version } from "../state/records.js";
 import type { Call } from "./call.js";
 import { SchemaLoader } from "./schema-loader.js";
@@ -13,8 +14,8 @@ export async function requestedText(call: Call, version: Version): Promise<strin
     return version.descriptor;
   }
   const parsed = await new SchemaLoader(call).parse(version, version.subject);
-  await call.pause();
-  return parsed.serialized?.() ?? version.schema;
+  const work = parsed.serialized?.();
+  return work === undefined ? version.schema : await inSlices(work, call.pause);
 }
 
 export function schemaView(version: Version, schema = version.schema): Fields {

@@ -1,10 +1,16 @@
 // Compares two schema texts of one format.
 
 import { type Format, incompatibilities } from "../formats/format.js";
+import { finish } from "../formats/work.js";
 
 export const parse = (format: Format, schema: unknown, references = new Map()) =>
-  format.parse(typeof schema === "string" ? schema : JSON.stringify(schema), references);
+  finish(format.parse(typeof schema === "string" ? schema : JSON.stringify(schema), references));
 
 /** Returns why `reader` cannot read the data of `writer`. */
 export const compare = (format: Format, reader: unknown, writer: unknown) =>
-  incompatibilities(format, parse(format, reader), parse(format, writer));
+  compareParsed(format, parse(format, reader), parse(format, writer));
+
+export const compareParsed = (format: Format, reader, writer) =>
+  finish(incompatibilities(format, reader, writer));
+
+export const normalized = (parsed) => finish(parsed.normalized());

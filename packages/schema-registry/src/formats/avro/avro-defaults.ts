@@ -2,6 +2,7 @@
 
 import type { Budget } from "../format.js";
 import { type Json, JsonNumber } from "../json-text.js";
+import { every, type Work } from "../work.js";
 import type { AvroType } from "./avro-type.js";
 
 const isInteger = (value: Json | undefined, bits: number): boolean =>
@@ -9,9 +10,9 @@ const isInteger = (value: Json | undefined, bits: number): boolean =>
   /^-?\d{1,19}$/.test(value.text) &&
   BigInt.asIntN(bits, BigInt(value.text)) === BigInt(value.text);
 
-export function isValueOf(type: AvroType, value: Json | undefined, budget: Budget): boolean {
-  const fits = (inner: AvroType, item: Json | undefined): boolean =>
-    budget.descend(() => isValueOf(inner, item, budget));
+export function* isValueOf(type: AvroType, value: Json | undefined, budget: Budget): Work<boolean> {
+  const fits = (inner: AvroType, item: Json | undefined): Work<boolean> =>
+    budget.descend(isValueOf(inner, item, budget));
   switch (type.kind) {
     case "null":
       return value === null;
@@ -32,18 +33,20 @@ export function isValueOf(type: AvroType, value: Json | undefined, budget: Budge
     case "enum":
       return typeof value === "string" && type.symbols.has(value);
     case "array":
-      return Array.isArray(value) && value.every((item) => fits(type.element, item));
+      return Array.isArray(value) && (yield* every(value, (item) => fits(type.element, item)));
     case "map":
-      return value instanceof Map && [...value.values()].every((item) => fits(type.element, item));
+      return (
+        value instanceof Map && (yield* every(value.values(), (item) => fits(type.element, item)))
+      );
     case "union":
       // Avro 1.12 allows any branch, but earlier readers accept only the first.
-      return type.branches[0] !== undefined && fits(type.branches[0], value);
+      return type.branches[0] !== undefined && (yield* fits(type.branches[0], value));
     case "record":
       return (
         value instanceof Map &&
-        [...type.fields.values()].every((field) =>
+        (yield* every(type.fields.values(), (field) =>
           fits(field.type, value.has(field.name) ? value.get(field.name) : field.default),
-        )
+        ))
       );
   }
 }

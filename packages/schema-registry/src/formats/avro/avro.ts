@@ -2,7 +2,7 @@
 
 import { DEPTH_MAX } from "../../limits.js";
 import type { Format, ParsedSchema } from "../format.js";
-import { alphabetically, parseJson, printJson } from "../json-text.js";
+import { alphabetically, parseJson, writeJson } from "../json-text.js";
 import type { AvroType, NamedType } from "./avro-type.js";
 import { AvroComparison } from "./compare-avro.js";
 import { AvroParser } from "./parse-avro.js";
@@ -22,25 +22,25 @@ const byRank = (one: string, other: string): number =>
   (ranks.get(one) ?? ranks.size) - (ranks.get(other) ?? ranks.size);
 
 export const avro: Format<AvroSchema> = {
-  parse(text, references) {
+  *parse(text, references) {
     const types = new Map([...new Set(references.values())].flatMap((each) => [...each.types]));
     const parser = new AvroParser(types);
-    const [root, json] = parser.read(parseJson(text, JSON_DEPTH_MAX));
+    const [root, json] = yield* parser.read(yield* parseJson(text, JSON_DEPTH_MAX));
     for (const [name, type] of parser.defined) {
       types.set(name, type);
     }
     return {
       root,
       types,
-      canonical: printJson(json, byRank),
+      canonical: yield* writeJson(json, byRank),
       normalized: () =>
-        printJson(json, (one, other) => byRank(one, other) || alphabetically(one, other)),
+        writeJson(json, (one, other) => byRank(one, other) || alphabetically(one, other)),
     };
   },
 
-  compare(reader, writer, budget) {
+  *compare(reader, writer, budget) {
     const comparison = new AvroComparison(budget);
-    comparison.compare(reader.root, writer.root, "");
+    yield* comparison.compare(reader.root, writer.root, "");
     return comparison.found;
   },
 };

@@ -1,6 +1,7 @@
 // Avro's schema resolution, applied to every value that the writer's schema allows.
 
 import type { Budget, Incompatibility } from "../format.js";
+import type { Work } from "../work.js";
 import { isValueOf } from "./avro-defaults.js";
 import { type AvroType, type EnumType, type RecordType, typeName } from "./avro-type.js";
 
@@ -35,24 +36,26 @@ export class AvroComparison {
     this.#budget = budget;
   }
 
-  compare(reader: AvroType, writer: AvroType, path: string): void {
-    this.#budget.descend(() => {
-      if (writer.kind === "union") {
-        for (const branch of writer.branches) {
-          this.compare(reader, branch, path);
-        }
-      } else if (reader.kind === "union") {
-        this.#intoUnion(reader.branches, writer, path);
-      } else if (matches(reader, writer)) {
-        this.#matched(reader, writer, path);
-      } else {
-        const hint = reader.kind === writer.kind ? "; a renamed type needs an alias" : "";
-        this.#report(path, `${typeName(writer)} cannot be read as ${typeName(reader)}${hint}`);
-      }
-    });
+  compare(reader: AvroType, writer: AvroType, path: string): Work {
+    return this.#budget.descend(this.#types(reader, writer, path));
   }
 
-  #intoUnion(branches: readonly AvroType[], writer: AvroType, path: string): void {
+  *#types(reader: AvroType, writer: AvroType, path: string): Work {
+    if (writer.kind === "union") {
+      for (const branch of writer.branches) {
+        yield* this.compare(reader, branch, path);
+      }
+    } else if (reader.kind === "union") {
+      yield* this.#intoUnion(reader.branches, writer, path);
+    } else if (matches(reader, writer)) {
+      yield* this.#matched(reader, writer, path);
+    } else {
+      const hint = reader.kind === writer.kind ? "; a renamed type needs an alias" : "";
+      this.#report(path, `${typeName(writer)} cannot be read as ${typeName(reader)}${hint}`);
+    }
+  }
+
+  *#intoUnion(branches: readonly AvroType[], writer: AvroType, path: string): Work {
     this.#budget.spend(branches.length >> 3);
     const branch =
       branches.find((each) => isSameType(each, writer)) ??
@@ -60,26 +63,26 @@ export class AvroComparison {
     if (branch === undefined) {
       this.#report(path, `the reader's union has no branch for ${typeName(writer)}`);
     } else {
-      this.#matched(branch, writer, path);
+      yield* this.#matched(branch, writer, path);
     }
   }
 
-  #matched(reader: AvroType, writer: AvroType, path: string): void {
+  *#matched(reader: AvroType, writer: AvroType, path: string): Work {
     if (reader.logical && writer.logical && reader.logical !== writer.logical) {
       this.#report(path, `${writer.logical} would be misread as ${reader.logical}`);
     }
     if (reader.kind === "record" && writer.kind === "record") {
-      this.#records(reader, writer, path);
+      yield* this.#records(reader, writer, path);
     } else if (reader.kind === "enum" && writer.kind === "enum") {
       this.#enums(reader, writer, path);
     } else if (reader.kind === "fixed" && writer.kind === "fixed" && reader.size !== writer.size) {
       this.#report(path, `${writer.size} fixed bytes cannot be read as ${reader.size}`);
     } else if ("element" in reader && "element" in writer) {
-      this.compare(reader.element, writer.element, `${path}/*`);
+      yield* this.compare(reader.element, writer.element, `${path}/*`);
     }
   }
 
-  #records(reader: RecordType, writer: RecordType, outer: string): void {
+  *#records(reader: RecordType, writer: RecordType, outer: string): Work {
     const met = this.#visited.get(reader) ?? new Set();
     if (met.has(writer)) {
       return;
@@ -94,10 +97,10 @@ export class AvroComparison {
       if (sources.size > 1) {
         this.#report(path, `the field's aliases match several fields: ${[...sources].join(", ")}`);
       } else if (written !== undefined) {
-        this.compare(field.type, written.type, path);
+        yield* this.compare(field.type, written.type, path);
       } else if (field.default === undefined) {
         this.#report(path, "the writer lacks this field, and the reader has no default for it");
-      } else if (!isValueOf(field.type, field.default, this.#budget)) {
+      } else if (!(yield* isValueOf(field.type, field.default, this.#budget))) {
         const rule = "a value of its type (for a union, of the first branch)";
         this.#report(path, `the writer lacks this field, and the reader's default is not ${rule}`);
       }

@@ -4,6 +4,7 @@
 import { DEPTH_MAX, NAME_LENGTH_MAX } from "../../limits.js";
 import { invalidSchema } from "../../registry-error.js";
 import { type Json, JsonNumber, type JsonObject, printJson } from "../json-text.js";
+import type { Work } from "../work.js";
 import {
   type AvroType,
   type Named,
@@ -76,7 +77,8 @@ export class AvroParser {
     this.#referenced = referenced;
   }
 
-  read(json: Json, outer: Place = { path: "", namespace: "", depth: 0 }): Read {
+  *read(json: Json, outer: Place = { path: "", namespace: "", depth: 0 }): Work<Read> {
+    yield;
     if (typeof json === "string") {
       return this.#byName(json, outer);
     }
@@ -85,10 +87,10 @@ export class AvroParser {
       fail(place, `types are nested deeper than ${DEPTH_MAX} levels`);
     }
     if (Array.isArray(json)) {
-      return this.#union(json, place);
+      return yield* this.#union(json, place);
     }
     return json instanceof Map
-      ? this.#object(json, place)
+      ? yield* this.#object(json, place)
       : fail(place, "a type must be a name, an object or an array");
   }
 
@@ -106,8 +108,11 @@ export class AvroParser {
     return [type, namespaceOf(type.name) === place.namespace ? type.shortName : type.name];
   }
 
-  #union(json: readonly Json[], place: Place): Read {
-    const read = json.map((branch) => this.read(branch, place));
+  *#union(json: readonly Json[], place: Place): Work<Read> {
+    const read: Read[] = [];
+    for (const branch of json) {
+      read.push(yield* this.read(branch, place));
+    }
     const seen = new Set<string>();
     for (const [branch] of read) {
       if (branch.kind === "union") {
@@ -122,12 +127,12 @@ export class AvroParser {
     return [{ kind: "union", branches: read.map(([type]) => type) }, read.map(([, each]) => each)];
   }
 
-  #object(json: JsonObject, place: Place): Read {
+  *#object(json: JsonObject, place: Place): Work<Read> {
     const kind = member(json, "type", place);
     switch (kind) {
       case "record":
       case "error":
-        return [this.#record(json, place), json];
+        return [yield* this.#record(json, place), json];
       case "enum":
         return [this.#enum(json, place), json];
       case "fixed":
@@ -135,7 +140,7 @@ export class AvroParser {
       case "array":
       case "map":
         return [
-          { kind, element: this.#child(json, kind === "map" ? "values" : "items", place) },
+          { kind, element: yield* this.#child(json, kind === "map" ? "values" : "items", place) },
           json,
         ];
       default: {
@@ -149,13 +154,13 @@ export class AvroParser {
     }
   }
 
-  #child(json: JsonObject, key: string, place: Place): AvroType {
-    const [type, canonical] = this.read(member(json, key, place), place);
+  *#child(json: JsonObject, key: string, place: Place): Work<AvroType> {
+    const [type, canonical] = yield* this.read(member(json, key, place), place);
     json.set(key, canonical);
     return type;
   }
 
-  #record(json: JsonObject, outer: Place): AvroType {
+  *#record(json: JsonObject, outer: Place): Work<AvroType> {
     const record: RecordType = { ...this.#named(json, outer), kind: "record", fields: new Map() };
     this.defined.set(record.name, record);
     const fields = member(json, "fields", outer);
@@ -173,7 +178,7 @@ export class AvroParser {
       record.fields.set(name, {
         name,
         aliases: strings(field.get("aliases") ?? [], "aliases", place),
-        type: this.#child(field, "type", place),
+        type: yield* this.#child(field, "type", place),
         default: field.get("default"),
       });
     }

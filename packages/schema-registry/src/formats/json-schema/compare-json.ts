@@ -2,6 +2,7 @@
 // incomplete: some compatible pairs are refused, and no incompatible pair passes.
 
 import { type Budget, INCOMPATIBILITIES_MAX, type Incompatibility } from "../format.js";
+import type { Work } from "../work.js";
 import { brokenBound } from "./bounds.js";
 import { type Combination, type Constraint, nothing, type Rules } from "./constraint.js";
 import {
@@ -22,14 +23,14 @@ const none: Found = [];
 const problem = (path: string, reason: string): Found => [{ path: path || "/", reason }];
 
 /** Runs a check for each item, until enough incompatibilities are known. */
-function each<T>(
+function* each<T>(
   items: Iterable<T>,
-  check: (item: T) => Found,
+  check: (item: T) => Work<Found>,
   most = INCOMPATIBILITIES_MAX,
-): Found {
+): Work<Found> {
   let found = none;
   for (const item of items) {
-    const more = check(item);
+    const more = yield* check(item);
     found = more.length === 0 ? found : [...found, ...more];
     if (found.length >= most) {
       break;
@@ -57,7 +58,7 @@ export class JsonComparison {
   }
 
   /** @param writer constraints that all hold for the written value */
-  compare(reader: Constraint, writer: readonly Constraint[], path: string): Found {
+  *compare(reader: Constraint, writer: readonly Constraint[], path: string): Work<Found> {
     const key = `${reader.id}:${[...new Set(writer)].map(({ id }) => id).join()}`;
     const known = this.#results.get(key);
     if (known !== undefined) {
@@ -66,8 +67,10 @@ export class JsonComparison {
     }
     const mark = this.#trail.push(key) - 1;
     this.#results.set(key, none);
-    const found = this.#conjunction(reader, flatten(writer, this.#budget), path);
-    if (found.length === 0 || writer.some((one) => this.#isSame(reader, one))) {
+    const found = yield* this.#budget.descend(
+      this.#conjunction(reader, flatten(writer, this.#budget), path),
+    );
+    if (found.length === 0 || (yield* this.#isAmong(reader, writer))) {
       return none;
     }
     for (const assumed of this.#trail.splice(mark)) {
@@ -77,49 +80,58 @@ export class JsonComparison {
     return found;
   }
 
-  #conjunction(reader: Constraint, writer: Conjunction, path: string): Found {
-    return this.#budget.descend(() => {
-      if (isEmpty(writer)) {
-        return none;
-      }
-      const [union, ...unions] = writer.unions;
-      if (union === undefined) {
-        const parts = flatten([reader], this.#budget);
-        return each(shapesOf(writer, this.#budget), (one) => this.#shape(parts, one, path), 1);
-      }
-      const rest = [...writer.rules, ...writer.opaque, ...unions];
-      return each(union.children, (branch) =>
-        this.#conjunction(reader, flatten([...rest, branch], this.#budget), path),
-      );
-    });
-  }
-
-  #shape(reader: Conjunction, shape: Shape, path: string): Found {
-    const changed = reader.opaque.find(
-      (one) => !shape.of.opaque.some((other) => this.#isSame(one, other)),
-    );
-    if (changed !== undefined) {
-      return problem(
-        path,
-        `the reader adds or changes "${changed.keyword}", which cannot be compared`,
-      );
+  *#conjunction(reader: Constraint, writer: Conjunction, path: string): Work<Found> {
+    if (isEmpty(writer)) {
+      return none;
     }
-    const found = each(reader.rules, (rules) => this.#rules(rules, shape, path));
-    return found.length > 0 ? found : each(reader.unions, (one) => this.#union(one, shape, path));
+    const [union, ...unions] = writer.unions;
+    if (union === undefined) {
+      const parts = flatten([reader], this.#budget);
+      return yield* each(shapesOf(writer, this.#budget), (one) => this.#shape(parts, one, path), 1);
+    }
+    const rest = [...writer.rules, ...writer.opaque, ...unions];
+    return yield* each(union.children, (branch) =>
+      this.#budget.descend(
+        this.#conjunction(reader, flatten([...rest, branch], this.#budget), path),
+      ),
+    );
   }
 
-  #union({ children, type }: Combination, shape: Shape, path: string): Found {
+  *#shape(reader: Conjunction, shape: Shape, path: string): Work<Found> {
+    for (const one of reader.opaque) {
+      if (!(yield* this.#isAmong(one, shape.of.opaque))) {
+        return problem(
+          path,
+          `the reader adds or changes "${one.keyword}", which cannot be compared`,
+        );
+      }
+    }
+    const found = yield* each(reader.rules, (rules) => this.#rules(rules, shape, path));
+    return found.length > 0
+      ? found
+      : yield* each(reader.unions, (one) => this.#union(one, shape, path));
+  }
+
+  *#union({ children, type }: Combination, shape: Shape, path: string): Work<Found> {
     if (children.length === 0) {
       return problem(path, "the writer allows a value here, and the reader allows none");
     }
-    const candidates = children.filter((branch) => !isDisjoint(shape, branch, this.#budget));
+    const candidates: Constraint[] = [];
+    for (const branch of children) {
+      if (!isDisjoint(shape, branch, this.#budget)) {
+        candidates.push(branch);
+      }
+      yield;
+    }
     if (type === "oneOf" && candidates.length > 1) {
       const reason = `several branches of the reader's oneOf may match ${describe(shape)}`;
       return problem(path, `${reason}; use anyOf, or a required property with a const`);
     }
     let found = problem(path, `no branch of the reader's ${type} accepts ${describe(shape)}`);
     for (const branch of candidates) {
-      found = this.#budget.descend(() => this.#shape(flatten([branch], this.#budget), shape, path));
+      found = yield* this.#budget.descend(
+        this.#shape(flatten([branch], this.#budget), shape, path),
+      );
       if (found.length === 0) {
         break;
       }
@@ -127,8 +139,9 @@ export class JsonComparison {
     return found;
   }
 
-  #rules(reader: Rules, shape: Shape, path: string): Found {
+  *#rules(reader: Rules, shape: Shape, path: string): Work<Found> {
     this.#budget.spend(1 + (shape.of.rules.length >> 1));
+    yield;
     const { constant, kind } = shape;
     if (!reader.kinds.includes(kind) || reader.values?.has(constant?.key ?? "") === false) {
       return problem(
@@ -141,12 +154,12 @@ export class JsonComparison {
       return problem(path, `the reader demands ${bound}, which the writer does not guarantee`);
     }
     if (kind === "object") {
-      return this.#object(reader, shape.of, path);
+      return yield* this.#object(reader, shape.of, path);
     }
-    return kind === "array" ? this.#array(reader, shape.of, path) : none;
+    return kind === "array" ? yield* this.#array(reader, shape.of, path) : none;
   }
 
-  #array(reader: Rules, writer: Conjunction, path: string): Found {
+  *#array(reader: Rules, writer: Conjunction, path: string): Work<Found> {
     const length = [reader, ...writer.rules].reduce(
       (most, { prefixItems }) => Math.max(most, prefixItems.length),
       0,
@@ -155,37 +168,38 @@ export class JsonComparison {
     const isReachable = (index: number): boolean =>
       writer.rules.every(({ numbers }) => index < (numbers.get("maxItems") ?? Infinity));
     // The last index stands for all further items.
-    return each(Array(length + 1).keys(), (index) => {
+    const items = [...Array(length + 1).keys()].flatMap((index) => {
       const item = reader.prefixItems[index] ?? reader.items;
-      return item === undefined || !isReachable(index)
-        ? none
-        : this.compare(item, itemOf(writer, index), `${path}/${index < length ? index : "*"}`);
+      return item !== undefined && isReachable(index) ? [{ index, item }] : [];
     });
+    return yield* each(items, ({ index, item }) =>
+      this.compare(item, itemOf(writer, index), `${path}/${index < length ? index : "*"}`),
+    );
   }
 
-  #object(reader: Rules, writer: Conjunction, path: string): Found {
+  *#object(reader: Rules, writer: Conjunction, path: string): Work<Found> {
     this.#budget.spend(reader.required.size * Math.max(1, writer.rules.length));
     const { propertyNames } = reader;
     const writtenNames = writer.rules.flatMap((rules) => rules.propertyNames ?? []);
+    const optional = [...reader.required].filter((name) => !isRequired(writer, name));
     return [
-      ...each(reader.required, (name) =>
-        isRequired(writer, name)
-          ? none
-          : problem(
-              `${path}/${name}`,
-              "the reader requires this property, and the writer does not",
-            ),
-      ),
-      ...each(reader.properties, ([name, property]) =>
+      ...optional
+        .slice(0, INCOMPATIBILITIES_MAX)
+        .flatMap((name) =>
+          problem(`${path}/${name}`, "the reader requires this property, and the writer does not"),
+        ),
+      ...(yield* each(reader.properties, ([name, property]) =>
         this.#property(property, propertyOf(writer, name), `${path}/${name}`),
-      ),
-      ...this.#otherProperties(reader, writer, path),
-      ...(propertyNames ? this.compare(propertyNames, writtenNames, `${path}/(names)`) : none),
+      )),
+      ...(yield* this.#otherProperties(reader, writer, path)),
+      ...(propertyNames
+        ? yield* this.compare(propertyNames, writtenNames, `${path}/(names)`)
+        : none),
     ];
   }
 
-  #property(reader: Constraint, writer: readonly Constraint[], path: string): Found {
-    const found = this.compare(reader, writer, path);
+  *#property(reader: Constraint, writer: readonly Constraint[], path: string): Work<Found> {
+    const found = yield* this.compare(reader, writer, path);
     if (found.length === 0 || writer.length > 0) {
       return found;
     }
@@ -195,7 +209,7 @@ export class JsonComparison {
   }
 
   /** Compares the properties that the reader describes by pattern or as additional ones. */
-  #otherProperties(reader: Rules, writer: Conjunction, path: string): Found {
+  *#otherProperties(reader: Rules, writer: Conjunction, path: string): Work<Found> {
     const { additionalProperties: additional, patternProperties: patterns } = reader;
     if (additional === undefined && patterns.size === 0) {
       return none;
@@ -206,7 +220,7 @@ export class JsonComparison {
       rules.patternProperties.size === 0 ? (rules.additionalProperties ?? []) : [],
     );
     // Patterns are never run, so a new or changed one must accept every property of the writer.
-    const byPattern = each(patterns, ([pattern, property]) => {
+    const byPattern = yield* each(patterns, ([pattern, property]) => {
       const same = writer.rules.flatMap((rules) => rules.patternProperties.get(pattern) ?? []);
       const sources =
         same.length > 0 ? [same] : [unnamed, ...[...names].map((n) => propertyOf(writer, n))];
@@ -221,24 +235,34 @@ export class JsonComparison {
         ? (rules.additionalProperties ?? [])
         : [],
     );
-    const others = this.compare(additional, rest, `${path}/*`);
+    const others = yield* this.compare(additional, rest, `${path}/*`);
     return [
       ...byPattern,
-      ...each(removed, (name) =>
+      ...(yield* each(removed, (name) =>
         this.compare(additional, propertyOf(writer, name), `${path}/${name}`),
-      ),
+      )),
       ...(others.length > 0 && additional === nothing
         ? problem(path, "the writer allows additional properties, and the reader does not")
         : others),
     ];
   }
 
+  *#isAmong(one: Constraint, others: readonly Constraint[]): Work<boolean> {
+    for (const other of others) {
+      if (yield* this.#isSame(one, other)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** Returns whether two constraints are equal, including all that they refer to. */
-  #isSame(first: Constraint, second: Constraint): boolean {
+  *#isSame(first: Constraint, second: Constraint): Work<boolean> {
     const seen = new Set<string>();
     const pairs = [[first, second] as const];
     for (const [one, other] of pairs) {
       this.#budget.spend(1 + (one.label.length >> 12));
+      yield;
       const key = `${one.id}:${other.id}`;
       if (one.label !== other.label || one.children.length !== other.children.length) {
         return false;

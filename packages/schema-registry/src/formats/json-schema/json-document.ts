@@ -4,6 +4,7 @@
 import { DEPTH_MAX, NAME_LENGTH_MAX, SUBSCHEMAS_MAX } from "../../limits.js";
 import { invalidSchema } from "../../registry-error.js";
 import type { Json, JsonObject } from "../json-text.js";
+import { finish, type Work } from "../work.js";
 import { anything, type Constraint, combination, nothing } from "./constraint.js";
 import { readOpaque, readRules } from "./read-rules.js";
 
@@ -42,7 +43,7 @@ function percentDecoded(text: string): string {
 }
 
 export class JsonDocument {
-  readonly root: Constraint;
+  #root: Constraint = nothing;
   readonly #json: Json;
   readonly #resolveUri: ResolveUri;
   readonly #references: ReadonlyMap<string, JsonDocument>;
@@ -54,17 +55,34 @@ export class JsonDocument {
   /** A queue instead of recursion, because a chain of `$ref` can be arbitrarily long. */
   readonly #pending: (readonly [JsonObject, Constraint])[] = [];
 
-  /** @throws RegistryError `invalidSchema` */
-  constructor(json: Json, references: ReadonlyMap<string, JsonDocument>, resolveUri: ResolveUri) {
+  private constructor(
+    json: Json,
+    references: ReadonlyMap<string, JsonDocument>,
+    resolveUri: ResolveUri,
+  ) {
     this.#json = json;
     this.#resolveUri = resolveUri;
     this.#references = references;
     this.#identified.set("", json);
-    this.#index(json, "", 1);
-    this.root = this.#compile(json);
   }
 
-  #index(schema: Json, outerBase: string, depth: number): void {
+  /** @throws RegistryError `invalidSchema` */
+  static *read(
+    json: Json,
+    references: ReadonlyMap<string, JsonDocument>,
+    resolveUri: ResolveUri,
+  ): Work<JsonDocument> {
+    const document = new JsonDocument(json, references, resolveUri);
+    yield* document.#index(json, "", 1);
+    document.#root = yield* document.#compile(json);
+    return document;
+  }
+
+  get root(): Constraint {
+    return this.#root;
+  }
+
+  *#index(schema: Json, outerBase: string, depth: number): Work {
     if (!(schema instanceof Map)) {
       return;
     }
@@ -74,13 +92,14 @@ export class JsonDocument {
     if (this.#bases.size >= SUBSCHEMAS_MAX) {
       throw invalidSchema(`a JSON Schema has at most ${SUBSCHEMAS_MAX} subschemas`);
     }
+    yield;
     const base = this.#identify(schema, outerBase);
     this.#bases.set(schema, base);
     for (const [keyword, value] of schema) {
       if (typeof value === "object" && !dataKeywords.has(keyword)) {
         const isMap = value instanceof Map && schemaMaps.has(keyword);
         for (const child of isMap ? value.values() : [value].flat()) {
-          this.#index(child, base, depth + 1);
+          yield* this.#index(child, base, depth + 1);
         }
       }
     }
@@ -112,14 +131,15 @@ export class JsonDocument {
     }
   }
 
-  #compile(schema: Json): Constraint {
+  *#compile(schema: Json): Work<Constraint> {
     const constraint = this.#constraintOf(schema);
     if (this.#pending.length === 1) {
       // The loop also visits the entries that it appends.
       for (const [each, { children }] of this.#pending) {
         children.push(...this.#partsOf(each));
+        yield;
       }
-      assertNoCycle(this.#pending.splice(0).map(([, each]) => each));
+      yield* assertNoCycle(this.#pending.splice(0).map(([, each]) => each));
     }
     return constraint;
   }
@@ -181,7 +201,7 @@ export class JsonDocument {
     }
     const rootBase = other.#bases.get(other.#json as JsonObject) ?? "";
     const schema = other.#find(other.#identified.has(address) ? address : rootBase, fragment);
-    return schema === undefined ? undefined : other.#compile(schema);
+    return schema === undefined ? undefined : finish(other.#compile(schema));
   }
 
   #find(address: string, fragment: string): Json | undefined {
@@ -192,7 +212,7 @@ export class JsonDocument {
 }
 
 /** Refuses a schema that applies itself to the same value again: no validator would finish. */
-function assertNoCycle(constraints: readonly Constraint[]): void {
+function* assertNoCycle(constraints: readonly Constraint[]): Work {
   const heights = new Map<Constraint, number>();
   const visit = (constraint: Constraint, depth: number): number => {
     const isInPlace =
@@ -216,5 +236,6 @@ function assertNoCycle(constraints: readonly Constraint[]): void {
   };
   for (const constraint of constraints) {
     visit(constraint, 0);
+    yield;
   }
 }

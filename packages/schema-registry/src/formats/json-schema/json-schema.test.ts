@@ -1,8 +1,7 @@
 import { Ajv } from "ajv";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { compare, parse } from "../../test-support/compare.js";
-import { incompatibilities } from "../format.js";
+import { compare, compareParsed, normalized, parse } from "../../test-support/compare.js";
 import { jsonSchema } from "./json-schema.js";
 
 const [string, number, integer] = ["string", "number", "integer"].map((type) => ({ type }));
@@ -97,7 +96,7 @@ describe("JSON Schema compatibility", () => {
     let compatible = 0;
     for (const reader of pool) {
       for (const writer of pool) {
-        if (incompatibilities(jsonSchema, reader.parsed, writer.parsed).length === 0) {
+        if (compareParsed(jsonSchema, reader.parsed, writer.parsed).length === 0) {
           compatible++;
           const lost = values.filter((_, at) => writer.accepts[at] && !reader.accepts[at]);
           if (lost.length > 0) {
@@ -118,7 +117,7 @@ describe("a JSON Schema", () => {
         open({ a: { $ref: "other.json#/$defs/id" } }),
         new Map([["other.json", parse(jsonSchema, { $defs: { id: type } })]]),
       );
-    expect(incompatibilities(jsonSchema, holder(integer), holder(string))).toMatchObject([
+    expect(compareParsed(jsonSchema, holder(integer), holder(string))).toMatchObject([
       { path: "/a" },
     ]);
   });
@@ -129,7 +128,7 @@ describe("a JSON Schema", () => {
     "https://json-schema.org/draft/2019-09/schema",
     "https://json-schema.org/draft/2020-12/schema",
   ])("is checked against %s", ($schema) => {
-    expect(parse(jsonSchema, { type: "string", $schema }).normalized()).toBe(
+    expect(normalized(parse(jsonSchema, { type: "string", $schema }))).toBe(
       JSON.stringify({ $schema, type: "string" }),
     );
     expect(() => parse(jsonSchema, { $schema, type: "text" })).toThrow("/type");

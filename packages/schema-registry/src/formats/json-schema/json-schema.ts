@@ -2,7 +2,7 @@
 
 import { DEPTH_MAX } from "../../limits.js";
 import type { Format, ParsedSchema } from "../format.js";
-import { alphabetically, parseJson, printJson } from "../json-text.js";
+import { alphabetically, parseJson, writeJson } from "../json-text.js";
 import { JsonComparison } from "./compare-json.js";
 import { JsonDocument } from "./json-document.js";
 import { assertValidSchema, resolveUri } from "./meta-schemas.js";
@@ -15,20 +15,22 @@ interface JsonSchema extends ParsedSchema {
 const JSON_DEPTH_MAX = 2 * DEPTH_MAX + 2;
 
 export const jsonSchema: Format<JsonSchema> = {
-  parse(text, references) {
-    const json = parseJson(text, JSON_DEPTH_MAX);
-    assertValidSchema(text, json instanceof Map ? json.get("$schema") : undefined);
+  *parse(text, references) {
+    const json = yield* parseJson(text, JSON_DEPTH_MAX);
+    yield* assertValidSchema(json);
     const documents = new Map([...references].map(([name, { document }]) => [name, document]));
     return {
-      document: new JsonDocument(json, documents, resolveUri),
-      canonical: printJson(json),
-      normalized: () => printJson(json, alphabetically),
+      document: yield* JsonDocument.read(json, documents, resolveUri),
+      canonical: yield* writeJson(json),
+      normalized: () => writeJson(json, alphabetically),
     };
   },
 
-  compare(reader, writer, budget) {
+  *compare(reader, writer, budget) {
     const comparison = new JsonComparison(budget);
     // A subschema that several places share reports the same incompatibility for each.
-    return [...new Set(comparison.compare(reader.document.root, [writer.document.root], ""))];
+    return [
+      ...new Set(yield* comparison.compare(reader.document.root, [writer.document.root], "")),
+    ];
   },
 };

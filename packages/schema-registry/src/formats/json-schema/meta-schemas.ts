@@ -6,6 +6,8 @@ import { Ajv2019 } from "ajv/dist/2019.js";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import draft4 from "ajv-draft-04";
 import { invalidSchema } from "../../registry-error.js";
+import { type Json, JsonNumber } from "../json-text.js";
+import type { Work } from "../work.js";
 import type { ResolveUri } from "./json-document.js";
 
 type Validator = Pick<Ajv, "defaultMeta" | "errors" | "opts" | "validate">;
@@ -30,18 +32,39 @@ const drafts: Readonly<Record<string, () => Validator>> = {
 export const resolveUri: ResolveUri = (base, reference) =>
   draft7().opts.uriResolver.resolve(base, reference);
 
-/** Ajv compares all pairs of an enum's values, which takes quadratic time. */
-const withShortEnums = (key: string, value: unknown): unknown =>
-  key === "enum" && Array.isArray(value) ? value.slice(0, 1) : value;
+function* plain(json: Json, key = ""): Work<unknown> {
+  if (json instanceof Map) {
+    yield;
+    const members: [string, unknown][] = [];
+    for (const [name, member] of json) {
+      members.push([name, yield* plain(member, name)]);
+    }
+    return Object.fromEntries(members);
+  }
+  if (Array.isArray(json)) {
+    const items: unknown[] = [];
+    // Ajv compares all pairs of an enum's values, which takes quadratic time.
+    for (const item of key === "enum" ? json.slice(0, 1) : json) {
+      items.push(yield* plain(item));
+    }
+    return items;
+  }
+  return json instanceof JsonNumber ? json.value : json;
+}
 
 /**
  * A schema without a known `$schema` counts as draft 7.
  * @throws RegistryError `invalidSchema`
  */
-export function assertValidSchema(text: string, dialect: unknown): void {
-  const draft = Object.keys(drafts).find((name) => String(dialect).includes(name));
+export function* assertValidSchema(json: Json): Work {
+  const dialect = json instanceof Map ? json.get("$schema") : undefined;
+  const draft = Object.keys(drafts).find(
+    (name) => typeof dialect === "string" && dialect.includes(name),
+  );
   const ajv = (drafts[draft ?? ""] ?? draft7)();
-  if (!ajv.validate(ajv.defaultMeta() as string, JSON.parse(text, withShortEnums))) {
+  const schema = yield* plain(json);
+  yield;
+  if (!ajv.validate(ajv.defaultMeta() as string, schema)) {
     const [error] = ajv.errors ?? [];
     throw invalidSchema(`${error?.instancePath || "/"}: ${error?.message}`);
   }

@@ -1,6 +1,7 @@
 // Whether a reader's .proto file reads every record of a writer's, with the same values.
 
 import type { Budget, Incompatibility } from "../format.js";
+import type { Work } from "../work.js";
 import type { Definition, LinkedField, LinkedFile } from "./link-proto.js";
 
 /** The types that read every value of a written type unchanged, besides itself. */
@@ -47,7 +48,7 @@ export class ProtoComparison {
     this.#budget = budget;
   }
 
-  compare(reader: LinkedFile, writer: LinkedFile): void {
+  *compare(reader: LinkedFile, writer: LinkedFile): Work {
     const [readerPackage, writerPackage] = [reader.qualified.name, writer.qualified.name];
     if (readerPackage !== writerPackage) {
       this.#report("/", `the package changes from "${writerPackage}" to "${readerPackage}"`);
@@ -64,6 +65,7 @@ export class ProtoComparison {
     }
     for (const [read, written] of this.#pairs) {
       this.#messages(read, written);
+      yield;
     }
   }
 

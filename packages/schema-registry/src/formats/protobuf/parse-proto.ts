@@ -3,6 +3,7 @@
 // takes quadratic time in the fields of a message.
 
 import { DEPTH_MAX } from "../../limits.js";
+import type { Work } from "../work.js";
 import {
   type Container,
   type Declaration,
@@ -39,11 +40,12 @@ class ProtoParser {
     this.#tokens = new Tokens(text);
   }
 
-  file(): ProtoFile {
+  *file(): Work<ProtoFile> {
     const tokens = this.#tokens;
     this.#readSyntax();
     const file = { ...container(""), imports: [] as Import[], services: [] as Service[] };
     while (tokens.next !== "") {
+      yield;
       if (file.name === "" && tokens.accept("package")) {
         file.name = tokens.typeName();
         tokens.expect(";");
@@ -52,8 +54,8 @@ class ProtoParser {
         file.imports.push({ modifier, path: tokens.string() });
         tokens.expect(";");
       } else if (tokens.accept("service")) {
-        file.services.push(this.#service());
-      } else if (!this.#common(file) && !this.#definition(file, 1)) {
+        file.services.push(yield* this.#service());
+      } else if (!this.#common(file) && !(yield* this.#definition(file, 1))) {
         tokens.unexpected("message, enum, service, extend, import, option or one package");
       }
     }
@@ -86,23 +88,31 @@ class ProtoParser {
     return this.#tokens.accept(";");
   }
 
-  #block(owner: Pick<Declaration, "options">, statement: () => void): void {
+  /** Yields before each statement of a block that the caller must read. */
+  *#statements(owner: Pick<Declaration, "options">): Generator<void> {
     this.#tokens.expect("{");
     while (!this.#tokens.accept("}")) {
       if (!this.#common(owner)) {
-        statement();
+        yield;
       }
     }
   }
 
-  #definition(owner: Container, depth: number): boolean {
+  *#block(owner: Pick<Declaration, "options">, statement: () => void): Work {
+    for (const _ of this.#statements(owner)) {
+      statement();
+      yield;
+    }
+  }
+
+  *#definition(owner: Container, depth: number): Work<boolean> {
     if (this.#tokens.accept("message")) {
-      owner.messages.push(this.#message(depth));
+      owner.messages.push(yield* this.#message(depth));
     } else if (this.#tokens.accept("enum")) {
-      owner.enums.push(this.#enum());
+      owner.enums.push(yield* this.#enum());
     } else if (this.#tokens.accept("extend")) {
       const extension: Extension = { extendee: this.#tokens.typeName(), fields: [] };
-      this.#block({ options: [] }, () => extension.fields.push(this.#field()));
+      yield* this.#block({ options: [] }, () => extension.fields.push(this.#field()));
       owner.extensions.push(extension);
     } else {
       return false;
@@ -110,7 +120,7 @@ class ProtoParser {
     return true;
   }
 
-  #message(depth: number): Message {
+  *#message(depth: number): Work<Message> {
     const tokens = this.#tokens;
     if (depth > DEPTH_MAX) {
       tokens.fail(`messages are nested deeper than ${DEPTH_MAX} levels`);
@@ -123,20 +133,21 @@ class ProtoParser {
       reservedRanges: [],
       reservedNames: [],
     };
-    this.#block(message, () => {
+    for (const _ of this.#statements(message)) {
+      yield;
       if (tokens.accept("oneof")) {
         const oneof = { name: tokens.name(), options: [] };
         message.oneofs.push(oneof);
-        this.#block(oneof, () => message.fields.push(this.#field(oneof.name)));
+        yield* this.#block(oneof, () => message.fields.push(this.#field(oneof.name)));
       } else if (tokens.accept("reserved")) {
         this.#reserved(message, 1, FIELD_NUMBER_MAX);
       } else if (tokens.accept("extensions")) {
         this.#list(() => message.extensionRanges.push(this.#range(1, FIELD_NUMBER_MAX)));
         this.#trailingOptions();
-      } else if (!this.#definition(message, depth + 1)) {
+      } else if (!(yield* this.#definition(message, depth + 1))) {
         message.fields.push(this.#field());
       }
-    });
+    }
     return message;
   }
 
@@ -166,11 +177,11 @@ class ProtoParser {
     return { name, number, label, type, keyType, oneof, options: this.#trailingOptions() };
   }
 
-  #enum(): Enum {
+  *#enum(): Work<Enum> {
     const tokens = this.#tokens;
     const name = tokens.name();
     const found: Enum = { name, options: [], values: [], reservedRanges: [], reservedNames: [] };
-    this.#block(found, () => {
+    yield* this.#block(found, () => {
       if (tokens.accept("reserved")) {
         this.#reserved(found, -ENUM_NUMBER_MAX - 1, ENUM_NUMBER_MAX);
         return;
@@ -183,9 +194,9 @@ class ProtoParser {
     return found.values.length > 0 ? found : tokens.fail(`the enum ${name} has no values`);
   }
 
-  #service(): Service {
+  *#service(): Work<Service> {
     const service: Service = { name: this.#tokens.name(), options: [], methods: [] };
-    this.#block(service, () => service.methods.push(this.#method()));
+    yield* this.#block(service, () => service.methods.push(this.#method()));
     return service;
   }
 
@@ -204,7 +215,9 @@ class ProtoParser {
     const [serverStreaming, outputType] = parameter();
     const method = { name, options: [], inputType, outputType, clientStreaming, serverStreaming };
     if (!tokens.accept(";")) {
-      this.#block(method, () => tokens.unexpected("an option"));
+      for (const _ of this.#statements(method)) {
+        tokens.unexpected("an option");
+      }
     }
     return method;
   }
@@ -291,4 +304,4 @@ class ProtoParser {
 }
 
 /** @throws RegistryError `invalidSchema` */
-export const parseProto = (text: string): ProtoFile => new ProtoParser(text).file();
+export const parseProto = (text: string): Work<ProtoFile> => new ProtoParser(text).file();

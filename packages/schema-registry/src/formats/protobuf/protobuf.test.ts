@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import protobufjs from "protobufjs";
 import { describe, expect, it } from "vitest";
-import { compare, parse } from "../../test-support/compare.js";
-import { incompatibilities } from "../format.js";
+import { compare, compareParsed, normalized, parse } from "../../test-support/compare.js";
+import { finish } from "../work.js";
 import { protobuf } from "./protobuf.js";
 
 const file = (body, rest = "") => `syntax = "proto3"; message M { ${body} } ${rest}`;
@@ -33,7 +33,7 @@ describe("Protobuf compatibility", () => {
         file("p.N n = 1;", 'import "n.proto";'),
         new Map([["n.proto", parse(protobuf, `package p; message N { optional ${type} a = 1; }`)]]),
       );
-    expect(incompatibilities(protobuf, holder("bool"), holder("string"))).toMatchObject([
+    expect(compareParsed(protobuf, holder("bool"), holder("string"))).toMatchObject([
       { path: "p.N.a" },
     ]);
   });
@@ -87,7 +87,7 @@ describe("Protobuf compatibility", () => {
     let compatible = 0;
     for (const reader of pool) {
       for (const writer of pool) {
-        if (incompatibilities(protobuf, reader.parsed, writer.parsed).length === 0) {
+        if (compareParsed(protobuf, reader.parsed, writer.parsed).length === 0) {
           compatible++;
           const read = reader.type.decode(writer.type.encode(writer.value).finish());
           for (const name of Object.keys(writer.value).filter(
@@ -114,7 +114,7 @@ describe("a Protobuf schema", () => {
      extend M { optional sint32 b = 100 [default = -3]; }`,
   ])("is the same after a round trip through its descriptor", (text) => {
     const parsed = parse(protobuf, text);
-    expect(parse(protobuf, parsed.serialized()).normalized()).toBe(parsed.normalized());
+    expect(normalized(parse(protobuf, finish(parsed.serialized())))).toBe(normalized(parsed));
     expect(parse(protobuf, parsed.canonical).canonical).toBe(parsed.canonical);
     expect(() => protobufjs.parse(parsed.canonical)).not.toThrow();
   });

@@ -1,6 +1,7 @@
 // The Protobuf format: a .proto text, or a file descriptor in base64.
 
 import type { Format, ParsedSchema } from "../format.js";
+import type { Work } from "../work.js";
 import { ProtoComparison } from "./compare-proto.js";
 import { decodeDescriptor, encodeDescriptor, isDescriptor } from "./descriptor.js";
 import { fromDescriptor } from "./from-descriptor.js";
@@ -13,26 +14,41 @@ interface ProtobufSchema extends ParsedSchema {
   readonly linked: LinkedFile;
 }
 
+function* textOf(descriptor: string): Work<string> {
+  const decoded = decodeDescriptor(descriptor);
+  yield;
+  const file = fromDescriptor(decoded);
+  yield;
+  return printProto(file);
+}
+
 export const protobuf: Format<ProtobufSchema> = {
-  parse(text, references) {
+  *parse(text, references) {
     const descriptor = isDescriptor(text) ? text : undefined;
-    const file = parseProto(
-      descriptor === undefined ? text : printProto(fromDescriptor(decodeDescriptor(descriptor))),
-    );
+    const file = yield* parseProto(descriptor === undefined ? text : yield* textOf(descriptor));
+    yield;
     const imports = new Map([...references].map(([name, each]) => [name, each.linked]));
     const linked = linkProto(file, imports);
+    yield;
     return {
       linked,
       descriptor,
       canonical: printProto(file),
-      normalized: () => printProto(linked.qualified, true),
-      serialized: () => encodeDescriptor(toDescriptor(linked)),
+      *normalized() {
+        yield;
+        return printProto(linked.qualified, true);
+      },
+      *serialized() {
+        const fields = toDescriptor(linked);
+        yield;
+        return encodeDescriptor(fields);
+      },
     };
   },
 
-  compare(reader, writer, budget) {
+  *compare(reader, writer, budget) {
     const comparison = new ProtoComparison(budget);
-    comparison.compare(reader.linked, writer.linked);
+    yield* comparison.compare(reader.linked, writer.linked);
     return comparison.found;
   },
 };
