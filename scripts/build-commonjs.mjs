@@ -1,6 +1,9 @@
 // Run by the build of a package, in its folder, after the compiler: writes a CommonJS file for each
 // entry in `exports` that has a `require` condition. Jest loads these. Node itself takes the ES module
 // through the condition `module-sync`, so a process never holds two copies of a class.
+//
+// A `module-sync` target that ends in `.mjs` gets a bundled ES module as well. The broker's packages
+// use that, because loading their hundreds of files would be most of a start.
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
@@ -46,20 +49,44 @@ function isModule(file) {
   return file.endsWith(".mjs") || (file.endsWith(".js") && manifestOf(folder).type === "module");
 }
 
-/** @param {unknown} exported @returns {string[]} every CommonJS target, as a path below `dist` without ending */
-function entriesOf(exported) {
+/**
+ * @param {unknown} exported
+ * @param {string} ending
+ * @returns {string[]} every target with this ending, as a path below `dist` without it
+ */
+function entriesOf(exported, ending) {
   if (typeof exported === "string") {
-    return exported.endsWith(".cjs") ? [exported.slice("./dist/".length, -".cjs".length)] : [];
+    return exported.endsWith(ending) ? [exported.slice("./dist/".length, -ending.length)] : [];
   }
-  return Object.values(exported).flatMap(entriesOf);
+  return Object.values(exported).flatMap((each) => entriesOf(each, ending));
 }
 
-const entries = entriesOf(manifestOf(".").exports);
-for (const name of readdirSync("dist").filter((file) => file.endsWith(".chunk.cjs"))) {
+/** @param {string[]} names */
+const inputOf = (names) => Object.fromEntries(names.map((name) => [name, `./dist/${name}.js`]));
+
+const { exports } = manifestOf(".");
+const entries = entriesOf(exports, ".cjs");
+const modules = entriesOf(exports, ".mjs");
+for (const name of readdirSync("dist").filter((file) => /\.chunk\.[cm]js$/.test(file))) {
   rmSync(`dist/${name}`);
 }
+if (modules.length > 0) {
+  await build({
+    input: inputOf(modules),
+    platform: "node",
+    external: (id) => !id.startsWith(".") && !isAbsolute(id),
+    // A test replaces a constant in the output, which must therefore stay in one place.
+    optimization: { inlineConst: false },
+    output: {
+      dir: "dist",
+      entryFileNames: "[name].mjs",
+      chunkFileNames: "[name].chunk.mjs",
+      comments: { jsdoc: false },
+    },
+  });
+}
 await build({
-  input: Object.fromEntries(entries.map((entry) => [entry, `./dist/${entry}.js`])),
+  input: inputOf(entries),
   platform: "node",
   external: isExternal,
   output: {

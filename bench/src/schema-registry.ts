@@ -2,16 +2,21 @@
 //
 // Fills the schema registry of a real broker with subjects of 10 versions, and restarts the broker.
 // Prints the time to the first answer, the memory, and a look-up by id as a ratio to `/health`.
+// Then compares the throughput of a registered JSON topic with that of an unregistered one.
 
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Millrace } from "millrace";
+import { z } from "zod";
 import { BrokerProcess } from "./broker-process.js";
 
 const VERSIONS = 10;
 const WRITERS = 64;
 const LOOK_UPS = 2000;
+const ROUNDS = 61;
+const ROUND_RECORDS = 10_000;
 const agent = new Agent({ keepAlive: true });
 
 function send({ url }: BrokerProcess, path: string, body?: object): Promise<void> {
@@ -81,6 +86,33 @@ async function measure(subjects: number, copy: string): Promise<Record<string, n
   };
 }
 
+/** Returns the median of the rounds' ratios. A round sends records and reads them back. */
+async function registeredPerPlain(): Promise<number> {
+  await using broker = await BrokerProcess.start();
+  await using client = new Millrace(broker.url);
+  const value = z.object({ id: z.number(), customer: z.string(), note: z.string() });
+  const records = Array.from({ length: ROUND_RECORDS }, (_, id) => ({
+    value: { id, customer: `customer-${id}`, note: "n".repeat(60) },
+  }));
+  const roundOn = async (name: string, register: boolean): Promise<() => Promise<void>> => {
+    await client.admin().createTopic(name);
+    const topic = client.topic(name, { value, register });
+    const consumer = topic.consumer({ from: "earliest" })[Symbol.asyncIterator]();
+    return async () => {
+      await topic.send(records);
+      for (const _ of records) {
+        await consumer.next();
+      }
+    };
+  };
+  const [plain, registered] = [await roundOn("plain", false), await roundOn("registered", true)];
+  const ratios: number[] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    ratios.push((await millisecondsOf(plain)) / (await millisecondsOf(registered)));
+  }
+  return ratios.sort((a, b) => a - b)[ROUNDS >> 1] ?? Number.NaN;
+}
+
 const sizes = process.argv.slice(2).map(Number);
 const rows = [];
 for (const subjects of sizes.length > 0 ? sizes : [1000, 10_000]) {
@@ -93,3 +125,4 @@ for (const subjects of sizes.length > 0 ? sizes : [1000, 10_000]) {
 }
 agent.destroy();
 console.table(rows);
+console.log(`registered per unregistered throughput: ${(await registeredPerPlain()).toFixed(2)}`);

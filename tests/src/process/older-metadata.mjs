@@ -13,14 +13,12 @@ if (isMainThread) {
 
 export async function load(url, context, next) {
   const loaded = await next(url, context);
-  if (!url.endsWith("/controller/dist/image/metadata-version.js")) {
+  if (!url.includes("/controller/dist/")) {
     return loaded;
   }
   const source = loaded.source.toString();
-  if (!newest.test(source)) {
-    throw new Error(
-      `${url} does not say which version it knows where it did: correct ${import.meta.url}`,
-    );
+  if (!newest.test(source) && source.includes("function assertKnownVersion")) {
+    throw new Error(`${url} has no constant NEWEST_KNOWN: correct ${import.meta.url}`);
   }
   return { ...loaded, source: source.replace(newest, "$12;") };
 }

@@ -113,7 +113,7 @@ function jsonSchemaOf(validator: StandardSchema, part: RecordPart): string {
     return JSON.stringify(jsonSchema.input({ target: "draft-07" }));
   } catch (error) {
     throw refusal(
-      `${part}: register cannot express the validator as JSON Schema: ${reasonOf(error)}`,
+      `${part}: register cannot express the validator as JSON Schema: ${reasonOf(error)}. Describe the JSON that is written, and convert it afterwards, as in z.iso.datetime().pipe(z.coerce.date())`,
     );
   }
 }
