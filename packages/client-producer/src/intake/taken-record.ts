@@ -88,7 +88,8 @@ function takeHeaders(headers: NonNullable<ProducerRecord["headers"]>): RecordInp
   if (!Array.isArray(headers)) {
     throw mismatch("headers", "a list of { key, value }", headers);
   }
-  return Array.from(headers, takeHeader);
+  // Unlike `map`, the spread turns holes into values, and it is faster than `Array.from`.
+  return [...headers].map(takeHeader);
 }
 
 function takeHeader(header: Header, index: number): Header {
