@@ -35,15 +35,15 @@ export async function main(url: string, print: (line: string) => void): Promise<
 
     await readings.send({ key: "kitchen", value: { celsius: 21.5, at: "09:00" } });
     // Somebody else, without types, sends what does not fit.
-    const stranger = client.producer();
-    await stranger.send({ topic: "readings", key: "attic", value: '{"celsius":"warm"}' });
+    const untyped = client.producer();
+    await untyped.send({ topic: "readings", key: "attic", value: '{"celsius":"warm"}' });
     const last = await readings.send({ key: "cellar", value: { celsius: 11, at: "09:01" } });
 
     const consumer = readings.consumer({
       from: "earliest",
       onInvalid: async (record, issues) => {
         print(`set aside ${record.keyText()}: ${issues.map(({ message }) => message).join()}`);
-        await stranger.send({ topic: "readings.invalid", key: record.key, value: record.value });
+        await untyped.send({ topic: "readings.invalid", key: record.key, value: record.value });
       },
     });
     for await (const { key, value, offset } of consumer) {

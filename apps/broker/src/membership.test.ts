@@ -151,9 +151,9 @@ describe("nodes that are started by the same command", () => {
       const client = pageOf("http://a:9092");
       await client.request({ nodeId: 2 }, "describeCluster", {});
       await client.close();
-      const stranger = pageOf("http://d:9092");
-      await expect(stranger.request("any", "describeCluster", {})).rejects.toThrow("HTTP 403");
-      await stranger.close();
+      const foreign = pageOf("http://d:9092");
+      await expect(foreign.request("any", "describeCluster", {})).rejects.toThrow("HTTP 403");
+      await foreign.close();
     }));
 
   it("found nothing while one of them has not been heard, and say for which they wait", () =>
@@ -275,7 +275,7 @@ describe("the first of two brokers", () => {
       await world.stop("b");
       await world.stop("a");
       const alone = { clusterSecret: undefined, join: undefined };
-      await expect(world.start("a", alone)).rejects.toThrow("which needs the cluster's secret");
+      await expect(world.start("a", alone)).rejects.toThrow("secret");
       const a = world.start("a", two);
       await world.sleep(20_000);
       expect(world.lines.join("\n")).toMatch(

@@ -20,7 +20,7 @@ const make = async (hosts: readonly string[], atMs = nowMs) => {
 };
 
 describe("a broker's own authority", () => {
-  it("stays the same, and signs anew for other hosts or when little time is left", async () => {
+  it("stays the same, and signs again for other hosts or when little time is left", async () => {
     const first = await make(["broker.example"]);
     expect(await make(["broker.example"])).toEqual(first);
     expect(await make([])).toEqual(first);

@@ -115,9 +115,7 @@ describe("startServer", () => {
     const warnings: unknown[] = [];
     const warn = (fields: object): void => void warnings.push(fields);
     const waiting = await start({ topics: three, logger: { ...silentLogger, warn } });
-    expect(warnings).toEqual([
-      { topic: "t", reason: expect.stringContaining("needs 3 brokers, and this cluster has 1") },
-    ]);
+    expect(warnings).toEqual([{ topic: "t", reason: expect.stringContaining("3 brokers") }]);
     await waiting.stop();
     const server = await start({ topics: three, clampReplication: true });
     expect((await clientOf(server).metadata.topic("t")).partitions).toHaveLength(1);

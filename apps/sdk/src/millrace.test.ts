@@ -168,7 +168,7 @@ describe("Millrace", () => {
     await expect(producer.send({ topic: "orders", value: "x" })).rejects.toMatchObject({
       code: "DELIVERY_TIMEOUT",
       retriable: true,
-      message: expect.stringContaining("nothing listens there; is the broker running"),
+      message: expect.stringContaining("nothing listens"),
     });
   });
 

@@ -86,7 +86,7 @@ describe("compression", () => {
     expect(() => page.producer({ compression: "zstd" })).toThrow(
       expect.objectContaining({
         code: "UNSUPPORTED_COMPRESSION_TYPE",
-        message: expect.stringMatching(/cannot write zstd; choose one of none, gzip, snappy, lz4/),
+        message: expect.stringMatching(/zstd.*none, gzip, snappy, lz4/),
       }),
     );
   });

@@ -47,7 +47,7 @@ test("rates are what changed since the reading before, by the nodes' clock", asy
   expect((await watch.read()).topics[0]?.recordsPerSecond).toBeUndefined();
   answers[0] = { nowMs: 3_000, topics: [topic({ appendedRecords: 500 })] };
   expect((await watch.read()).topics[0]?.recordsPerSecond).toBe(200);
-  // A node that started anew counts from 0.
+  // A node that started again counts from 0.
   answers[0] = { nowMs: 4_000, topics: [topic({ appendedRecords: 10 })] };
   expect((await watch.read()).topics[0]?.recordsPerSecond).toBe(0);
 });

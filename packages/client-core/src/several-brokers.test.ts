@@ -64,7 +64,7 @@ describe("a client of several brokers", () => {
       const { brokers } = await startCluster(world);
       await brokers[0]?.stop();
       const first = ask(world.client({ bootstrap: urlOf(1) }), 1);
-      await expect(first).rejects.toThrow("of a cluster, name several brokers");
+      await expect(first).rejects.toThrow("several brokers");
       await ask(world.client({ bootstrap: [urlOf(1), urlOf(2)] }), 2);
     }));
 

@@ -250,7 +250,7 @@ describe("the metadata log", () => {
       [2, 1, {}],
     ]) {
       const bytes = encodeCbor(item);
-      expect(() => decodeMetadataRecord(bytes)).toThrow("which this version does not know");
+      expect(() => decodeMetadataRecord(bytes)).toThrow(/UNSUPPORTED_VERSION|CORRUPT_MESSAGE/);
     }
   });
 

@@ -1,4 +1,4 @@
-// Holds schemas, `millrace.cddl` and the message vectors together. `REWRITE=1` writes the generated parts anew:
+// Holds schemas, `millrace.cddl` and the message vectors together. `REWRITE=1` writes the generated parts again:
 // then look at the difference before you commit it.
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -109,7 +109,7 @@ function modules(): MessageModule[] {
 
 const generate = (): string => new CddlPrinter(modules()).print(apis as never);
 
-/** The page with its tables made anew: of fields (`<!-- fields: NAME request -->`) and of errors, up to `<!-- end -->`. */
+/** The page with its tables made again: of fields (`<!-- fields: NAME request -->`) and of errors, up to `<!-- end -->`. */
 function withTables(page: string): string {
   const tables = new DocTables(modules());
   return page

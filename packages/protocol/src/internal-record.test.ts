@@ -1,5 +1,5 @@
 // Holds records, bytes and `millrace.cddl` together. The keys' bytes can never change: compaction compares them.
-// `REWRITE=1` writes the bytes anew: then look at the difference before you commit it.
+// `REWRITE=1` writes the bytes again: then look at the difference before you commit it.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-// The scripts in testdata are read as figures: what is done, and what comes of it. `-u` writes anew what came of it.
+// The scripts in testdata are read as figures: what is done, and what comes of it. `-u` writes again what came of it.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -124,7 +124,7 @@ describe("what broke elsewhere", () => {
     expect(later.markers).toMatchObject([{ isCommit: true }, { isCommit: true }]);
   });
 
-  it("a commit that comes after the timeout may be tried anew (KAFKA-20785)", async () => {
+  it("a commit that comes after the timeout may be tried again (KAFKA-20785)", async () => {
     const { advance, ask } = await withOpen();
     await advance(TIMEOUT_MS);
     expect(await ask({ kind: "end", ...first, isCommit: true })).toEqual({
@@ -140,9 +140,9 @@ describe("producers", () => {
   it("are known to their owner only", async () => {
     const { ask } = await withOpen();
     const refused = { error: "INVALID_PRODUCER_ID_MAPPING" };
-    const stranger = { ...first, owner: "mallory" };
-    expect(await ask({ kind: "end", ...stranger, isCommit: false })).toEqual(refused);
-    expect(await ask({ kind: "join", ...stranger, partitions: partitions(0) })).toEqual(refused);
+    const impostor = { ...first, owner: "mallory" };
+    expect(await ask({ kind: "end", ...impostor, isCommit: false })).toEqual(refused);
+    expect(await ask({ kind: "join", ...impostor, partitions: partitions(0) })).toEqual(refused);
     expect(await ask({ kind: "end", ...first, isCommit: true })).toHaveProperty("answer");
   });
 

@@ -95,7 +95,7 @@ export async function withGreeted<T>(
 
 export const MIB = 1024 * 1024;
 
-/** From here on `peakMemory` counts anew. */
+/** From here on `peakMemory` counts again. */
 export function resetPeakMemory(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
 }

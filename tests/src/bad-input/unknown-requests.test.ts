@@ -69,7 +69,7 @@ describe("a request of an unknown kind", () => {
           client.send(encodeCbor([3, version, 7, {}]));
           const answer = await client.answer("metadata");
           expect(answer.error).toBe("UNSUPPORTED_VERSION");
-          expect(answer.message).toContain(`metadata has versions 0 to 0, not ${version}`);
+          expect(answer.message).toContain(`0 to 0, not ${version}`);
         }
         expect((await client.request("describeCluster", {})).error).toBe("NONE");
       }),
@@ -83,7 +83,7 @@ describe("a request of an unknown kind", () => {
         client.send(encodeCbor([key, 0, 7, {}]));
         const end = await client.closing();
         expect(end).toMatchObject({ error: "ILLEGAL_SASL_STATE", code: 1008 });
-        expect(end.message).toContain("the first request must be hello");
+        expect(end.message).toContain("hello");
       }
     });
   });

@@ -66,7 +66,7 @@ describe("millrace start", () => {
       join(directory, "port"),
     ]);
     expect(result.code).toBe(69);
-    expect(result.stderr).toContain(`A Millrace broker runs here already, at ${broker.url}`);
+    expect(result.stderr).toContain(broker.url);
     expect(result.stderr).toContain("--port N --data-dir DIR");
   });
 

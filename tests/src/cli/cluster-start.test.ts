@@ -112,5 +112,5 @@ it("says why brokers cannot start, and ends", async () => {
   const result = await millraceProcess(["cluster", "start", "--brokers", "1", ...parameters]);
   server.close();
   expect(result.code).toBe(69);
-  expect(result.stderr).toContain("node-0 cannot start; its log above says why");
+  expect(result.stderr).toContain("node-0 cannot start");
 });

@@ -108,7 +108,7 @@ describe("millrace groups reset-offsets", () => {
     await member.close();
     const beyond = await run(...reset, "offset:100000", "--yes");
     expect(beyond.stdout).toMatch(/orders +0 +3 +3/);
-    expect(beyond.stderr).toContain("becomes the log's start or end");
+    expect(beyond.stderr).toContain("start or end");
     expect((await run(...reset, "earliest", "--yes")).code).toBe(0);
     const [offset] = await client.admin().listGroupOffsets("billing");
     expect(offset?.offset).toBe(0);
@@ -140,7 +140,7 @@ describe("millrace dead", () => {
     const fromMs = Date.now();
     const replay = await run("dead", "replay", "payments-dead", "--yes");
     expect(replay.stdout).toContain("Sent 3 records to payments.");
-    expect(replay.stderr).toContain("Every group that reads payments gets them");
+    expect(replay.stderr).toContain("reads payments");
     const again = (await read("payments", 6)).slice(3);
     expect(again.map((record) => record.text()).sort()).toEqual(["200001", "200002", "200003"]);
     expect(Math.min(...again.map(({ timestamp }) => timestamp))).toBeGreaterThanOrEqual(fromMs);

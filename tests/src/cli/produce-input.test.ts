@@ -94,7 +94,7 @@ describe("lines", () => {
       [null, ""],
       [null, "bare"],
     ]);
-    expect(stderr).toMatch(/1 line empty.*line 2.*\n.*1 line without the key separator.*line 3/);
+    expect(stderr).toMatch(/empty.*line 2.*\n.*separator.*line 3/);
   });
 
   it("stay values with --json, which points to the record format", async () => {

@@ -18,7 +18,7 @@ export type HistoryEvent =
       readonly offset: number;
       readonly value: string;
     }
-  /** From here on the reader may go on anywhere in the partition: it was assigned anew, or sought. */
+  /** From here on the reader may go on anywhere in the partition: it was assigned again, or sought. */
   | { readonly kind: "moved"; readonly reader: string; readonly partition: number }
   /** Together these readers were given everything, from the first record to the last. */
   | { readonly kind: "complete"; readonly readers: readonly string[] };

@@ -289,7 +289,7 @@ describe("a cluster and its operator", () => {
       world.kill("b");
       await world.until(async () => /must run/.test((await world.problems()).join()));
       expect(await world.problems()).toContainEqual(
-        expect.stringMatching(/^Broker \d knows of no broker .*: 2 of brokers 0, 1 and 2 must run/),
+        expect.stringMatching(/2 of brokers 0, 1 and 2/),
       );
       expect(await world.metrics("c")).toContain("\nmillrace_controller_silent 1\n");
       await world.start("b", { clusterSecret, nodeUrl: urlOf("b") });

@@ -1,5 +1,5 @@
 // Holds `packages/protocol/vectors/session.json` against a broker: what authors of clients are told it answers. With
-// `REWRITE=1` it is recorded anew. What differs from cluster to cluster is replaced by fixed values.
+// `REWRITE=1` it is recorded again. What differs from cluster to cluster is replaced by fixed values.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import {

@@ -1,4 +1,4 @@
-// Strangers who send frames that are nearly right, many at a time, and what each frame costs the broker.
+// Unauthenticated clients that send frames that are nearly right, many at a time, and what each frame costs the broker.
 
 import { openSync, readdirSync, readlinkSync, readSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

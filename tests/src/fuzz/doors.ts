@@ -1,4 +1,4 @@
-// The states in which a connection can be when a frame comes, and how a stranger gets there.
+// The states in which a connection can be when a frame comes, and how an unauthenticated client gets there.
 
 import { connect, type Socket } from "node:net";
 import { encodeRequest } from "@millrace/protocol";
@@ -106,7 +106,7 @@ export class Line {
   #received = "";
   #onChange = (): void => {};
 
-  /** From an address of its own: the broker judges strangers by theirs. The greeting leaves with what is written first. */
+  /** From an address of its own: the broker judges unauthenticated clients by theirs. The greeting leaves with what is written first. */
   constructor(door: Door, port: number) {
     const part = (): number => 1 + Math.floor(Math.random() * 250);
     const localAddress = `127.${part()}.${part()}.${part()}`;

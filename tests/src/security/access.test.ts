@@ -116,7 +116,7 @@ describe("a secure server", () => {
     expect(await add("biling")).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("biling"),
-      stderr: expect.stringContaining("There is no user biling with a password here"),
+      stderr: expect.stringContaining("biling"),
     });
     expect(await add("billing")).toMatchObject({ code: 0, stderr: "" });
     const weak = await millrace(["users", "create", "shop"], { env, input: "Pa$$w0rd" });

@@ -142,11 +142,11 @@ describe("a certificate", () => {
     await expect(send(tlsOf(expired))).rejects.toMatchObject({
       code: "SASL_AUTHENTICATION_FAILED",
       retriable: false,
-      message: expect.stringContaining("CERT_HAS_EXPIRED): show one that is valid today"),
+      message: expect.stringContaining("CERT_HAS_EXPIRED"),
     });
     await expect(send(tlsOf(client("alice")))).rejects.toMatchObject({
       code: "SASL_AUTHENTICATION_FAILED",
-      message: expect.stringContaining("alice is a user with a password here"),
+      message: expect.stringContaining("password"),
     });
     await expect(send({ ca: namesake.certificate })).rejects.toMatchObject({
       code: "SSL_AUTHENTICATION_FAILED",

@@ -77,8 +77,8 @@ describe("a server with TLS", () => {
     expect(second.server.clusterId).toBe(first.server.clusterId);
     const { body } = await clientOf(first.server, first.ca).request("any", "describeCluster", {});
     expect(body.brokers.map(({ url }) => url)).toEqual([first.server.url, second.server.url]);
-    const stranger = start("three", { ...joining, clusterSecret: "another-secret-of-many" });
-    await expect(stranger).rejects.toThrow("secret");
+    const foreign = start("three", { ...joining, clusterSecret: "another-secret-of-many" });
+    await expect(foreign).rejects.toThrow("secret");
     const plain = start("four", { ...joining, join: ["ws://127.0.0.1:1"] });
     await expect(plain).rejects.toThrow("write wss://");
   });

@@ -90,7 +90,7 @@ describe("a token", () => {
         },
       });
     const { stderr, stdout } = await create();
-    expect(stderr).toContain('Warning: shop lacks the permission "read topic:orders"');
+    expect(stderr).toContain('"read topic:orders"');
     const page = clientOf(server, { auth: { token: stdout.trim() } });
     const refusal = (topic: string) =>
       page

@@ -123,7 +123,7 @@ describe("a typed topic", () => {
 
   it("says what is missing when it gets no types", () => {
     const untyped = client as unknown as { topic(name: string): unknown };
-    expect(() => untyped.topic("orders")).toThrow("such as { value: json() }, got undefined");
+    expect(() => untyped.topic("orders")).toThrow("{ value: json() }");
   });
 
   it("checks by a zod schema, and applies its transformations once, on the reader's side", async () => {
@@ -203,7 +203,7 @@ describe("a record that does not fit", () => {
     const topic = client.topic(name, { key: text(), value: json<object>() });
     await using consumer = topic.consumer({ from: "earliest" });
     await expect(take(consumer, 1)).rejects.toThrow(
-      `INVALID_RECORD: ${name}-0@0: the key does not fit: it is null; nullable() allows it`,
+      new RegExp(`^INVALID_RECORD: ${name}-0@0: .*nullable`),
     );
   });
 

@@ -174,16 +174,16 @@ describe("the audit", () => {
       ];
       expect(brief(await loginEvents())).toEqual([...first, ...refused]);
       for (let count = 0; count < 30; count++) {
-        await expect(clientOf(`stranger-${count}`)).rejects.toThrow();
+        await expect(clientOf(`outsider-${count}`)).rejects.toThrow();
       }
       expect(await loginEvents()).toHaveLength(2 + 10);
     }));
 
   it("names each change with its own outcome, however many harmless ones stand around it", () =>
     run(async ({ admin, events, running, world }) => {
-      const strangers = Array.from({ length: 30 }, (_, number) => `x${number}`);
+      const outsiders = Array.from({ length: 30 }, (_, number) => `x${number}`);
       const { body } = await admin.request("alterUsers", {
-        users: [...strangers, "billing"].map((name) => ({
+        users: [...outsiders, "billing"].map((name) => ({
           name,
           change: "delete",
           verifier: null,
@@ -192,7 +192,7 @@ describe("the audit", () => {
       expect(body.users.at(-1)?.errorCode).toBe(0);
       const rule = { principal: "shop", effect: "allow", patternType: "literal" } as const;
       const reading = { ...rule, operation: "read", resourceType: "topic" } as const;
-      const create = [...strangers, "secret"].map((name) => ({ ...reading, name }));
+      const create = [...outsiders, "secret"].map((name) => ({ ...reading, name }));
       await admin.request("alterAcls", { create, delete: [], isEnforced: null });
       const all = await events();
       const named = (request: string, error: string): readonly string[] =>

@@ -26,7 +26,7 @@ describe("the logins of the audit", () => {
     expect(logins.isFirst(userOf("shop", "mrt_0123456789abcdef"), "10.0.0.3", 0)).toBe(false);
   });
 
-  it("are at most as many as allowed, in each minute anew", () => {
+  it("are at most as many as allowed, in each minute again", () => {
     const limit = new MinuteLimit(2);
     const at = [0, 1, 2, 59_999, 60_000, 60_001, 60_002];
     expect(at.filter((nowMs) => limit.isExceeded(nowMs))).toEqual([2, 59_999, 60_002]);

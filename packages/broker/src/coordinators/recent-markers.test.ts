@@ -19,7 +19,7 @@ it("knows a marker that comes late from the next one of the same producer and ep
   for (const late of [marker(10), marker(9), marker(11, { coordinatorEpoch: 2 })]) {
     expect(markers.has(place, late)).toBe(true);
   }
-  // A coordinator that lost the end of its log decides anew.
+  // A coordinator that lost the end of its log decides again.
   for (const next of [
     marker(11),
     marker(4, { coordinatorEpoch: 4 }),

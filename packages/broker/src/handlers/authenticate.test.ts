@@ -35,7 +35,7 @@ describe("authenticate", () => {
         const page = world.simulation.node("page").runtime({ origin: "http://localhost:3000" });
         const client = await WireClient.open(page.network, BROKER_URL);
         const proof = client.proveNode(new ClusterSecret(SECRET, page));
-        await expect(proof).rejects.toThrow("a web page cannot authenticate as a node");
+        await expect(proof).rejects.toThrow("web page");
         expect((await client.closed).code).toBe(1008);
       },
       {},

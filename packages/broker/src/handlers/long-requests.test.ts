@@ -5,7 +5,7 @@ import { createTopic, fetchRequest, World, wanted, withWork } from "../testing/s
 
 const PARTITIONS = 20_000;
 const numbers = Array.from({ length: PARTITIONS }, (_, partition) => partition);
-const strangers = numbers.map((number) => `t${number}`);
+const unknownTopics = numbers.map((number) => `t${number}`);
 
 /** Requests that look at each of thousands of partitions, or topics, whether they exist or not. */
 const requests: readonly (readonly [string, (topicId: string) => Uint8Array[]])[] = [
@@ -24,8 +24,8 @@ const requests: readonly (readonly [string, (topicId: string) => Uint8Array[]])[
       return encodeRequest("listOffsets", 1, { isolationLevel: 0, partitions });
     },
   ],
-  ["describeTopics", () => encodeRequest("describeTopics", 1, { topics: strangers })],
-  ["metadata", () => encodeRequest("metadata", 1, { topics: strangers, topicIds: [] })],
+  ["describeTopics", () => encodeRequest("describeTopics", 1, { topics: unknownTopics })],
+  ["metadata", () => encodeRequest("metadata", 1, { topics: unknownTopics, topicIds: [] })],
 ];
 
 describe("a request that takes long", () => {
@@ -56,7 +56,7 @@ describe("a request that takes long", () => {
         const greedy = door.enter({ send: () => void answers.push("long") });
         const modest = door.enter({ send: () => void answers.push("short") });
         for (let number = 1; number <= 5; number++) {
-          const request = { topics: strangers.slice(0, 1_000), topicIds: [] };
+          const request = { topics: unknownTopics.slice(0, 1_000), topicIds: [] };
           greedy.onMessage(joined(encodeRequest("metadata", number, request)));
         }
         modest.onMessage(joined(encodeRequest("metadata", 1, { topics: ["new"], topicIds: [] })));

@@ -3,7 +3,7 @@
 
 import { type ApiName, type RequestHeader, readRequestHeader } from "@millrace/kafka-protocol";
 import { wireErrorOf } from "../wire-error.js";
-import { apiOfKey, isForStrangers, servedApi } from "./dispatch.js";
+import { apiOfKey, needsNoLogin, servedApi } from "./dispatch.js";
 import { unservedReason } from "./unserved.js";
 
 export interface Admitted {
@@ -31,7 +31,7 @@ export function admit(message: Uint8Array, mustAuthenticate: boolean): Admitted 
     const api = apiOfKey(header.apiKey);
     return { reason: unservedReason(header, api), api };
   }
-  if (mustAuthenticate && !isForStrangers(name)) {
+  if (mustAuthenticate && !needsNoLogin(name)) {
     const remedy = "give the client SASL, with the mechanism SCRAM-SHA-256";
     return { reason: `${name} before a login: ${remedy}`, api: name };
   }

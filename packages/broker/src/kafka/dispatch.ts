@@ -44,7 +44,7 @@ export function servedApi({ apiKey, apiVersion }: RequestHeader): ApiName | unde
 export const apiOfKey = (apiKey: number): ApiName | undefined => namesByKey.get(apiKey);
 
 /** Whether the API is served before a required login. */
-export const isForStrangers = (name: ApiName): boolean =>
+export const needsNoLogin = (name: ApiName): boolean =>
   operations[name].authorize.callers === "anyone";
 
 export interface KafkaRequest<N extends ApiName> {

@@ -29,7 +29,7 @@ describe("who may call an API", () => {
   it.each([
     ["who has not said hello", { hasSaidHello: false }, ["hello"]],
     ["who has", {}, ["hello", "authenticate"]],
-  ])("is hardly any for a stranger %s", (_what, caller, expected) => {
+  ])("is hardly any for an unauthenticated client %s", (_what, caller, expected) => {
     const open = Object.entries(apis).filter(
       ([, { key }]) => call(key, { standing: "unauthenticated", ...caller }) === undefined,
     );

@@ -13,7 +13,7 @@ import type { BaseConnection, ConnectionOptions } from "./base-connection.js";
 import { ByteBudget, type ConnectionBudgets } from "./byte-budget.js";
 import { ClientConnection } from "./connection.js";
 import { Peer } from "./peer.js";
-import { RepeatedWarnings, StrangerLogger } from "./repeated-warnings.js";
+import { RepeatedWarnings, UnauthenticatedLogger } from "./repeated-warnings.js";
 import { FairScheduler } from "./turns.js";
 
 /** The number of slots for unauthenticated connections. */
@@ -37,7 +37,7 @@ export class Connections {
   readonly #nodeBudgets: ConnectionBudgets;
   /** In the order in which they came. */
   readonly #connections = new Set<BaseConnection>();
-  readonly #strangers = new Set<BaseConnection>();
+  readonly #unauthenticated = new Set<BaseConnection>();
   readonly #warnings: RepeatedWarnings;
   #acceptedCount = 0;
   #isEndingLogins = false;
@@ -66,7 +66,7 @@ export class Connections {
   /** Iterates over the clients, without nodes and unauthenticated connections. */
   *[Symbol.iterator](): Generator<BaseConnection, void, undefined> {
     for (const connection of this.#connections) {
-      if (!connection.isNode && !this.#strangers.has(connection)) {
+      if (!connection.isNode && !this.#unauthenticated.has(connection)) {
         yield connection;
       }
     }
@@ -86,7 +86,7 @@ export class Connections {
     const { config } = this.#options.broker;
     // Counting the nodes is only worth it near the bound.
     return (
-      this.#connections.size - this.#strangers.size < config["connections.max"] ||
+      this.#connections.size - this.#unauthenticated.size < config["connections.max"] ||
       [...this].length < config["connections.max"]
     );
   }
@@ -124,7 +124,7 @@ export class Connections {
       hasSeat: () => this.hasSeat,
       assertMayConnect: (user) => this.#assertMayConnect(user),
       onKnown: () => {
-        this.#strangers.delete(client);
+        this.#unauthenticated.delete(client);
         client.becomeKnown();
       },
     });
@@ -137,7 +137,7 @@ export class Connections {
       turns: this.#turns,
       logger:
         mustAuthenticate || speaksKafka
-          ? new StrangerLogger(
+          ? new UnauthenticatedLogger(
               logger,
               this.#warnings,
               () => speaksKafka || credentials.mustAuthenticate,
@@ -147,13 +147,13 @@ export class Connections {
       isStopping,
       onClosed: (closed) => {
         this.#connections.delete(closed);
-        this.#strangers.delete(closed);
+        this.#unauthenticated.delete(closed);
         broker.sessions.endAllOf(closed);
       },
     });
     this.#connections.add(client);
     if (mustAuthenticate) {
-      this.#addStranger(client);
+      this.#addUnauthenticated(client);
     }
     return client;
   }
@@ -220,12 +220,12 @@ export class Connections {
     }
   }
 
-  #addStranger(client: BaseConnection): void {
-    const [oldest] = this.#strangers;
+  #addUnauthenticated(client: BaseConnection): void {
+    const [oldest] = this.#unauthenticated;
     const { isRequired } = this.#options.broker.logins;
-    if (this.#strangers.size >= (isRequired ? UNAUTHENTICATED_MAX : UNPROVEN_NODES_MAX)) {
+    if (this.#unauthenticated.size >= (isRequired ? UNAUTHENTICATED_MAX : UNPROVEN_NODES_MAX)) {
       oldest?.cut("it did not prove in time who it is");
     }
-    this.#strangers.add(client);
+    this.#unauthenticated.add(client);
   }
 }

@@ -54,16 +54,16 @@ export class RepeatedWarnings {
   }
 }
 
-/** The logger of a connection: its warnings are rate-limited while `isStranger` returns true. */
-export class StrangerLogger implements Logger {
+/** The logger of a connection: its warnings are rate-limited while `isUnauthenticated` returns true. */
+export class UnauthenticatedLogger implements Logger {
   readonly #logger: Logger;
   readonly #warnings: RepeatedWarnings;
-  readonly #isStranger: () => boolean;
+  readonly #isUnauthenticated: () => boolean;
 
-  constructor(logger: Logger, warnings: RepeatedWarnings, isStranger: () => boolean) {
+  constructor(logger: Logger, warnings: RepeatedWarnings, isUnauthenticated: () => boolean) {
     this.#logger = logger;
     this.#warnings = warnings;
-    this.#isStranger = isStranger;
+    this.#isUnauthenticated = isUnauthenticated;
   }
 
   trace(fields: LogFields, message: string): void {
@@ -79,7 +79,7 @@ export class StrangerLogger implements Logger {
   }
 
   warn(fields: LogFields, message: string): void {
-    if (this.#isStranger()) {
+    if (this.#isUnauthenticated()) {
       this.#warnings.warn(this.#logger, { reason: "", ...fields }, message);
     } else {
       this.#logger.warn(fields, message);
@@ -95,6 +95,10 @@ export class StrangerLogger implements Logger {
   }
 
   child(fields: LogFields): Logger {
-    return new StrangerLogger(this.#logger.child(fields), this.#warnings, this.#isStranger);
+    return new UnauthenticatedLogger(
+      this.#logger.child(fields),
+      this.#warnings,
+      this.#isUnauthenticated,
+    );
   }
 }

@@ -72,8 +72,8 @@ const connectionsOf = (world: World): number =>
 /** From the address of all clients here, until it is blocked. */
 async function failLogins(world: World): Promise<void> {
   for (let count = 0; count < 100; count++) {
-    const stranger = await WireClient.open(world.clientRuntime.network, BROKER_URL);
-    await expect(logIn(world, stranger, `invented-${count}`)).rejects.toThrow();
+    const outsider = await WireClient.open(world.clientRuntime.network, BROKER_URL);
+    await expect(logIn(world, outsider, `invented-${count}`)).rejects.toThrow();
   }
 }
 

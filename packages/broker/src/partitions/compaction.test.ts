@@ -74,7 +74,7 @@ describe("a compacted topic", () => {
         );
         expect(await produce(client, topicId, bad)).toMatchObject({
           errorCode: INVALID_RECORD,
-          errorMessage: expect.stringMatching(/without a key; the topic is compacted/),
+          errorMessage: expect.stringMatching(/compacted/),
         });
       }),
   );

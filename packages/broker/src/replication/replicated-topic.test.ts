@@ -140,7 +140,7 @@ describe("a topic with three replicas", () => {
       expect(body.partitions[0]).toMatchObject(currentLeader);
     }));
 
-  it("fetches a damaged log anew from the leader, after the replica has left the others (nats-server#7549)", () =>
+  it("fetches a damaged log again from the leader, after the replica has left the others (nats-server#7549)", () =>
     SimulatedCluster.run(async (cluster) => {
       const config = { ...three.config, "segment.bytes": "1024" };
       const topicId = await createTopic(await cluster.client(0), "t", { ...three, config });

@@ -1,5 +1,5 @@
 // How nodes prove to each other that they hold the cluster's secret, without sending it: each makes
-// an HMAC over both sides' nonces. The side that dialed proves first, so that a stranger who dials
+// an HMAC over both sides' nonces. The side that dialed proves first, so that an unauthenticated client that dials
 // learns nothing to guess the secret by.
 //
 //   dialing -- its nonce ------------------------> accepting <------------------------ its nonce --

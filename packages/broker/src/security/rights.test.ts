@@ -485,9 +485,9 @@ describe("the rights of the native protocol", () => {
       const alice = await WireClient.open(world.clientRuntime.network, BROKER_URL);
       await logIn(world, alice, "alice");
       for (const name of Object.keys(requests) as Guarded[]) {
-        const stranger = await WireClient.open(world.clientRuntime.network, BROKER_URL);
+        const outsider = await WireClient.open(world.clientRuntime.network, BROKER_URL);
         const body = requests[name](await prepare()) as never;
-        expect((await stranger.request(name, body)).error, name).toBe("ILLEGAL_SASL_STATE");
+        expect((await outsider.request(name, body)).error, name).toBe("ILLEGAL_SASL_STATE");
         await expectRights(running, { name, needs: nativeOperations[name].authorize }, async () => {
           const place = await prepare();
           const records = name === "produce" ? place.batch : undefined;
@@ -619,9 +619,9 @@ describe("the rights of Kafka's protocol", () => {
       const alice = await KafkaClient.open(world.clientRuntime.network);
       await logInByKafka(world, alice, "alice");
       for (const name of Object.keys(kafkaRequests) as KafkaGuarded[]) {
-        const stranger = await KafkaClient.open(world.clientRuntime.network);
+        const outsider = await KafkaClient.open(world.clientRuntime.network);
         const body = kafkaRequests[name](await prepare()) as RequestInput<typeof name>;
-        await expect(stranger.request(name, body), name).rejects.toThrow("closed the connection");
+        await expect(outsider.request(name, body), name).rejects.toThrow("closed the connection");
         const { max } = kafkaApis[name].versions;
         // Up to version 12 of produce topics have names, and then ids.
         for (const version of name === "produce" ? [12, max] : [max]) {

@@ -168,7 +168,7 @@ describe("the client's side", () => {
     await expect(login("")).rejects.toThrow("wrong password");
   });
 
-  it("believes no stranger that answers in the broker's place", async () => {
+  it("believes no impostor that answers in the broker's place", async () => {
     const lies: Readonly<Record<string, (answer: string, step: number) => string>> = {
       "another nonce": (answer, step) => (step === 1 ? answer.replace("r=", "r=x") : answer),
       "its own nonce only": (answer, step) =>

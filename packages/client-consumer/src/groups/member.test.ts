@@ -77,7 +77,7 @@ describe("a member of a group", () => {
     expect(member.partitions).toEqual([...owned(3, 0), ...owned(5, 1)]);
   });
 
-  it("joins anew when the coordinator has forgotten it, and trusts no answer from before", () => {
+  it("joins again when the coordinator has forgotten it, and trusts no answer from before", () => {
     const member = joined(0, 1);
     const old = member.heartbeat();
     expect(member.removed()).toEqual(owned(3, 0, 1));

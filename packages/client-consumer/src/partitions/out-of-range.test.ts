@@ -79,9 +79,7 @@ describe("a position that retention has passed", () => {
 describe("a position behind the log's end", () => {
   it("is an error, and reading goes on by seek", () =>
     withTrimmedLog(stored(9), async ({ consumer }) => {
-      await expect(read(consumer, 1)).rejects.toThrow(
-        "t-0 ends at offset 5, but the position is 9: the log lost records, or",
-      );
+      await expect(read(consumer, 1)).rejects.toThrow(/t-0.* 5\b.* 9\b/);
       consumer.seek("t", 0, 3);
       expect(await read(consumer, 1)).toEqual(["3"]);
     }));

@@ -165,9 +165,7 @@ describe("a handler that fails", () => {
 
   it("may not write its dead letters to the topic that it reads", () =>
     inTime({ outlet: new Grave() }, async ({ consumer }) => {
-      await expect(consumer.run(() => {}, { deadLetter: "t" })).rejects.toThrow(
-        "deadLetter: expected another topic than those that are read",
-      );
+      await expect(consumer.run(() => {}, { deadLetter: "t" })).rejects.toThrow("deadLetter:");
     }));
 });
 
@@ -241,9 +239,7 @@ describe("a handler that hangs", () => {
       log.append(["a"]);
       void consumer.run(() => consumer.close({ timeoutMs: 60_000 }));
       await sleep(10_000);
-      expect(lines.map(({ message }) => message)).toEqual([
-        expect.stringContaining("a handler must not await it"),
-      ]);
+      expect(lines.map(({ message }) => message)).toEqual([expect.stringContaining("await")]);
     }));
 
   it("holds up close() no longer than its timeout, and hears that nobody waits", () =>

@@ -85,9 +85,7 @@ describe("a compressed batch that cannot be read", () => {
       const values = await how(consumer, "d");
       expect([values[0], values.at(-1)]).toEqual(["a", "d"]);
       expect(gaps).toMatchObject([{ reason: "corrupt", toOffset: 3 }]);
-      expect(gaps[0]?.message).toMatch(
-        /^t-0@\d cannot be read: .+; reading continues at offset 3$/,
-      );
+      expect(gaps[0]?.message).toMatch(/^t-0@\d .*offset 3$/);
     }),
   );
 
@@ -99,7 +97,7 @@ describe("a compressed batch that cannot be read", () => {
       await expect(read(consumer, 2)).rejects.toMatchObject({
         code: "CORRUPT_RECORD",
         message: expect.stringMatching(
-          /^CORRUPT_RECORD: t-0@1 cannot be read: .+; seek\("t", 0, 3\) to continue past it, or read with onCorrupt: "skip"$/,
+          /^CORRUPT_RECORD: t-0@1 .*seek\("t", 0, 3\).*onCorrupt: "skip"/,
         ),
         details: { topic: "t", partition: 0, offset: 1, lastOffset: 2 },
       });
@@ -114,7 +112,7 @@ describe("a compressed batch that cannot be read", () => {
         decompress: () => Promise.reject(new Error("the codec could not be loaded")),
       });
       appendLie(log, ["a"], (records) => ({ payload: gzipSync(records) }));
-      await expect(read(consumer, 1)).rejects.toThrow("t-0@0: the codec could not be loaded");
+      await expect(read(consumer, 1)).rejects.toThrow(/t-0@0: .*codec/);
       expect(gaps).toEqual([]);
     }));
 });

@@ -260,7 +260,7 @@ describe("MetadataCache", () => {
     expect(calm.listenerCount).toBe(0);
   });
 
-  it("fails everyone who waited for a request that failed, and asks anew for the next", async () => {
+  it("fails everyone who waited for a request that failed, and asks again for the next", async () => {
     const cluster = new Cluster();
     cluster.create("orders");
     cluster.error = new MillraceError("CONNECTION_FAILED");

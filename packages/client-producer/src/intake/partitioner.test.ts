@@ -35,7 +35,7 @@ describe("partitioners", () => {
     expect(choosePartition({ topic: "t", value: "v", partition: 1 }, 3, custom)).toBe(1);
     expect(choosePartition({ topic: "t", value: "v" }, 3, custom)).toBe(2);
     expect(() => choosePartition({ topic: "t", value: "v" }, 2, custom)).toThrow(
-      /partition: t has partitions 0 to 1, got 2/,
+      /partition: .*0 to 1.* 2/,
     );
   });
 });

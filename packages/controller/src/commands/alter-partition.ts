@@ -114,17 +114,17 @@ function proposalProblem(
   if (nodes.length === 0 && ![...isr, ...eligible].some(mayInherit)) {
     return failure("INELIGIBLE_REPLICA", "no other replica that has all records is there");
   }
-  const stranger = proposal.isr.find(({ nodeId, brokerEpoch }) => {
+  const ineligible = proposal.isr.find(({ nodeId, brokerEpoch }) => {
     const broker = image.brokers.get(nodeId);
     const isLive =
       broker?.brokerEpoch === brokerEpoch && (takesRecords(broker) || isr.includes(nodeId));
     return !replicas.includes(nodeId) || !isLive;
   });
-  return stranger === undefined
+  return ineligible === undefined
     ? undefined
     : failure(
         "INELIGIBLE_REPLICA",
-        `broker ${stranger.nodeId} is not a replica, or is no longer registered with epoch ${stranger.brokerEpoch}`,
+        `broker ${ineligible.nodeId} is not a replica, or is no longer registered with epoch ${ineligible.brokerEpoch}`,
       );
 }
 

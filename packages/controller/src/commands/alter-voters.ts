@@ -29,11 +29,14 @@ export function alterVoters(
       "the cluster's metadata are of a version with one voter: start the new release on all brokers, then run millrace cluster upgrade",
     );
   }
-  const stranger = voters.find(
+  const unregistered = voters.find(
     ({ nodeId, directoryId }) => image.brokers.get(nodeId)?.directoryId !== directoryId,
   );
-  if (stranger !== undefined && !image.voters.some(({ nodeId }) => nodeId === stranger.nodeId)) {
-    return refusal("BROKER_ID_NOT_REGISTERED", `the cluster has no broker ${stranger.nodeId}`);
+  if (
+    unregistered !== undefined &&
+    !image.voters.some(({ nodeId }) => nodeId === unregistered.nodeId)
+  ) {
+    return refusal("BROKER_ID_NOT_REGISTERED", `the cluster has no broker ${unregistered.nodeId}`);
   }
   return { ok: true, records: [{ kind: "voters", body: { voters } }], response: null };
 }

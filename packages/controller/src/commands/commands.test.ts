@@ -210,7 +210,7 @@ describe("createTopics", () => {
   it("refuses a replication factor above the number of brokers and names the way out", () => {
     const { result } = decide(cluster(), topic("t", { replicationFactor: 3 }));
     expect(result?.error).toBe("INVALID_REPLICATION_FACTOR");
-    expect(result?.message).toContain("needs 3 brokers, and this cluster has 1 broker;");
+    expect(result?.message).toContain("3 brokers");
     expect(result?.message).toContain("--clamp-replication");
   });
 

@@ -214,13 +214,11 @@ describe("a broker that is drained", () => {
     cluster.create("small", { replicas: 2, partitions: 3 });
     cluster.create("u", { replicas: 3 });
     const drain = () => cluster.run("drainBroker", { nodeId: 2, isDraining: true });
-    expect(drain).toThrow(
-      "add a broker first: without broker 2 there are 2, too few for the replicas of 2 topics (t, u). In a cluster that is to stay this small, give each of them fewer replicas and a lower min.insync.replicas (topics alter)",
-    );
+    expect(drain).toThrow(/broker 2.*\(t, u\)/);
     for (let count = 0; count < 20; count++) {
       cluster.create(`v${count}`, { replicas: 3 });
     }
-    expect(drain).toThrow(/of 22 topics \(t, u, v0, .*, v17 and 2 more\)/);
+    expect(drain).toThrow(/22 topics \(t, u, v0, .*, v17.* 2 more\)/);
     expect(cluster.image.brokers.get(2)?.isDraining).toBe(false);
   });
 

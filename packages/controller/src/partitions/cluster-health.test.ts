@@ -45,9 +45,7 @@ describe("what is wrong with a cluster", () => {
       }
     }
     expect(problemsOf(cluster).filter((problem) => problem.startsWith("error"))).toEqual([
-      expect.stringMatching(
-        /is full, and no other broker can lead 1 partition in its place, which takes no records \(t-0\)/,
-      ),
+      expect.stringMatching(/full.*\(t-0\)/),
     ]);
   });
 

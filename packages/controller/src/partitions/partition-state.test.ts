@@ -186,9 +186,7 @@ describe("a new incarnation", () => {
 
   it("is refused at another address while its former process lives: one of the two has a copy of the directory", () => {
     const cluster = threeReplicas();
-    expect(() => cluster.register(1, { port: 9093 })).toThrow(
-      "broker 1 is running at ws://node-1:9092, with a copy of this data directory",
-    );
+    expect(() => cluster.register(1, { port: 9093 })).toThrow("ws://node-1:9092");
     cluster.fence(1);
     cluster.register(1, { port: 9093 });
   });

@@ -34,13 +34,13 @@ export function replicasProblem(
   replicas: readonly NodeId[],
 ): string | undefined {
   const known = new Set(placeableBrokers(image).map(({ nodeId }) => nodeId));
-  const stranger = replicas.find((node) => !known.has(node));
+  const unavailable = replicas.find((node) => !known.has(node));
   if (replicas.length === 0 || new Set(replicas).size !== replicas.length) {
     return "a partition has at least one replica, and each broker once";
   }
-  return stranger === undefined
+  return unavailable === undefined
     ? undefined
-    : `broker ${stranger} is not registered, or is being drained`;
+    : `broker ${unavailable} is not registered, or is being drained`;
 }
 
 export class Placement {

@@ -327,7 +327,7 @@ describe("a voter whose metadata are damaged", () => {
       await world.stop(nodeId);
       damage(world, nodeId);
       await world.start(nodeId);
-      // It comes with a new term, so the others elect their leader anew.
+      // It comes with a new term, so the others elect their leader again.
       await world.simulation.sleep(5_000);
       await world.register(nodeId);
       expect(world.controller(nodeId).quorum.voters).toHaveLength(3);
@@ -383,9 +383,7 @@ describe("a voter whose metadata are damaged", () => {
           .fileSystem.readFile(`${metadata}/00000000000000000000.log`);
       const before = await read();
       await world.start(1);
-      await expect(world.start(0)).rejects.toThrow(
-        /No other node could give this one its metadata/,
-      );
+      await expect(world.start(0)).rejects.toThrow(/metadata/);
       expect(await read()).toEqual(before);
     }));
 

@@ -126,7 +126,7 @@ describe("a classic group", () => {
       "ILLEGAL_GENERATION",
       "ILLEGAL_GENERATION",
     ]);
-    one.memberId = "stranger";
+    one.memberId = "unknown";
     expect([await one.beat(), await one.commit(8), (await one.sync()).error]).toEqual([
       "UNKNOWN_MEMBER_ID",
       "UNKNOWN_MEMBER_ID",

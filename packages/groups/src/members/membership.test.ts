@@ -123,7 +123,7 @@ describe("sessions", () => {
     expect(await converge(x, y)).toEqual({ x: "a0", y: "a1" });
   });
 
-  it("begin anew when another broker coordinates", async () => {
+  it("begin again when another broker coordinates", async () => {
     const first = await brokerWith({ a: 2 });
     const x = new TestMember(first, "x");
     await converge(x);
@@ -208,7 +208,7 @@ describe("a member that is told to give up other partitions than before", () => 
   });
 });
 
-describe("a coordinator that was started anew", () => {
+describe("a coordinator that was started again", () => {
   it.each([
     { isAlone: true, patienceMs: 5_000 },
     { isAlone: false, patienceMs: 30_000 },

@@ -1,5 +1,5 @@
 // Reads the part of CDDL (RFC 8610) that `millrace.cddl` uses. It knows nothing of our schemas: it
-// reads the file as a stranger would.
+// reads the file as an independent implementation would.
 
 export type CddlType =
   | { readonly kind: "name"; readonly name: string }

@@ -1,5 +1,5 @@
 // Plays a script: lines that begin with ">" are commands, all others are what came of them, and are
-// written anew. Time passes only on command, and all that is random is the node's id: the lower it
+// written again. Time passes only on command, and all that is random is the node's id: the lower it
 // is, the sooner its patience ends.
 
 import { type Letter, ModelNode } from "../testing/index.js";

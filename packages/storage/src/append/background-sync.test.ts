@@ -100,7 +100,7 @@ describe("a log that acknowledges without a sync", () => {
     });
   });
 
-  it("counts nothing while a log begins anew, whenever it comes", async () => {
+  it("counts nothing while a log begins again, whenever it comes", async () => {
     const { simulation, runtime } = createSimRuntime();
     await simulation.run(async () => {
       const manager = await openManager({ runtime });

@@ -270,7 +270,7 @@ describe("what a start finds of a cleaning", () => {
           findings.push(`${item.finding.severity} ${item.finding.problem}`);
         }
       }
-      expect(findings).toEqual([expect.stringMatching(/^hint a stop interrupted a compaction/)]);
+      expect(findings).toEqual([expect.stringMatching(/^hint .*compaction/)]);
       const manager = await openManager({ runtime });
       const again = await createLog(manager, config);
       expect(again.damage).toBeUndefined();

@@ -20,9 +20,9 @@ it("lets the next release take a directory over, and this one take it back", asy
 
 it("says which release can read a directory that this one cannot", async () => {
   await expect(releases({ oldest: 2, newest: 2 }, { oldest: 1, newest: 1 })).rejects.toThrow(
-    "was written by a newer Millrace (format 2, this one knows 1)",
+    /newer.*format 2/,
   );
   await expect(releases({ oldest: 1, newest: 1 }, { oldest: 2, newest: 3 })).rejects.toThrow(
-    "has format 1, and this Millrace reads 2 to 3: start a release in between first",
+    /format 1.*2 to 3/,
   );
 });

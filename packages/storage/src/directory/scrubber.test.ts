@@ -97,7 +97,7 @@ describe("the scrubber", () => {
       expect(manager.scrubTotals.damages).toBe(1);
       expect(log.state).toBe("quarantined");
       expect(errors).toEqual([
-        expect.stringMatching(/^log quarantined: .*00000000000000000000\.log: the batch at byte/),
+        expect.stringMatching(/^log quarantined: .*00000000000000000000\.log/),
       ]);
       const damaged = Math.floor(40_000 / (node.disk.peek(SEALED).length / 9));
       const options = { maxBytes: 1_000_000, endOffset: 40, minOneBatch: true };

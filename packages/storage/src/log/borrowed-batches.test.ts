@@ -92,7 +92,7 @@ describe("borrowed batches", () => {
 
   const ends: Record<string, (all: Scene) => Promise<unknown>> = {
     "the log is cut back": ({ log }) => log.truncateTo(0),
-    "the log begins anew": ({ log }) => log.truncateFullyAndStartAt(100),
+    "the log begins again": ({ log }) => log.truncateFullyAndStartAt(100),
     "the log is deleted": ({ manager, log }) => manager.deleteLog(log),
     "the data directory is closed": ({ manager }) => manager.close(),
   };

@@ -6,7 +6,7 @@ import { listsOf, namesIn, partitionName, partitionOf } from "./names.js";
 import type { Wire } from "./wire.js";
 
 const HOLD_MS = 10_000;
-/** An answer that is late by this much will not come: the client connects anew. */
+/** An answer that is late by this much will not come: the client connects again. */
 const OVERDUE_MS = 5_000;
 
 export type Settings = NonNullable<RequestOf<"consumerGroupHeartbeat">["settings"]>;

@@ -35,7 +35,7 @@ export interface Surroundings {
 export class Replica {
   readonly nodeId: number;
   log = new ModelLog();
-  /** What it had before its disk was replaced, or its log made anew. */
+  /** What it had before its disk was replaced, or its log made again. */
   lostLogs: readonly ModelLog[] = [];
   /** Some of what it had flushed is gone. */
   isDamaged = false;
@@ -263,7 +263,7 @@ export class Replica {
 
   #startAnew(): void {
     if (this.isDamaged) {
-      this.#world.saw("damaged log made anew");
+      this.#world.saw("damaged log made again");
       this.#loseLog();
     }
   }

@@ -16,7 +16,7 @@ export const replicationSuite: Suite = {
     "ISR refused",
     "log truncated",
     "log started again",
-    "damaged log made anew",
+    "damaged log made again",
   ],
   faultsSeenWithin: 200,
   run: runReplicationSeed,

@@ -16,7 +16,7 @@ export interface Rules {
   firstHighWatermark(log: ModelLog, known: number): number;
   /** What a follower does before it fetches from another leader. */
   followsAnother(log: ModelLog, highWatermark: number): void;
-  /** Whether a replica whose log is damaged may make it anew, as its leader says. */
+  /** Whether a replica whose log is damaged may make it again, as its leader says. */
   mayStartAnew(leadership: Leadership, nodeId: number): boolean;
   /** Before a restarted node has registered, it leads nothing. */
   readonly waitsForRegistration: boolean;

@@ -1,5 +1,5 @@
 // The actor that changes logs in other ways than by appending: deletes records, applies retention, truncates, changes
-// configurations, deletes topics and makes them anew. One such operation per log at a time.
+// configurations, deletes topics and makes them again. One such operation per log at a time.
 
 import { randomUuid } from "@millrace/runtime";
 import { parseLogConfig } from "@millrace/storage";

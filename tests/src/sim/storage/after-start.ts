@@ -37,7 +37,7 @@ export async function checkAfterStart(life: Life, models: Map<string, ModelLog>)
     const mayBeGone = model.isStartLost && log.state === "quarantined" && log.sizeBytes === 0;
     const isEmpty = log.logEndOffset === log.logStartOffset;
     if (model.newStart !== undefined && (isEmpty || mayBeGone)) {
-      // It had begun anew, or become empty on the way.
+      // It had begun again, or become empty on the way.
       takeOverEmpty(model, log);
     }
     model.newStart = undefined;
@@ -62,7 +62,7 @@ function takeOverEmpty(model: ModelLog, { logEndOffset, logStartOffset, state }:
     model.isStartLost || (logStartOffset >= model.start && logStartOffset <= model.startMax);
   if (logStartOffset !== model.newStart && !isOld) {
     throw model.violation(
-      `it was to start anew at ${model.newStart}, it is empty at ${logStartOffset}`,
+      `it was to start again at ${model.newStart}, it is empty at ${logStartOffset}`,
     );
   }
   const { damage, isDamaged, isStartLost } = model;

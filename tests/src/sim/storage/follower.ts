@@ -165,12 +165,12 @@ export async function startAnew(life: Life, open: OpenLog): Promise<void> {
   const { logEndOffset, logStartOffset, state } = log;
   if (logStartOffset !== offset || logEndOffset !== offset || state !== "online") {
     throw model.violation(
-      `started anew at ${offset}, it is ${state} at ${logStartOffset} to ${logEndOffset}`,
+      `started again at ${offset}, it is ${state} at ${logStartOffset} to ${logEndOffset}`,
     );
   }
   if (log.producers.size > 0 || log.latestEpoch >= 0) {
-    throw model.violation("started anew, it knows producers or epochs");
+    throw model.violation("started again, it knows producers or epochs");
   }
   model.startedAnew(offset);
-  life.tally.count("started anew");
+  life.tally.count("started again");
 }

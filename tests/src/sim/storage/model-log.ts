@@ -49,7 +49,7 @@ export class ModelLog {
   isJournalLost = false;
   /** While a truncation runs: nothing is promised from here on. */
   cap = Number.POSITIVE_INFINITY;
-  /** While the log starts anew: it may be as it was, shorter, or empty, here or before. */
+  /** While the log starts again: it may be as it was, shorter, or empty, here or before. */
   newStart: number | undefined;
   /** Changes whenever an offset may name something else than before. */
   version = 0;

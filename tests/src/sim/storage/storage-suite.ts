@@ -78,7 +78,7 @@ export const requiredFaults: readonly string[] = [
   ...confusions.map((code) => `follower refused ${code}`),
   "truncated to an epoch's end",
   "asked for an older epoch's end",
-  "started anew",
+  "started again",
   "nothing to repair",
   "damaged range given up",
   "repaired at once",

@@ -1,5 +1,5 @@
 // Holds the tables of docs/configuration.md against the code. `npx vitest run packages/cli/src/commands/config/ -u`
-// writes them anew.
+// writes them again.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

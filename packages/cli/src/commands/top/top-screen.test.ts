@@ -69,7 +69,7 @@ test("the busiest topics come first, and the rest is counted", () => {
   expect(lines.at(-1)).toMatch(/^\d+ more rows/);
 });
 
-test("what strangers call themselves cannot change the terminal", () => {
+test("clients' names cannot change the terminal", () => {
   const text = screenOf(traffic, { ...view, name: "clients" }).join("\n");
   expect(text).toContain("\\x1b[31mred");
   expect(text).not.toContain("\u001b");

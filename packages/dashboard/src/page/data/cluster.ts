@@ -90,10 +90,10 @@ export async function watched<T>(work: Promise<T>): Promise<T> {
     if (isAway) {
       lostSince.value ??= Date.now();
     }
-    const isStranger =
+    const isUnauthenticated =
       isMillraceError(error) &&
       ["UNSUPPORTED_SASL_MECHANISM", "SASL_AUTHENTICATION_FAILED"].includes(error.code);
-    isLoginNeeded.value ||= isStranger;
+    isLoginNeeded.value ||= isUnauthenticated;
     throw error;
   }
 }

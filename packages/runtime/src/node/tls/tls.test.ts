@@ -14,7 +14,7 @@ import type { TlsTrust } from "./tls-trust.js";
 const made = { days: 30, nowMs: Date.now() };
 const hosts = ["127.0.0.1", "::1"];
 const authority = createCertificate({ name: "authority", ...made });
-const stranger = createCertificate({ name: "stranger", ...made });
+const foreign = createCertificate({ name: "foreign", ...made });
 
 function identityFor(options: Partial<Parameters<typeof createCertificate>[0]> = {}) {
   const own = createCertificate({ name: "node", hosts, issuer: authority, ...made, ...options });
@@ -102,15 +102,15 @@ const outcome = (dialing: Promise<unknown>): Promise<unknown> =>
 
 describe("whom a dialer trusts", () => {
   it("is the authority that it was given, for names in the certificate and days that it covers", async () => {
-    const { ca } = { ca: [stranger.certificate, authority.certificate] };
+    const { ca } = { ca: [foreign.certificate, authority.certificate] };
     expect(await outcome(dial(await serve(), { ca }))).toBe("connected");
     expect(await outcome(dial(await serve(), undefined))).toContain("UNTRUSTED");
-    expect(await outcome(dial(await serve(), { ca: stranger.certificate }))).toContain("UNTRUSTED");
+    expect(await outcome(dial(await serve(), { ca: foreign.certificate }))).toContain("UNTRUSTED");
     const bad = {
       "another name": { hosts: ["broker.example"] },
       "too old": { nowMs: Date.now() - 90 * 86_400_000 },
       "not yet valid": { nowMs: Date.now() + 5 * 86_400_000 },
-      "another authority": { issuer: stranger },
+      "another authority": { issuer: foreign },
     };
     for (const [why, options] of Object.entries(bad)) {
       const current = identityFor(options);
@@ -130,12 +130,12 @@ describe("whom a dialer trusts", () => {
     for (const fingerprint of [...all, ...fromOpenSsl, fingerprintOf(authority.certificate)]) {
       expect(await outcome(dial(await serve(), { fingerprint }))).toBe("connected");
     }
-    const other = fingerprintOf(stranger.certificate);
+    const other = fingerprintOf(foreign.certificate);
     expect(await outcome(dial(await serve(), { fingerprint: other }))).toMatch(
       /^UNTRUSTED .* another fingerprint/,
     );
     // Anybody can send the authority's certificate behind one of their own.
-    const forged = createCertificate({ name: "node", hosts, issuer: stranger, ...made });
+    const forged = createCertificate({ name: "node", hosts, issuer: foreign, ...made });
     const chain = { key: forged.key, certificate: forged.certificate + authority.certificate };
     const fingerprint = fingerprintOf(authority.certificate);
     const served = await serve({ current: () => chain });

@@ -8,7 +8,7 @@ import {
 } from "@millrace/kafka-protocol";
 import { type ApiName, apis } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import { isForStrangers } from "../kafka/dispatch.js";
+import { needsNoLogin } from "../kafka/dispatch.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import { BROKER_URL, type RunningBroker, World } from "../testing/simulated-broker.js";
 import { WireClient } from "../testing/wire-client.js";
@@ -63,7 +63,7 @@ async function logIn(
   );
 }
 
-describe("a stranger", () => {
+describe("an unauthenticated client", () => {
   it("is served no API of the native protocol but those that let it in", () =>
     run(async ({ world }) => {
       const names = Object.keys(apis) as ApiName[];
@@ -78,12 +78,12 @@ describe("a stranger", () => {
   it("is served no API of Kafka's protocol but those that let it in", () =>
     run(async ({ world }) => {
       const names = Object.keys(kafkaApis) as KafkaApiName[];
-      expect(names.filter(isForStrangers).sort()).toEqual([
+      expect(names.filter(needsNoLogin).sort()).toEqual([
         "apiVersions",
         "saslAuthenticate",
         "saslHandshake",
       ]);
-      for (const api of names.filter((name) => !isForStrangers(name))) {
+      for (const api of names.filter((name) => !needsNoLogin(name))) {
         const client = await KafkaClient.open(world.clientRuntime.network);
         const sent = client.request(api, {} as RequestInput<typeof api>).catch(() => "closed");
         // A body that cannot be encoded proves nothing: the header alone is sent then.
@@ -123,11 +123,11 @@ describe("a stranger", () => {
   it("takes no client's seat, however many there are", () =>
     run(
       async ({ world }) => {
-        const strangers: WireClient[] = [];
+        const outsiders: WireClient[] = [];
         for (let count = 0; count < 1_100; count++) {
-          strangers.push(await WireClient.open(world.clientRuntime.network, BROKER_URL));
+          outsiders.push(await WireClient.open(world.clientRuntime.network, BROKER_URL));
         }
-        expect((await strangers[0]?.closed)?.code).toBe(1006);
+        expect((await outsiders[0]?.closed)?.code).toBe(1006);
         const client = await WireClient.open(world.clientRuntime.network, BROKER_URL);
         await logIn(world, client);
         expect((await client.request("describeCluster", {})).error).toBe("NONE");

@@ -11,7 +11,7 @@ const RETRY_MS = 200;
 /** Others that start at the same time have elected a leader by then. */
 const PATIENCE_MS = 30_000;
 
-export interface BeginAnewOptions {
+export interface RefetchOptions {
   readonly runtime: Pick<ServerRuntime, "clock"> & { readonly logger: Logger };
   readonly nodeId: NodeId;
   /** undefined: there are none. */
@@ -26,7 +26,7 @@ export interface BeginAnewOptions {
  * @throws MillraceError with the code of `damage` when there is no such node; the signal's reason
  */
 export async function whenDecidedElsewhere(
-  { nodeId, nodes, runtime, signal }: BeginAnewOptions,
+  { nodeId, nodes, runtime, signal }: RefetchOptions,
   store: Pick<MetadataStore, "nodes">,
   damage: MillraceError,
 ): Promise<void> {
