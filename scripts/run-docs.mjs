@@ -33,7 +33,7 @@ const readers = [
     "packages/client-consumer/README.md",
     "packages/client-admin/README.md",
   ],
-  ["packages/cli/README.md"],
+  ["packages/cli/README.md", "docs/mirrors.md"],
   ["docs/deployment.md"],
 ];
 
@@ -51,6 +51,8 @@ class Reader {
   #shell;
   #port;
   #programs = 0;
+  /** Free ports for the further brokers of a page, by the ports from 9101 on that it names. */
+  #otherPorts = new Map();
 
   constructor(folder, port, clone) {
     this.#port = port;
@@ -62,12 +64,16 @@ class Reader {
   }
 
   async follow({ isEndless = false, kind, name, prints = [], text }) {
+    for (const [port] of text.matchAll(/\b910\d\b/g)) {
+      this.#otherPorts.set(port, this.#otherPorts.get(port) ?? (await freePort()));
+    }
     // The broker of the page, and hosts that stand for any broker.
     const local = text
       .replace(/\b[\w.-]+\.example\b/g, "127.0.0.1")
       .replace('npm run --prefix "$CLONE" pack', "true")
       .replace("git+file://$CLONE", "$CLONE/deploy/millrace.tgz")
-      .replace(/\b9092\b/g, this.#port);
+      .replace(/\b9092\b/g, this.#port)
+      .replace(/\b910\d\b/g, (port) => this.#otherPorts.get(port));
     if (kind === "file") {
       await this.#write(basename(name), local);
       return;
@@ -114,7 +120,8 @@ class Reader {
 
   #type(command, isEndless) {
     if (/\bmillrace(?:-server| start)\b/.test(command)) {
-      return this.#shell.start(command, () => isServing(this.#port));
+      const port = Number(/--port (\d+)/.exec(command)?.[1] ?? this.#port);
+      return this.#shell.start(command, () => isServing(port));
     }
     // Without an end of its own it prints what is there, and waits for more.
     const waits = /\bmillrace consume\b/.test(command) && !/--(?:until-end|max)\b/.test(command);

@@ -67,6 +67,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} is more than ten minutes behind in {{ $labels.topic }}"
+      - alert: MillraceMirrorFailing
+        expr: max by (mirror, cause) (millrace_mirror_problems) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} fails ({{ $labels.cause }}); millrace mirrors list has the details"
+      - alert: MillraceMirrorBehind
+        expr: max by (mirror) (millrace_mirror_lag_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is more than five minutes behind"
       - alert: MillraceEventLoopStalls
         expr: increase(millrace_event_loop_stalls_total[10m]) > 3
         for: 5m

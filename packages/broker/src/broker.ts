@@ -17,6 +17,7 @@ import { groupsFeature } from "./features/groups.js";
 import { Housekeeping } from "./features/housekeeping.js";
 import { httpApiFeature } from "./features/http-api.js";
 import { membershipFeature } from "./features/membership.js";
+import { mirrorsFeature } from "./features/mirrors.js";
 import { monitoringFeature } from "./features/monitoring.js";
 import { partitionsFeature } from "./features/partitions.js";
 import { schemaRegistryFeature } from "./features/schema-registry.js";
@@ -30,6 +31,7 @@ import { MetricsText } from "./monitoring/metrics-text.js";
 import { ClientConnection } from "./network/connection.js";
 import { Connections } from "./network/connections.js";
 import { clientUrls } from "./nodes/node-url.js";
+import { RegistryHost } from "./registry/registry-host.js";
 import { within } from "./within.js";
 
 /** The time that connections get to read their last responses. */
@@ -69,10 +71,12 @@ export class Broker {
       isStopping: () => !this.#isServing,
     });
     const context = { ...this.#services, logs, status: () => this.#currentStatus };
+    const registry = new RegistryHost(context);
     this.#features = [
       clientsFeature(context, this.#connections, listener),
+      mirrorsFeature(context, registry),
       groupsFeature(context),
-      schemaRegistryFeature(context),
+      schemaRegistryFeature(context, registry),
       httpApiFeature(context, options.servesHttpApi ?? true),
       shardsFeature(context),
       auditFeature(context),

@@ -16,6 +16,7 @@ import { devEntries } from "./commands/dev/entries.js";
 import { doctorEntries } from "./commands/doctor/entries.js";
 import { groupsEntries } from "./commands/groups/entries.js";
 import { logEntries } from "./commands/log/entries.js";
+import { mirrorsEntries } from "./commands/mirrors/entries.js";
 import { partitionsEntries } from "./commands/partitions/entries.js";
 import { produceEntries } from "./commands/produce/entries.js";
 import { profileEntries } from "./commands/profile/entries.js";
@@ -37,6 +38,7 @@ export const groups: Readonly<Record<string, string>> = {
   cluster: "inspect, start, upgrade and recover a cluster",
   brokers: "list, drain and remove brokers",
   partitions: "move replicas, and elect leaders",
+  mirrors: "copy topics between clusters, and switch over",
   users: "manage users and passwords",
   tokens: "let web pages and programs in without a password",
   acls: "manage access control lists (ACLs)",
@@ -62,6 +64,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...clusterEntries,
   ...brokersEntries,
   ...partitionsEntries,
+  ...mirrorsEntries,
   ...usersEntries,
   ...tokensEntries,
   ...auditEntries,

@@ -19,6 +19,7 @@ import {
   requireValue,
   resultOf,
 } from "./item-outcomes.js";
+import { MirrorAdmin } from "./mirrors.js";
 import * as partitionOffsets from "./partition-offsets.js";
 import { Quorum } from "./quorum.js";
 import { QuotaAdmin } from "./quotas.js";
@@ -37,6 +38,7 @@ export class Admin implements AsyncDisposable {
   readonly users = new UserAdmin(() => this.#open);
   readonly tokens = new TokenAdmin(() => this.#open);
   readonly acls = new AclAdmin(() => this.#open);
+  readonly mirrors = new MirrorAdmin(() => this.#open);
   readonly quotas = new QuotaAdmin(() => this.#open);
   readonly transactions = new TransactionAdmin(() => this.#open);
   readonly #context: AdminContext;

@@ -42,6 +42,16 @@ export type {
 } from "./groups.js";
 // Calls
 export type { CallOptions, ItemResult } from "./item-outcomes.js";
+// Mirrors
+export type {
+  AlterMirrorOptions,
+  CreateMirrorOptions,
+  MirrorDescription,
+  MirrorPromotion,
+  MirrorWaitOptions,
+  ReverseMirrorOptions,
+} from "./mirror-types.js";
+export { MirrorAdmin } from "./mirrors.js";
 // Offsets
 export type {
   DeletedRecords,

@@ -7,6 +7,7 @@ import * as configs from "./messages/configs.js";
 import * as fetchMessages from "./messages/fetch.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
+import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
 import * as quotas from "./messages/quotas.js";
@@ -171,6 +172,23 @@ export const apis = {
     transactions.abortTransactionRequest,
     transactions.abortTransactionResponse,
   ),
+  describeMirrors: forClients(
+    1040,
+    mirrors.describeMirrorsRequest,
+    mirrors.describeMirrorsResponse,
+  ),
+  alterMirror: forClients(1041, mirrors.alterMirrorRequest, mirrors.alterMirrorResponse),
+  describeMirrorSource: forClients(
+    1042,
+    mirrors.describeMirrorSourceRequest,
+    mirrors.describeMirrorSourceResponse,
+  ),
+  blockMirrorSource: forClients(
+    1043,
+    mirrors.blockMirrorSourceRequest,
+    mirrors.blockMirrorSourceResponse,
+  ),
+  mirrorProgress: forNodes(1044, mirrors.mirrorProgressRequest, mirrors.mirrorProgressResponse),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   coordinateTxn: forNodes(

@@ -23,6 +23,7 @@ import * as fields from "./messages/fields.js";
 import * as groupRecords from "./messages/group-records.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
+import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
 import * as quotas from "./messages/quotas.js";
@@ -92,6 +93,7 @@ function modules(): MessageModule[] {
     replicas,
     stats,
     "schema-registry": schemaRegistry,
+    mirrors,
     users,
     tokens,
     acls,

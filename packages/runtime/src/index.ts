@@ -51,6 +51,7 @@ export {
   refusalOf,
   SUB_PROTOCOL,
   type TlsIdentity,
+  type TlsTrust,
   type UpgradeRefusal,
 } from "./network.js";
 export {

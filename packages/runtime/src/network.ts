@@ -58,6 +58,27 @@ export interface Connection {
   terminate(): void;
 }
 
+/**
+ * The certificates that a client trusts besides Node's certificate authorities, and its own
+ * certificate.
+ */
+export interface TlsTrust {
+  /** Certificates of authorities in PEM, instead of those that Node knows. */
+  readonly ca?: string | readonly string[] | undefined;
+  /**
+   * The SHA-256 fingerprint, in hexadecimal, of the certificate that a broker shows, or of the
+   * authority that signed it. Colons and case do not matter. Everything else is refused.
+   */
+  readonly fingerprint?: string | undefined;
+  /**
+   * The client's own certificate in PEM, with those that lead to its authority; brokers that ask
+   * for one take it as a login.
+   */
+  readonly cert?: string | undefined;
+  /** Its private key in PEM. */
+  readonly key?: string | undefined;
+}
+
 export interface DialOptions {
   /**
    * Largest message accepted from the peer, in bytes; a larger one closes the connection (1009).
@@ -72,6 +93,8 @@ export interface DialOptions {
    * (`Connection.security`). Browsers refuse all the same. Default: false.
    */
   readonly takesAnyCertificate?: boolean | undefined;
+  /** Replaces the network's own TLS settings for this connection. Browsers ignore it. */
+  readonly trust?: TlsTrust | undefined;
 }
 
 export class DialError extends Error {
@@ -107,6 +130,7 @@ export interface Network {
   /**
    * Opens a WebSocket to `url` (`ws:` or `wss:`) with the sub-protocol `millrace.v1`. `attach` is
    * called once the connection is open, before any message is delivered, and returns the handlers.
+   * Outside browsers, `tcp:` and `tls:` open a connection with Kafka's framing instead.
    * @throws DialError
    */
   dial(

@@ -7,6 +7,7 @@ import { Millrace, partitionForKey } from "millrace";
 import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
+import { watchMirror } from "./dashboard-mirrors.js";
 import { inspectSchemas } from "./dashboard-schemas.js";
 import type { Report } from "./report.js";
 
@@ -18,6 +19,7 @@ const views = [
   "#/topics",
   "#/groups",
   "#/schemas",
+  "#/mirrors",
   "#/cluster",
   "#/topics/orders/config",
   "#/access",
@@ -66,6 +68,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     report.check("a dead letter goes back to where it came from", replayed);
     await inspectSchemas(page, client, { base, look });
     report.check("two schema versions are compared, and an Avro record is found decoded", true);
+    await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });
+    report.check("a mirror is listed, and so is its source's outage", true);
     const access = await letSomebodyRead(page, client, look);
     report.check("a new user may read once a rule says so", access.isAllowed, access);
     report.check(

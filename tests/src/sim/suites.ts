@@ -3,6 +3,7 @@
 import { brokerSuite } from "./broker-suite.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
+import { mirrorsSuite } from "./mirrors/mirrors-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
 import { storageSuite } from "./storage/storage-suite.js";
@@ -19,4 +20,5 @@ export const suites: readonly Suite[] = [
   clusterSuite,
   transactionsSuite,
   transactionRulesSuite,
+  mirrorsSuite,
 ];

@@ -2,7 +2,7 @@
 // leader of each partition that the transaction wrote to.
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
-import { readBarrier } from "@millrace/controller/internal";
+import { readBarrier, takesMarkers } from "@millrace/controller/internal";
 import { MillraceError, type ProducerId } from "@millrace/protocol";
 import type { AnswerOf, CommandOf } from "@millrace/transactions";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
@@ -88,6 +88,9 @@ export class Transactions {
     if (!lookup.ok) {
       throw new MillraceError(lookup.error);
     }
-    await writeMarker(lookup.partition, marker, this.#options.runtime);
+    // A mirror has refused the transaction's records, and all its offsets are the source's.
+    if (takesMarkers(this.#options.controller.image, topicId)) {
+      await writeMarker(lookup.partition, marker, this.#options.runtime);
+    }
   }
 }

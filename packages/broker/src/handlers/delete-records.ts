@@ -1,5 +1,6 @@
 // Deleting the head of a log: its start moves, segments that lie before it go.
 
+import { readOnlyReason } from "@millrace/controller/internal";
 import { errorCode, type RequestOf, type ResponseOf, type WireErrorName } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
@@ -38,6 +39,10 @@ async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number)
   const lookup = broker.partitions.findWritable(wanted.topicId, wanted.partition);
   if (!lookup.ok) {
     return refuse(wanted, lookup.error, null);
+  }
+  const readOnly = readOnlyReason(broker.controller.image, wanted.topicId);
+  if (readOnly !== undefined) {
+    return refuse(wanted, "POLICY_VIOLATION", readOnly);
   }
   const { partition } = lookup;
   const { highWatermark } = partition;

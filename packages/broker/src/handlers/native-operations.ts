@@ -22,6 +22,7 @@ import * as hello from "./hello.js";
 import * as initProducerId from "./init-producer-id.js";
 import * as listOffsets from "./list-offsets.js";
 import * as metadata from "./metadata.js";
+import * as mirrors from "./mirrors.js";
 import * as nodes from "./nodes.js";
 import * as produce from "./produce.js";
 import * as quorum from "./quorum.js";
@@ -55,6 +56,7 @@ const exported: Operations = {
   ...initProducerId,
   ...listOffsets,
   ...metadata,
+  ...mirrors,
   ...nodes,
   ...produce,
   ...quorum,

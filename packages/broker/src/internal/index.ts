@@ -3,4 +3,5 @@
  * @packageDocumentation
  */
 export { effectiveBrokerConfig } from "../broker-config.js";
+export { loadMirrors } from "../features/mirrors.js";
 export { verifierToKeep } from "../handlers/users.js";

@@ -108,6 +108,11 @@ export const metricsCatalogue = {
   millrace_cleaner_last_pass_timestamp_seconds: gauge(
     "When the log cleaner last ended a pass; 0: not yet.",
   ),
+  millrace_mirror_problems: gauge("Lasting problems of a mirror on this node, by cause."),
+  millrace_mirror_lag_records: gauge("Offsets that a mirror's partitions on this node lack."),
+  millrace_mirror_lag_seconds: gauge(
+    "Longest time since a mirrored partition on this node was complete.",
+  ),
   millrace_event_loop_stalls_total: counter("Event loop stalls of half a second or more."),
   millrace_event_loop_utilization_ratio: gauge(
     "Share of the last second in which the loop worked.",

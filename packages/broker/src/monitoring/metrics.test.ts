@@ -47,6 +47,8 @@ test("every metric of the catalogue is there from the start, each with its help 
     ];
     // For each other broker.
     needMore.push("replica_lag_records");
+    // For each mirror.
+    needMore.push("mirror_problems", "mirror_lag_records", "mirror_lag_seconds");
     const expected = Object.entries(metricsCatalogue)
       .filter(([name]) => !needMore.some((end) => name === `millrace_${end}`))
       .map(([name, { type }]) => `# TYPE ${name} ${type}`);

@@ -16,7 +16,7 @@ import {
 import { type Clock, type Compute, ComputeError } from "@millrace/runtime";
 
 /** Consumers accept as much by default. */
-const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
+export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 /** Between two turns of the event loop. */
 const RECORDS_PER_TURN = 10_000;
 /** Checks follow each other for this long before other work gets a turn of the event loop. */

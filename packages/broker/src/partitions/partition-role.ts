@@ -27,6 +27,7 @@ export class PartitionRole {
   readonly #log: Log;
   /** Undefined: this node has the only replica. */
   #current: ReplicaLeader | ReplicaFollower | Leaderless | undefined;
+  #isSuspended = false;
 
   constructor(options: PartitionRoleOptions) {
     const { log, image } = options;
@@ -59,6 +60,9 @@ export class PartitionRole {
   update(image: PartitionImage): void {
     const { replication, onMoved } = this.#options;
     const { leader, leaderEpoch, replicas } = image;
+    if (this.#isSuspended) {
+      return;
+    }
     const current = this.#current;
     const leads = leader === replication?.nodeId;
     if (replication === undefined || (current === undefined && leads && replicas.length === 1)) {
@@ -81,6 +85,20 @@ export class PartitionRole {
           ? { highWatermark }
           : replication.follow(this.#log, image, highWatermark);
     }
+  }
+
+  /** Gives the role up until `resume`, because a leader's high watermark cannot go back. */
+  suspend(): void {
+    this.end();
+    this.#current &&= { highWatermark: this.highWatermark };
+    this.#isSuspended = true;
+  }
+
+  /** Takes the role again, after the log was truncated. */
+  resume(image: PartitionImage): void {
+    this.#current &&= { highWatermark: Math.min(this.highWatermark, this.#log.flushedOffset) };
+    this.#isSuspended = false;
+    this.update(image);
   }
 
   /** The replica goes away, or gets another part. */

@@ -9,6 +9,7 @@ import type {
   TopicImage,
 } from "@millrace/controller";
 import { METADATA_TOPIC, topicConfig } from "@millrace/controller";
+import { readOnlyReason } from "@millrace/controller/internal";
 import type { LeaderEpoch, NodeId, WireErrorName } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
@@ -355,6 +356,7 @@ export class PartitionSet {
       compute: runtime.compute,
       contents: this.#contents,
       producers: this.#producers,
+      readOnlyReason: (id) => readOnlyReason(controller.image, id),
     };
     const { replication } = this.#options;
     const { traffic } = hosted;

@@ -41,6 +41,8 @@ export type Acks = 0 | 1 | -1;
 /** Kafka's isolation level: 1 for readers of committed records, 0 for those of all. */
 export type Isolation = number;
 export const COMMITTED: Isolation = 1;
+/** Millrace's own level for mirrors: all records, and the transaction markers. */
+export const STORED: Isolation = 2;
 
 /** The durability of a record at its acknowledgement. */
 export interface Durability {
@@ -83,6 +85,8 @@ export interface BatchChecks {
   readonly compute: Compute;
   readonly contents: CompressedContents;
   readonly producers: Pick<ProducerOwners, "problem" | "keep">;
+  /** Returns why a mirror keeps producers out of the topic. */
+  readonly readOnlyReason?: (topicId: string) => string | undefined;
 }
 
 type Refusal = Extract<AppendOutcome, { ok: false }>;
@@ -175,6 +179,31 @@ export class Partition {
     return this.log.logStartOffset;
   }
 
+  /** Whether this node leads, and every replica that may lead next has exactly its log. */
+  get isSettled(): boolean {
+    const isFlushed = this.isLeading && this.highWatermark === this.log.logEndOffset;
+    return isFlushed && this.leader?.areReplicasEqual !== false;
+  }
+
+  /**
+   * Removes the records from `offset` on, although they are committed. The followers truncate by
+   * their epochs. The caller must keep appends away until the partition has a new leader epoch.
+   */
+  async cutBack(offset: number): Promise<void> {
+    const { log } = this;
+    this.#role.suspend();
+    try {
+      await (offset > log.logStartOffset
+        ? log.truncateTo(offset)
+        : log.truncateFullyAndStartAt(offset));
+    } finally {
+      if (!this.#wasRemoved) {
+        this.#role.resume(this.#image);
+        this.#notify();
+      }
+    }
+  }
+
   /** The topic was deleted. */
   get isRemoved(): boolean {
     return this.#wasRemoved;
@@ -252,6 +281,10 @@ export class Partition {
     // Another broker may lead by now: the request waited for a coordinator, or to be unpacked.
     if (!this.isLeading) {
       return refuse("NOT_LEADER_OR_FOLLOWER", "another broker leads the partition by now");
+    }
+    const readOnly = this.#checks.readOnlyReason?.(this.topicId);
+    if (readOnly !== undefined) {
+      return refuse("POLICY_VIOLATION", readOnly);
     }
     if (request.acks === -1 && !this.#hasEnoughReplicas) {
       const least = this.leader?.minInsyncReplicas ?? this.log.config.minInsyncReplicas;
@@ -366,7 +399,8 @@ export class Partition {
     readonly minOneBatch: boolean;
     readonly isolation: Isolation;
   }): LogSlice | Promise<LogSlice> {
-    const view = isolation === COMMITTED ? "committed" : "records";
+    const view =
+      isolation === COMMITTED ? "committed" : isolation === STORED ? "batches" : "records";
     return this.log.read({ ...range, view, endOffset: this.readableEnd(isolation) });
   }
 

@@ -95,6 +95,12 @@ export class ReplicaLeader {
     return this.#partition.isr.length >= this.#minInsyncReplicas;
   }
 
+  /** Whether enough replicas are in sync, and each has confirmed the whole log to this leader. */
+  get areReplicasEqual(): boolean {
+    const isEqual = (nodeId: NodeId): boolean => this.#leadership.lagOf(nodeId, -1) === 0;
+    return this.hasEnoughReplicas && this.#partition.isr.every(isEqual);
+  }
+
   get minInsyncReplicas(): number {
     return this.#minInsyncReplicas;
   }

@@ -17,6 +17,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { describe, expect, it, vi } from "vitest";
+import { loadMirrors } from "../features/mirrors.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { kafkaOperations } from "../kafka/kafka-operations.js";
 import { createCaller } from "../requests/caller.js";
@@ -35,6 +36,8 @@ import { createUsers, logIn, logInByKafka } from "../testing/users.js";
 import { WireClient } from "../testing/wire-client.js";
 import { wireErrorOf } from "../wire-error.js";
 import type { Operations, ResourceType } from "./access.js";
+
+await loadMirrors();
 
 const nativeNames = Object.keys(apis) as ApiName[];
 const TOPIC = "orders";
@@ -76,6 +79,7 @@ type NodeApi =
   | "fetchSnapshot"
   | "replicaProgress"
   | "reportStalls"
+  | "mirrorProgress"
   | "coordinateTxn"
   | "writeTxnMarkers";
 
@@ -195,6 +199,16 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   upgradeCluster: () => ({ validateOnly: true, timeoutMs }),
   describeQuorum: () => ({}),
   describeCluster: () => ({}),
+  describeMirrors: () => ({}),
+  alterMirror: () => apis.alterMirror.request.fromWire({ name: "none", action: "pause" }, ""),
+  describeMirrorSource: () => ({ pattern: TOPIC }),
+  blockMirrorSource: () => ({
+    name: "m",
+    pattern: TOPIC,
+    clusterId: "c",
+    revision: 0,
+    topicIds: [],
+  }),
   schemaRegistry: () => ({ method: "GET", path: "/subjects", body: null }),
   describeStats: () => ({
     points: 0,

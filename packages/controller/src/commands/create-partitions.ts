@@ -2,6 +2,7 @@
 
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { readOnlyReason } from "../mirrors/mirror-entries.js";
 import { goalOf } from "../partitions/partition-state.js";
 import { Placement, placeableBrokers } from "../partitions/placement.js";
 import {
@@ -29,6 +30,8 @@ export interface CreatePartitionsRequest {
     readonly replicas?: ChosenReplicas | undefined;
   }[];
   readonly validateOnly: boolean;
+  /** A mirror follows its source; clients cannot extend its topics. Default false. */
+  readonly isMirror?: boolean | undefined;
 }
 
 export interface ExtendedTopic extends ItemResult {
@@ -59,6 +62,10 @@ export function createPartitions(
       };
     }
     seen.add(name);
+    const readOnly = request.isMirror === true ? undefined : readOnlyReason(image, topicId);
+    if (readOnly !== undefined) {
+      return { ...failure("POLICY_VIOLATION", readOnly), name, topicId };
+    }
     const added = totalCount - partitions.length;
     const factor = partitions[0] === undefined ? 1 : goalOf(partitions[0]).length;
     const problem = topic.isInternal

@@ -4,6 +4,7 @@ import { allocateProducerIds } from "./allocate-producer-ids.js";
 import { alterAcls } from "./alter-acls.js";
 import { alterClientQuotas } from "./alter-client-quotas.js";
 import { alterConfigs } from "./alter-configs.js";
+import { alterMirror } from "./alter-mirror.js";
 import { alterPartition, confirmLogs } from "./alter-partition.js";
 import { alterUsers } from "./alter-users.js";
 import { alterVoters, upgradeMetadata } from "./alter-voters.js";
@@ -54,6 +55,7 @@ export const commands = {
   revokeToken,
   alterAcls,
   alterClientQuotas,
+  alterMirror,
   allocateProducerIds,
 } as const;
 

@@ -6,6 +6,7 @@ import { configResourceKey, type MetadataImage } from "../image/metadata-image.j
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/metadata-version.js";
+import { isMirrorRecord } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
 import { storedTokenRights } from "../security/tokens.js";
 
@@ -13,6 +14,7 @@ import { storedTokenRights } from "../security/tokens.js";
 const SECURITY_AND_TRANSACTIONS = 2;
 const KAFKA_TOPIC_SETTINGS = 4;
 const SCHEMA_REGISTRY = 5;
+const MIRRORS = 6;
 
 const any = (): boolean => true;
 
@@ -56,6 +58,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   const { kind, body } = record;
   if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
     return { level: SCHEMA_REGISTRY, subject: "the schema registry" };
+  }
+  if (isMirrorRecord(record)) {
+    return { level: MIRRORS, subject: "a mirror" };
   }
   if (namesSubject(record)) {
     return { level: SCHEMA_REGISTRY, subject: "a right on a subject" };

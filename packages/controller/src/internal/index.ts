@@ -3,5 +3,14 @@
  * @packageDocumentation
  */
 
+export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";
+export {
+  type Mirror,
+  type MirroredTopic,
+  mirroredTopics,
+  mirrorsOf,
+  readOnlyReason,
+  takesMarkers,
+} from "../mirrors/mirror-entries.js";

@@ -22,6 +22,7 @@ const DeadLettersView = later(
 const GroupView = later(async () => (await import("./views/group.js")).GroupView);
 const GroupsView = later(async () => (await import("./views/groups.js")).GroupsView);
 const Login = later(async () => (await import("./views/login.js")).Login);
+const MirrorsView = later(async () => (await import("./views/mirrors.js")).MirrorsView);
 const SubjectsView = later(async () => (await import("./schemas/subjects.js")).SubjectsView);
 const SubjectView = later(async () => (await import("./schemas/subject.js")).SubjectView);
 const TopicsView = later(async () => (await import("./views/topics.js")).TopicsView);
@@ -35,6 +36,7 @@ const places = [
   ["Groups", ["groups"], "g g"],
   ["Dead letters", ["dead-letters"], "g d"],
   ["Schemas", ["schemas"], "g s"],
+  ["Mirrors", ["mirrors"], "g m"],
   ["Cluster", ["cluster"], "g c"],
   ["Access", ["access"], "g a"],
 ] as const;
@@ -56,6 +58,8 @@ function View(): JSX.Element {
       return <DeadLettersView key={name} topic={name} />;
     case "schemas":
       return name === undefined ? <SubjectsView /> : <SubjectView key={name} subject={name} />;
+    case "mirrors":
+      return <MirrorsView />;
     case "cluster":
       return name === undefined ? <ClusterView /> : <NodeView nodeId={Number(name)} />;
     case "access":

@@ -20,8 +20,11 @@ export const fetchRequest = map({
   minBytes: count,
   /** At least one whole batch comes, however large. */
   maxBytes: count,
-  /** 0: all records, up to the high watermark; 1: committed ones, up to the last stable offset. */
-  isolationLevel: optional(integer(0, 1), 0),
+  /**
+   * 0: all records, up to the high watermark; 1: committed ones, up to the last stable offset;
+   * 2: as 0, with the transaction markers, for mirrors.
+   */
+  isolationLevel: optional(integer(0, 2), 0),
   /** 0: none; a new session is asked for with `sessionEpoch` 0, none with -1. */
   sessionId: optional(count, 0),
   sessionEpoch: optional(integer(-1, 0x7fffffff), -1),

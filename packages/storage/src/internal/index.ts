@@ -3,4 +3,5 @@
  * @packageDocumentation
  */
 export { canonicalTopicConfigValue } from "../log-config.js";
+export { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.js";
 export { listItems } from "../topic-config-value.js";

@@ -87,7 +87,8 @@ export class SegmentIndexes {
     // A batch without records has no timestamp that a search could find, whatever its header
     // claims.
     const maxTimestamp = header.recordCount === 0 ? -1 : header.maxTimestamp;
-    if (this.#logBytes === 0) {
+    // A mirror's active segment can begin with such a batch, and must still roll by age.
+    if (this.#logBytes === 0 || this.#firstTimestamp < 0) {
       this.#firstTimestamp = maxTimestamp;
     }
     if (maxTimestamp > this.#maxTimestamp) {

@@ -13,13 +13,13 @@ const SECRET = "c2ltdWxhdGVkLWNsdXN0ZXI=";
 export interface ClusterHostOptions {
   readonly simulation: Simulation;
   readonly nodes: number;
+  /** The machines are called `NAME-1` and so on. Default "broker". */
+  readonly name?: string;
   readonly broker: Readonly<Record<string, string>>;
   readonly planted: Planted;
   /** Stands between each new process and its runtime. */
   readonly decorate: (runtime: ServerRuntime, nodeId: number) => ServerRuntime;
 }
-
-const urlOf = (nodeId: number): string => `ws://broker-${nodeId}:${brokerPort}`;
 
 export class ClusterHost {
   /** How often each kind of fault was done. */
@@ -29,12 +29,19 @@ export class ClusterHost {
   readonly #simulation: Simulation;
   readonly #members: readonly Member[];
 
-  constructor({ simulation, nodes, broker, decorate, planted }: ClusterHostOptions) {
+  constructor({
+    simulation,
+    nodes,
+    broker,
+    decorate,
+    planted,
+    name = "broker",
+  }: ClusterHostOptions) {
     this.#simulation = simulation;
     const nodeIds = Array.from({ length: nodes }, (_, index) => index + 1);
-    this.urls = nodeIds.map(urlOf);
+    this.urls = nodeIds.map((nodeId) => `ws://${name}-${nodeId}:${brokerPort}`);
     this.#members = nodeIds.map((nodeId) => {
-      const machine = simulation.node(`broker-${nodeId}`);
+      const machine = simulation.node(`${name}-${nodeId}`);
       const host = new BrokerHost({
         simulation,
         machine,

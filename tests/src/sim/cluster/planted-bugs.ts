@@ -59,7 +59,7 @@ const asking =
   };
 
 /** The node's logs of records behave differently. */
-const logging =
+export const logging =
   (change: (log: Log) => Partial<Log>): NonNullable<Planted["changeBroker"]> =>
   (parts) => {
     const { logs } = parts;
@@ -72,7 +72,7 @@ const logging =
     return parts;
   };
 
-function withMethod<T extends object>(target: T, name: keyof T, method: unknown): T {
+export function withMethod<T extends object>(target: T, name: keyof T, method: unknown): T {
   return new Proxy(target, {
     get: (_, key) => {
       const value: unknown = key === name ? method : Reflect.get(target, key, target);

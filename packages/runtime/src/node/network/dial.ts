@@ -22,6 +22,7 @@ import { DialedConnection } from "../websocket/dialed-connection.js";
 import { DialedSocket } from "../websocket/dialed-socket.js";
 import { KEEP_ALIVE_DELAY_MS, webSocketOptions } from "../websocket/websocket-options.js";
 import { WebSocket } from "../websocket/ws.js";
+import { dialLengthPrefixed, isLengthPrefixed } from "./dial-length-prefixed.js";
 
 /** How much of a refusal's body becomes part of the error. */
 const MAX_REFUSAL_BYTES = 1_024;
@@ -47,8 +48,8 @@ function failureOf(url: string, error: Error): DialError {
     return new DialError("UNTRUSTED", `${url}: ${untrusted}`, { cause: error });
   }
   if (speaksNoTls(error)) {
-    const message = `${url} speaks no TLS: write ws:// instead of wss://`;
-    return new DialError("UNREACHABLE", message, { cause: error });
+    const remedy = isLengthPrefixed(url) ? "" : ": write ws:// instead of wss://";
+    return new DialError("UNREACHABLE", `${url} speaks no TLS${remedy}`, { cause: error });
   }
   const code = errno === "ETIMEDOUT" ? "TIMEOUT" : "UNREACHABLE";
   return new DialError(code, `cannot connect to ${url}: ${error.message}`, { cause: error });
@@ -85,8 +86,12 @@ function readRefusal(
  */
 export function createDial(trust: TlsTrust = {}): Network["dial"] {
   const scratch = createScratch();
-  return (url, options, attach) =>
-    dial(url, { ...options, maxFrameBytes: frameLimitOf(options), scratch, trust }, attach);
+  return (url, given, attach) => {
+    const options = { ...given, maxFrameBytes: frameLimitOf(given), trust: given.trust ?? trust };
+    return isLengthPrefixed(url)
+      ? dialLengthPrefixed(url, { ...options, failureOf }, attach)
+      : dial(url, { ...options, scratch }, attach);
+  };
 }
 
 interface InnerOptions extends DialOptions {

@@ -1,0 +1,145 @@
+// Keeps the mirror's topics, partitions and settings equal to the source's.
+
+import { mirroredTopics } from "@millrace/controller/internal";
+import { NO_UUID } from "@millrace/kafka-protocol";
+import { MillraceError } from "@millrace/protocol";
+import { isCompacted } from "@millrace/storage";
+import { canonicalTopicConfigValue } from "@millrace/storage/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import { checkSourceTopic } from "../copy/partition-copy.js";
+import { fault, startOver } from "../problems.js";
+import type { SourcePartition, SourceTopic, SourceView } from "../remote/source.js";
+import { blankEntry, copiedConfig, type OwnTopic } from "../topics.js";
+import type { Round } from "./round.js";
+
+/** The contact with the source is stored at most this often. */
+const CONTACT_INTERVAL_MS_MIN = 900_000;
+
+/** Returns whether all topics follow. */
+export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
+  const known = new Set(
+    round.topics().flatMap(({ entry, topic }) => (entry.phase === "writable" ? [] : [topic.name])),
+  );
+  let isComplete = true;
+  for (const source of [...view.topics.values()].filter(({ name }) => !known.has(name))) {
+    const create = (): Promise<void> => createTopic(round, source, view.clusterId);
+    isComplete = (await round.problems.attempt(source.name, create)) && isComplete;
+  }
+  const follow = (own: OwnTopic): Promise<void> =>
+    followTopic(round, own, view.topics.get(own.topic.name));
+  return (await round.forEachTopic("copying", follow)) && isComplete;
+}
+
+/** @throws MillraceError if the topic would close a loop, or its name is taken */
+export function checkNewTopic(
+  { clusterId, controller }: BrokerServices,
+  source: SourceTopic,
+): void {
+  const { isMirror, lineage, name } = source;
+  if (isMirror && lineage.includes(clusterId)) {
+    throw fault(
+      "conflict",
+      `the source's topic ${name} is a mirror of this cluster: that is a loop`,
+    );
+  }
+  const existing = controller.image.topicsByName.get(name);
+  if (existing !== undefined) {
+    const entry = mirroredTopics(controller.image).get(existing.topicId);
+    const remedy = source.promotion
+      ? `follow its promoted mirror: millrace mirrors reverse '${source.promotion.mirror}'`
+      : entry?.phase === "copying"
+        ? `it belongs to the mirror ${entry.mirror}`
+        : "delete it, or choose a pattern without it";
+    throw fault("conflict", `topic ${name} exists in this cluster already; ${remedy}`);
+  }
+}
+
+/** @throws MillraceError while a partition has no leader */
+export const allPartitions = ({ name, partitions }: SourceTopic): SourcePartition[] =>
+  partitions.map((found, index) => {
+    if (found === undefined) {
+      const message = `the leader of ${name}-${index} on the source does not respond`;
+      throw new MillraceError("LEADER_NOT_AVAILABLE", message);
+    }
+    return found;
+  });
+
+/** Returns the source's settings that differ from the effective ones here. */
+function configChanges(broker: BrokerServices, { config, name }: SourceTopic): [string, string][] {
+  return Object.entries(copiedConfig(broker, name)).flatMap(([key, own]): [string, string][] => {
+    const value = canonicalTopicConfigValue(key, config[key] ?? own);
+    return value === canonicalTopicConfigValue(key, own) ? [] : [[key, value]];
+  });
+}
+
+async function createTopic(round: Round, source: SourceTopic, clusterId: string): Promise<void> {
+  const { broker, mirror } = round;
+  checkNewTopic(broker, source);
+  const { generation, lineage, name, topicId } = source;
+  const partitions = allPartitions(source);
+  const last = mirror.last ?? Number.POSITIVE_INFINITY;
+  const entry = {
+    ...blankEntry,
+    mirror: mirror.name,
+    sourceTopicId: topicId,
+    lineage: [...(source.isMirror ? lineage : lineage.filter((id) => id !== clusterId)), clusterId],
+    generation,
+    starts: partitions.map(({ endOffset, startOffset }) => Math.max(startOffset, endOffset - last)),
+    stops: mirror.isOnce ? partitions.map(({ endOffset }) => endOffset) : [],
+  };
+  // A topic that came from this cluster had its id here before.
+  const keepsId = topicId !== NO_UUID && !lineage.includes(broker.clusterId);
+  const config = Object.fromEntries(configChanges(broker, source));
+  const newTopic = { name, topicId: keepsId ? topicId : null, config, entry };
+  await round.store({}, { newTopic: { ...newTopic, partitions: partitions.length } });
+}
+
+async function followTopic(
+  round: Round,
+  own: OwnTopic,
+  source: SourceTopic | undefined,
+): Promise<void> {
+  const { controller } = round.broker;
+  const { name, partitions } = own.topic;
+  checkSourceTopic(name, own.entry, source);
+  const operations = configChanges(round.broker, source).map(
+    ([key, value]) => ({ operation: "set", key, value }) as const,
+  );
+  const results = [];
+  if (operations.length > 0) {
+    const resources = [{ type: "topic", name, operations } as const];
+    results.push(...(await controller.submit("alterConfigs", { resources, validateOnly: false })));
+  }
+  if (source.partitions.length > partitions.length) {
+    const topics = [{ name, totalCount: source.partitions.length }];
+    const request = { topics, validateOnly: false, isMirror: true };
+    results.push(...(await controller.submit("createPartitions", request)));
+  }
+  const refusal = results.find(({ error }) => error !== "NONE");
+  if (refusal !== undefined) {
+    throw new MillraceError(refusal.error, `the source's change fails here: ${refusal.message}`);
+  }
+  await checkContact(round, own);
+}
+
+/**
+ * Compaction removes tombstones and transaction markers after `delete.retention.ms`. A mirror that
+ * was away for longer may have missed some, and the logs do not show it.
+ */
+async function checkContact(round: Round, own: OwnTopic): Promise<void> {
+  const { partitions, runtime } = round.broker;
+  const { entry, topic } = own;
+  const config = partitions.config(topic.name);
+  const intervalMs = Math.max(CONTACT_INTERVAL_MS_MIN, config.deleteRetentionMs / 8);
+  const nowMs = Math.floor(runtime.clock.nowMs());
+  const awayMs = nowMs - entry.contactMs;
+  if (!isCompacted(config)) {
+    // The time counts from the moment at which the topic becomes compacted.
+    await (entry.contactMs === 0 ? undefined : round.storeTopic(own, { contactMs: 0 }));
+  } else if (entry.contactMs > 0 && awayMs > Math.max(config.deleteRetentionMs, 2 * intervalMs)) {
+    const divergence = `the mirror was away for longer than delete.retention.ms, so it may have missed deleted keys; ${startOver(topic.name)}`;
+    await round.storeTopic(own, { divergence, contactMs: nowMs });
+  } else if (awayMs > intervalMs) {
+    await round.storeTopic(own, { contactMs: nowMs });
+  }
+}

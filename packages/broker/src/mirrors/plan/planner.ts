@@ -1,0 +1,96 @@
+// The work that one broker does for a whole mirror: topics, groups, schemas, and the steps of a
+// promotion or a reversal. It runs on the controller's node, and keeps its state in the metadata.
+
+import type { Mirror } from "@millrace/controller/internal";
+import { Problems } from "../problems.js";
+import type { Source } from "../remote/source.js";
+import { isReversing } from "../topics.js";
+import type { Worker, WorkerContext } from "../worker.js";
+import { GroupFollower } from "./follow-groups.js";
+import { SchemaFollower } from "./follow-schemas.js";
+import { followTopics } from "./follow-topics.js";
+import { Drain, finishPromotion, hasArrived } from "./promotion.js";
+import { advanceReversal, releaseOrphans } from "./reversal.js";
+import { Round } from "./round.js";
+
+const INTERVAL_MS = 5_000;
+const RETRY_MS = 1_000;
+
+/** Runs `plan` on the controller's node: at intervals, after each change, and while it is urgent. */
+export class Planner implements Worker {
+  readonly problems: Problems;
+  readonly #context: WorkerContext;
+  readonly #plan: (round: Round) => Promise<void>;
+  #revision = -1;
+  #dueMs = 0;
+
+  constructor(context: WorkerContext, plan: (round: Round) => Promise<void>) {
+    this.problems = new Problems(context.broker.runtime.clock);
+    this.#context = context;
+    this.#plan = plan;
+  }
+
+  async step(mirror: Mirror): Promise<void> {
+    const { controller, runtime } = this.#context.broker;
+    if (controller.controllerId === controller.nodeId) {
+      const isSteady = mirror.state === "running" || mirror.state === "paused";
+      const isUrgent = !isSteady || mirror.isOnce || isReversing(controller.image, mirror);
+      const isDue =
+        mirror.revision !== this.#revision || runtime.clock.monotonicMs() >= this.#dueMs;
+      if (!isUrgent && !isDue) {
+        return;
+      }
+      this.#revision = mirror.revision;
+      const round = new Round(this.#context, mirror, this.problems);
+      await this.problems.attempt("", () => this.#plan(round));
+      this.problems.endRound();
+      this.#dueMs = runtime.clock.monotonicMs() + (this.problems.isEmpty ? INTERVAL_MS : RETRY_MS);
+    } else {
+      this.problems.endRound();
+    }
+  }
+}
+
+/** Returns the plan for a mirror of a source. */
+export function inboundPlan(context: WorkerContext, source: Source) {
+  const groups = new GroupFollower(source);
+  const schemas = new SchemaFollower(context, source);
+  const drain = new Drain(source);
+  const follow = async (round: Round): Promise<void> => {
+    const { problems } = round;
+    const { copiesGroups, copiesSchemas, isOnce, state } = round.mirror;
+    const view = await source.describe();
+    const done = [await followTopics(round, view)];
+    let isFinal = isOnce;
+    done.push(
+      await problems.attempt("promotion", async () => {
+        if (state === "running") {
+          await drain.cancel(round, view);
+        } else {
+          isFinal ||= await drain.isFinal(round, view);
+        }
+      }),
+    );
+    await round.readProgress();
+    // The last groups and schemas are read after the last records have arrived.
+    done.push(
+      isFinal && hasArrived(round, view),
+      !copiesSchemas || (await problems.attempt("schemas", () => schemas.follow(view))),
+      !copiesGroups || (await problems.attempt("groups", () => groups.follow(round, view))),
+    );
+    if (done.every(Boolean)) {
+      await round.store({ state: isOnce ? "deleting" : "promoting" });
+    }
+  };
+  return async (round: Round): Promise<void> => {
+    const { state } = round.mirror;
+    await releaseOrphans(round);
+    if (state === "promoting" || state === "deleting") {
+      await finishPromotion(round);
+    } else if (isReversing(round.image, round.mirror)) {
+      await advanceReversal(round);
+    } else if (state !== "paused") {
+      await follow(round);
+    }
+  };
+}

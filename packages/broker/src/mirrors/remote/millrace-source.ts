@@ -1,0 +1,208 @@
+// Another Millrace cluster as a source. The mirror is one of its clients.
+
+import { ClusterClient } from "@millrace/client-core";
+import type { Mirror } from "@millrace/controller/internal";
+import { isMillraceError, MillraceError, type NodeId, type ResponseOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { STORED } from "../../partitions/partition.js";
+import { demandSuccess } from "../own-cluster.js";
+import { LoginBackoff } from "./login-backoff.js";
+import { checkClusterId, networkFor, type RemoteSettings } from "./settings.js";
+import {
+  CLIENT_ID,
+  FETCH_WAIT_MS,
+  type FetchedPartition,
+  FRAME_BYTES_MAX,
+  REQUEST_TIMEOUT_MS,
+  type Source,
+  type SourceGroup,
+  type SourcePartition,
+  type SourceTopic,
+  type SourceView,
+  TRANSFER_TIMEOUT_MS,
+  type WantedPartition,
+} from "./source.js";
+
+type Description = ResponseOf<"describeMirrorSource"> & { readonly nodeId: NodeId };
+
+export class MillraceSource implements Source {
+  readonly #broker: BrokerServices;
+  readonly #settings: RemoteSettings;
+  readonly #logins: LoginBackoff;
+  #client: ClusterClient;
+  #isClosed = false;
+
+  constructor(broker: BrokerServices, settings: RemoteSettings) {
+    this.#broker = broker;
+    this.#settings = settings;
+    this.#logins = new LoginBackoff(broker.runtime.clock);
+    this.#client = this.#createClient();
+  }
+
+  async describe(): Promise<SourceView> {
+    const { pattern } = this.#settings;
+    const answers = await Promise.allSettled(
+      (await this.#brokers()).map(async (nodeId) => {
+        const answer = await this.#client.request({ nodeId }, "describeMirrorSource", { pattern });
+        return { ...answer.body, nodeId };
+      }),
+    );
+    const found = answers.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
+    const [first] = found;
+    if (first === undefined) {
+      const reason: unknown = answers.find((each) => each.status === "rejected")?.reason;
+      throw reason ?? new MillraceError("BROKER_NOT_AVAILABLE", "the source has no broker");
+    }
+    const schemasEndOffset = Math.max(...found.map((each) => each.schemasEndOffset));
+    return { clusterId: first.clusterId, schemasEndOffset, topics: mergeTopics(found) };
+  }
+
+  async fetch(
+    nodeId: NodeId,
+    wanted: readonly WantedPartition[],
+    maxBytes: number,
+  ): Promise<(FetchedPartition | undefined)[]> {
+    const partitions = wanted.map(({ leaderEpoch, offset, partition, topicId }) => ({
+      topicId,
+      partition,
+      fetchOffset: offset,
+      maxBytes,
+      currentLeaderEpoch: leaderEpoch,
+      lastFetchedEpoch: -1,
+      flushedOffset: -1,
+      logStartOffset: -1,
+    }));
+    const { body, records } = await this.#client.request(
+      { nodeId },
+      "fetch",
+      {
+        replicaId: -1,
+        sessionId: 0,
+        sessionEpoch: -1,
+        forgotten: [],
+        rack: null,
+        maxWaitMs: FETCH_WAIT_MS,
+        minBytes: 1,
+        maxBytes,
+        isolationLevel: STORED,
+        partitions,
+      },
+      { channel: "fetch", timeoutMs: TRANSFER_TIMEOUT_MS },
+    );
+    const results = new Map<string, FetchedPartition>();
+    let at = 0;
+    for (const result of body.partitions) {
+      const own = records.subarray(at, at + result.recordsLength);
+      results.set(`${result.topicId} ${result.partition}`, { ...result, records: own });
+      at += result.recordsLength;
+    }
+    return wanted.map(({ partition, topicId }) => results.get(`${topicId} ${partition}`));
+  }
+
+  async groups(): Promise<SourceGroup[]> {
+    const client = this.#client;
+    const groupOf = (nodeId: NodeId, groupId: string): SourceGroup => ({
+      groupId,
+      async offsets(view) {
+        const request = { groupId, partitions: null, withProgress: false };
+        const { partitions } = (await client.request({ nodeId }, "offsetFetch", request)).body;
+        demandSuccess(partitions);
+        const names = new Map([...view.topics].map(([name, { topicId }]) => [topicId, name]));
+        return partitions.flatMap((entry) => {
+          const topic = names.get(entry.topicId);
+          return topic === undefined ? [] : [{ ...entry, topic }];
+        });
+      },
+    });
+    const lists = client.metadata.brokers.map(async ({ nodeId }) => {
+      const { groups } = (await client.request({ nodeId }, "listGroups", {})).body;
+      return groups.map(({ groupId }) => groupOf(nodeId, groupId));
+    });
+    return (await Promise.all(lists)).flat();
+  }
+
+  async block({ name, pattern, revision }: Mirror, topicIds: readonly string[]): Promise<void> {
+    const request = { name, pattern, revision, topicIds, clusterId: this.#broker.clusterId };
+    await this.#client.request("any", "blockMirrorSource", request);
+  }
+
+  async readRegistry(path: string): Promise<unknown> {
+    const request = { method: "GET", path, body: null };
+    const options = { timeoutMs: TRANSFER_TIMEOUT_MS };
+    const answer = await this.#client.request("any", "schemaRegistry", request, options);
+    const { body, status } = answer.body;
+    if (status !== 200 && status !== 404) {
+      throw new MillraceError("INVALID_REQUEST", `GET ${path} on the source failed: ${body}`);
+    }
+    return status === 200 ? JSON.parse(body) : undefined;
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    return this.#client.close();
+  }
+
+  /** A client stays with the first cluster that it meets, so a mix-up needs a new client. */
+  async #brokers(): Promise<NodeId[]> {
+    const client = this.#client;
+    try {
+      await this.#logins.attempt(() => client.metadata.refresh([]));
+      checkClusterId(this.#settings, client.clusterId ?? "");
+      return client.metadata.brokers.map(({ nodeId }) => nodeId);
+    } catch (error) {
+      const isMixUp = isMillraceError(error) && /POLICY|INCONSISTENT_CLUSTER/.test(error.code);
+      if (isMixUp && this.#client === client && !this.#isClosed) {
+        this.#client = this.#createClient();
+        await client.close();
+      }
+      throw error;
+    }
+  }
+
+  #createClient(): ClusterClient {
+    const { runtime } = this.#broker;
+    const { address, credentials } = this.#settings;
+    const { password = null, token = null, username = null } = credentials ?? {};
+    const login = username !== null && password !== null ? { username, password } : undefined;
+    return new ClusterClient({
+      runtime: {
+        ...runtime,
+        network: networkFor(runtime.network, this.#settings),
+        logger: runtime.logger.child({ component: "mirrors" }),
+      },
+      bootstrap: address,
+      clientId: CLIENT_ID,
+      auth: token === null ? login : { token },
+      connectTimeoutMs: REQUEST_TIMEOUT_MS,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      maxFrameBytes: FRAME_BYTES_MAX,
+    });
+  }
+}
+
+/** Joins the brokers' responses. Each has all topics, and the partitions that it leads. */
+function mergeTopics(descriptions: readonly Description[]): Map<string, SourceTopic> {
+  const merged = new Map<string, SourceTopic>();
+  for (const { nodeId, topics } of descriptions) {
+    for (const { partitionCount, partitions: led, ...topic } of topics) {
+      const known = merged.get(topic.name) ?? { ...topic, partitions: [] };
+      if (known.topicId !== topic.topicId) {
+        continue;
+      }
+      const length = Math.max(partitionCount, known.partitions.length);
+      const partitions: (SourcePartition | undefined)[] = Array.from(
+        { length },
+        (_, index) => known.partitions[index],
+      );
+      for (const each of led) {
+        if (each.leaderEpoch > (partitions[each.partition]?.leaderEpoch ?? -1)) {
+          partitions[each.partition] = { ...each, leaderId: nodeId };
+        }
+      }
+      // A block counts only when every leader enforces it.
+      const blockedBy = known.blockedBy === topic.blockedBy ? topic.blockedBy : null;
+      merged.set(topic.name, { ...known, blockedBy, partitions });
+    }
+  }
+  return merged;
+}

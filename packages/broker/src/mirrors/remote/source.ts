@@ -1,0 +1,73 @@
+// The other cluster as a mirror reads it, whether it is Millrace or Apache Kafka.
+
+import type { Mirror } from "@millrace/controller/internal";
+import type { NodeId, ResponseOf } from "@millrace/protocol";
+import type { GroupOffset } from "../own-cluster.js";
+
+type DescribedTopic = ResponseOf<"describeMirrorSource">["topics"][number];
+
+export type SourcePartition = DescribedTopic["partitions"][number] & { readonly leaderId: NodeId };
+
+export interface SourceTopic extends Omit<DescribedTopic, "partitions" | "partitionCount"> {
+  /** By partition number; undefined while its leader does not respond. */
+  readonly partitions: readonly (SourcePartition | undefined)[];
+}
+
+export interface SourceView {
+  readonly clusterId: string;
+  /** Changes with the schema registry; -1 if it has no schemas, or no leader. */
+  readonly schemasEndOffset: number;
+  readonly topics: ReadonlyMap<string, SourceTopic>;
+}
+
+export interface WantedPartition {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** The source refuses the fetch in any other epoch, so that no election goes unnoticed. */
+  readonly leaderEpoch: number;
+}
+
+export interface FetchedPartition {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+  /** Batches as the source stores them; the last one may be incomplete. The caller owns them. */
+  readonly records: Uint8Array;
+}
+
+export type SourceOffset = Omit<GroupOffset, "topicId"> & { readonly topic: string };
+
+export interface SourceGroup {
+  readonly groupId: string;
+  /** Fetches the group's offsets in the topics of `view`. */
+  offsets(view: SourceView): Promise<readonly SourceOffset[]>;
+}
+
+/** Each call makes one attempt, and rejects with a `MillraceError`. */
+export interface Source {
+  /** Describes the mirror's topics. Rejects if the address leads to another cluster. */
+  describe(): Promise<SourceView>;
+  /** Long-polls one broker. Returns the results in the order of `wanted`. */
+  fetch(
+    nodeId: NodeId,
+    wanted: readonly WantedPartition[],
+    maxBytes: number,
+  ): Promise<readonly (FetchedPartition | undefined)[]>;
+  /** Lists the groups that the mirror's login may see. */
+  groups(): Promise<readonly SourceGroup[]>;
+  /** Makes topics read-only for the mirror's promotion; no topics: ends that. */
+  block?(mirror: Mirror, topicIds: readonly string[]): Promise<void>;
+  /** Sends a GET to the schema registry. Returns undefined for a 404. */
+  readRegistry?(path: string): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+export const CLIENT_ID = "millrace-mirror";
+export const REQUEST_TIMEOUT_MS = 5_000;
+export const TRANSFER_TIMEOUT_MS = 30_000;
+export const FETCH_WAIT_MS = 500;
+/** Holds the largest batch that a topic can take. */
+export const FRAME_BYTES_MAX = 320 * 1024 * 1024;

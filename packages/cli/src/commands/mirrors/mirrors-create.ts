@@ -1,0 +1,60 @@
+// `millrace mirrors create TOPICS --from URL`.
+
+import { Argument, Command } from "commander";
+import { usageError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import { addClientOptions, addExamples } from "../../options.js";
+import { parseCount } from "../../parse.js";
+import { jsonText } from "../../terminal/json.js";
+import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
+import { type Options, waiting, withMirrors } from "./with-mirrors.js";
+
+interface CreateOptions extends Options, RemoteOptions {
+  readonly from?: string;
+  readonly to?: string;
+  readonly name?: string;
+  readonly last?: number;
+  readonly once?: boolean;
+  readonly groups: boolean;
+  readonly schemas: boolean;
+}
+
+async function create(
+  context: CommandContext,
+  topics: string,
+  options: CreateOptions,
+): Promise<void> {
+  const { from, groups, last, name = topics, once, schemas, to } = options;
+  if ((from === undefined) === (to === undefined)) {
+    throw usageError("A mirror needs either --from URL or --to kafka://HOST:PORT.");
+  }
+  const settings = { ...remoteSettings(options), from, to, topics, last, once, groups, schemas };
+  await withMirrors(context, options, (all) =>
+    all.create(name, { ...settings, ...waiting(context) }),
+  );
+  const text = once
+    ? `Copied ${topics} from ${from}. The copy is writable.`
+    : `Created mirror ${name}. \`millrace mirrors list\` shows its lag.`;
+  context.terminal.out(options.json ? jsonText({ name }) : text);
+}
+
+export function mirrorsCreateCommand(context: CommandContext): Command {
+  const command = new Command("create")
+    .description("copy topics from another cluster, or to Apache Kafka")
+    .addArgument(new Argument("<topics>", "a topic, or a pattern with * and ?"))
+    .option("--from <url>", "the source: wss://HOST, kafka://HOST:PORT or kafka+tls://HOST:PORT")
+    .option("--to <url>", "send this cluster's topics to Apache Kafka instead")
+    .option("--name <name>", "the mirror's name, if it shall differ from <topics>")
+    .option("--last <count>", "begin each partition this many offsets before its end", parseCount)
+    .option("--once", "copy the present records into writable topics, and end")
+    .option("--no-groups", "leave the offsets of consumer groups out")
+    .option("--no-schemas", "leave the schemas out")
+    .action((topics: string, options: CreateOptions) => create(context, topics, options));
+  addClientOptions(addRemoteOptions(command), context);
+  return addExamples(command, [
+    "millrace mirrors create orders --from wss://eu.example.com",
+    "millrace mirrors create 'shop.*' --from kafka://kafka.example.com:9092",
+    "millrace mirrors create orders --from wss://eu.example.com --last 10000 --once",
+    "millrace mirrors create orders --to kafka://kafka.example.com:9092",
+  ]);
+}

@@ -1,0 +1,64 @@
+// `millrace mirrors list`: each mirror's topics with their lag, and its problems.
+
+import type { MirrorDescription } from "@millrace/client-admin";
+import { Command } from "commander";
+import type { CommandContext } from "../../context.js";
+import { addClientOptions, addExamples } from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { formatCount } from "../../terminal/numbers.js";
+import { type Column, renderTable } from "../../terminal/table.js";
+import { escapeControls } from "../../terminal/text.js";
+import { type Options, problemText, withMirrors } from "./with-mirrors.js";
+
+interface Row {
+  readonly mirror: MirrorDescription;
+  readonly topic: MirrorDescription["topics"][number] | undefined;
+}
+
+const peerText = ({ address, isOutbound }: MirrorDescription): string =>
+  address === "" ? "-" : `${isOutbound ? "to" : "from"} ${escapeControls(address)}`;
+
+const lagText = (value: number | null | undefined, unit = 1): string =>
+  typeof value === "number" ? formatCount(Math.round(value / unit)) : "-";
+
+const columns: readonly Column<Row>[] = [
+  { title: "Mirror", value: ({ mirror }) => mirror.name },
+  { title: "Topic", value: ({ topic }) => topic?.name ?? "-" },
+  {
+    title: "State",
+    value: ({ mirror }) => mirror.state + (mirror.problems.length > 0 ? ", failing" : ""),
+  },
+  { title: "Lag", value: ({ topic }) => lagText(topic?.lagRecords), align: "right" },
+  { title: "Seconds", value: ({ topic }) => lagText(topic?.lagMs, 1000), align: "right" },
+  { title: "Cluster", value: ({ mirror }) => peerText(mirror), isFlexible: true },
+];
+
+async function listMirrors(context: CommandContext, options: Options): Promise<void> {
+  const { signal, terminal } = context;
+  const mirrors = await withMirrors(context, options, (all) => all.list({ signal }));
+  if (options.json) {
+    terminal.out(jsonText(mirrors));
+    return;
+  }
+  if (mirrors.length === 0) {
+    terminal.note("There are no mirrors. `millrace mirrors create TOPIC --from URL` creates one.");
+    return;
+  }
+  const rows = mirrors.flatMap((mirror) =>
+    (mirror.topics.length === 0 ? [undefined] : mirror.topics).map((topic) => ({ mirror, topic })),
+  );
+  terminal.out(renderTable(rows, columns, { colors: terminal.colors, width: terminal.columns }));
+  for (const { name, problems } of mirrors) {
+    for (const problem of problems) {
+      terminal.out(`Mirror ${name}: ${problemText(problem)}`);
+    }
+  }
+}
+
+export function mirrorsListCommand(context: CommandContext): Command {
+  const command = new Command("list")
+    .description("list mirrors with their state, lag and problems")
+    .action((options: Options) => listMirrors(context, options));
+  addClientOptions(command, context);
+  return addExamples(command, ["millrace mirrors list"]);
+}

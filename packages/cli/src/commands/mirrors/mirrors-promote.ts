@@ -1,0 +1,50 @@
+// `millrace mirrors promote NAME`: this cluster takes the topics over.
+
+import type { MirrorPromotion } from "@millrace/client-admin";
+import { Command } from "commander";
+import type { CommandContext } from "../../context.js";
+import { addClientOptions, addExamples } from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { counted } from "../../terminal/numbers.js";
+import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
+
+function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
+  const period =
+    missingMs === null
+      ? "The source's latest records"
+      : `The source's last ${counted(Math.max(1, Math.ceil(missingMs / 1000)), "second")}`;
+  const known = missingRecords ? `, at least ${counted(missingRecords, "record")}` : "";
+  return `${period} may be missing${known}.`;
+}
+
+async function promote(
+  context: CommandContext,
+  name: string,
+  options: Options & { readonly now?: boolean },
+): Promise<void> {
+  const { now = false } = options;
+  const result = await withMirrors(context, options, (all) =>
+    all.promote(name, { now, ...waiting(context) }),
+  );
+  const lines = [
+    `Promoted mirror ${name}: its topics are writable.`,
+    now ? lossText(result) : "No record is missing.",
+    result.mirror.isSourceBlocked
+      ? "The source's topics are read-only."
+      : "The source is not blocked: keep producers away from it.",
+  ];
+  context.terminal.out(options.json ? jsonText(result) : lines.join("\n"));
+}
+
+export function mirrorsPromoteCommand(context: CommandContext): Command {
+  const command = new Command("promote")
+    .description("make a mirror's topics writable")
+    .addArgument(nameArgument())
+    .option("--now", "after a disaster: neither block the source nor wait for its last records")
+    .action((name: string, options: Options) => promote(context, name, options));
+  addClientOptions(command, context);
+  return addExamples(command, [
+    "millrace mirrors promote orders",
+    "millrace mirrors promote orders --now",
+  ]);
+}

@@ -1,0 +1,72 @@
+// `millrace mirrors reverse NAME`: the old source follows the cluster that took over.
+
+import { Command } from "commander";
+import { usageError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import { addClientOptions, addExamples } from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { counted } from "../../terminal/numbers.js";
+import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
+import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
+
+interface ReverseOptions extends Options, RemoteOptions {
+  readonly from?: string;
+}
+
+/** Without `--from` the command is at the promoted cluster, whose mirror names the old source. */
+async function oldSource(context: CommandContext, name: string, options: Options): Promise<string> {
+  const mirrors = await withMirrors(context, options, (all) =>
+    all.list({ signal: context.signal }),
+  );
+  const mirror = mirrors.find((each) => each.name === name);
+  if (mirror?.state !== "promoted") {
+    throw usageError(
+      `This cluster has no promoted mirror ${name}.`,
+      "On the old source, add --from with the address of the cluster that took over.",
+    );
+  }
+  if (mirror.address.startsWith("kafka")) {
+    throw usageError(
+      "Apache Kafka cannot follow with equal offsets.",
+      `Send new topics there instead: millrace mirrors create TOPICS --to ${mirror.address}`,
+    );
+  }
+  return mirror.address;
+}
+
+async function reverse(
+  context: CommandContext,
+  name: string,
+  options: ReverseOptions,
+): Promise<void> {
+  const { from = options.bootstrap } = options;
+  const settings = { ...remoteSettings(options), ...waiting(context), from };
+  const bootstrap = options.from ? options.bootstrap : await oldSource(context, name, options);
+  const mirror = await withMirrors(context, { ...options, bootstrap }, (all) =>
+    all.reverse(name, settings),
+  );
+  const losses = mirror.topics
+    .filter(({ lostTopic }) => lostTopic !== null)
+    .map(
+      ({ lostRecords, lostTopic, name: topic }) =>
+        `Cut ${counted(lostRecords, "record")} off ${topic}, and kept them in topic ${lostTopic}.`,
+    );
+  const lines = [
+    `${bootstrap} now mirrors ${mirror.pattern} from ${from}.`,
+    ...(losses.length > 0 ? losses : ["No record was lost."]),
+  ];
+  context.terminal.out(options.json ? jsonText(mirror) : lines.join("\n"));
+}
+
+export function mirrorsReverseCommand(context: CommandContext): Command {
+  const command = new Command("reverse")
+    .description("make the old source follow its promoted mirror")
+    .addArgument(nameArgument())
+    .option("--from <url>", "the promoted cluster; --bootstrap is then the old source")
+    .action((name: string, options: ReverseOptions) => reverse(context, name, options));
+  addClientOptions(addRemoteOptions(command), context);
+  return addExamples(command, [
+    "millrace mirrors reverse orders",
+    "millrace mirrors reverse orders -b wss://eu.example.com --from wss://us.example.com",
+  ]);
+}

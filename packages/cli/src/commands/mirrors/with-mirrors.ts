@@ -1,0 +1,33 @@
+// The parts that the `mirrors` commands share.
+
+import { Admin, type MirrorDescription, type MirrorWaitOptions } from "@millrace/client-admin";
+import { Argument } from "commander";
+import { withClient } from "../../client.js";
+import type { CommandContext } from "../../context.js";
+import type { ClientOptions, OutputOptions } from "../../options.js";
+import { escapeControls } from "../../terminal/text.js";
+
+export type Options = ClientOptions & OutputOptions;
+
+export const nameArgument = (): Argument => new Argument("<name>", "a mirror");
+
+export const withMirrors = <T>(
+  context: CommandContext,
+  options: Options,
+  work: (mirrors: Admin["mirrors"]) => Promise<T>,
+): Promise<T> => withClient(context, options, (client) => work(new Admin({ client }).mirrors));
+
+export const problemText = ({ cause, message, subject }: MirrorDescription["problems"][number]) =>
+  escapeControls(`${subject === "" ? "" : `${subject}: `}${message} (${cause})`);
+
+/** Returns the options for a wait that prints each problem once. */
+export function waiting({ signal, terminal }: CommandContext): MirrorWaitOptions {
+  const printed = new Set<string>();
+  const onProgress = ({ problems }: MirrorDescription): void => {
+    for (const text of problems.map(problemText).filter((each) => !printed.has(each))) {
+      printed.add(text);
+      terminal.note(`Waiting: ${text}`);
+    }
+  };
+  return { signal, onProgress };
+}

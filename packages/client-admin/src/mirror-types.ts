@@ -1,0 +1,118 @@
+// The options and the results of the calls on mirrors. Types only.
+
+import type { CallOptions } from "./item-outcomes.js";
+
+/** The settings of a mirror's connection. */
+export interface AlterMirrorOptions extends CallOptions {
+  /** The login at the other cluster: a user name and a password, or a Millrace token. */
+  readonly auth?:
+    | {
+        readonly username?: string | undefined;
+        readonly password?: string | undefined;
+        /** For Apache Kafka. Default `"SCRAM-SHA-256"`. */
+        readonly mechanism?: "SCRAM-SHA-256" | "SCRAM-SHA-512" | "PLAIN" | undefined;
+        readonly token?: string | undefined;
+      }
+    | undefined;
+  /** The trusted authority or fingerprint, and a client certificate with its key, all as text. */
+  readonly tls?:
+    | {
+        readonly ca?: string | undefined;
+        readonly fingerprint?: string | undefined;
+        readonly cert?: string | undefined;
+        readonly key?: string | undefined;
+      }
+    | undefined;
+  /** The bandwidth limit on each broker; 0 removes it. */
+  readonly bytesPerSecond?: number | undefined;
+}
+
+/** The options of a call that waits for the brokers. Without `timeoutMs` the wait has no limit. */
+export interface MirrorWaitOptions extends CallOptions {
+  /** Receives the mirror's state several times a second while the call waits. */
+  readonly onProgress?: ((mirror: MirrorDescription) => void) | undefined;
+}
+
+/** The options of a new mirror. It needs either `from` or `to`. */
+export interface CreateMirrorOptions extends AlterMirrorOptions, MirrorWaitOptions {
+  /** The source: `wss://HOST`, `ws://HOST:PORT`, `kafka://HOST:PORT` or `kafka+tls://HOST:PORT`. */
+  readonly from?: string | undefined;
+  /** An Apache Kafka cluster that receives this cluster's topics. */
+  readonly to?: string | undefined;
+  /** A topic, or a pattern with `*` and `?`. Default: the mirror's name. */
+  readonly topics?: string | undefined;
+  /** Begins each partition this many offsets before its end. */
+  readonly last?: number | undefined;
+  /** Copies the present records, then makes the topics writable and deletes the mirror. */
+  readonly once?: boolean | undefined;
+  /** Copies the offsets of consumer groups. Default true. */
+  readonly groups?: boolean | undefined;
+  /** Copies the schemas of a Millrace source. Default true. */
+  readonly schemas?: boolean | undefined;
+}
+
+/** The options of a reversal. */
+export interface ReverseMirrorOptions extends AlterMirrorOptions, MirrorWaitOptions {
+  /** The cluster whose mirror was promoted. */
+  readonly from: string;
+}
+
+/** A mirror, without its credentials. */
+export interface MirrorDescription {
+  readonly name: string;
+  /** A topic or a pattern. */
+  readonly pattern: string;
+  /** The source, or the target of an outbound mirror. Empty for a blocked source. */
+  readonly address: string;
+  readonly isOutbound: boolean;
+  /**
+   * `draining`: a planned promotion waits for the source. `blocked`: this cluster is the source of
+   * such a promotion, and its topics are read-only.
+   */
+  readonly state:
+    | "running"
+    | "paused"
+    | "draining"
+    | "promoting"
+    | "promoted"
+    | "blocked"
+    | "reversing";
+  /** 0: no limit. */
+  readonly bytesPerSecond: number;
+  /** A planned promotion has made the source's topics read-only. */
+  readonly isSourceBlocked: boolean;
+  readonly topics: readonly {
+    readonly name: string;
+    /** The missing offsets as of the last contact; null: unknown. */
+    readonly lagRecords: number | null;
+    /** The time since the topic was last known to be complete; null: unknown. */
+    readonly lagMs: number | null;
+    /** The topic that holds the `lostRecords` which a reversal cut off. */
+    readonly lostTopic: string | null;
+    readonly lostRecords: number;
+  }[];
+  /** The faults that have lasted for three seconds or more. */
+  readonly problems: readonly {
+    readonly cause:
+      | "unreachable"
+      | "login"
+      | "trimmed"
+      | "diverged"
+      | "recreated"
+      | "deleted"
+      | "conflict"
+      | "other";
+    /** The first affected topic or partition, `"groups"`, `"schemas"`, `"promotion"`, or empty. */
+    readonly subject: string;
+    readonly message: string;
+  }[];
+}
+
+/** The result of a promotion. */
+export interface MirrorPromotion {
+  readonly mirror: MirrorDescription;
+  /** The records that the source is known to have had beyond the mirror; null: unknown. */
+  readonly missingRecords: number | null;
+  /** The source's writes of this last period may be missing; null: unknown. */
+  readonly missingMs: number | null;
+}

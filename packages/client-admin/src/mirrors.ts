@@ -1,0 +1,277 @@
+// Mirrors: read-only copies of another cluster's topics, with the same offsets.
+
+import {
+  integerFrom,
+  objectOf,
+  oneOf,
+  optional,
+  type Rule,
+  readArgument,
+  refusal,
+  rule,
+  textOf,
+  trueOrFalse,
+} from "@millrace/client-core";
+import { isMillraceError, MillraceError, type RequestOf } from "@millrace/protocol";
+import { callOptions } from "./arguments.js";
+import { readCallOptions } from "./call-options.js";
+import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import type {
+  AlterMirrorOptions,
+  CreateMirrorOptions,
+  MirrorDescription,
+  MirrorPromotion,
+  MirrorWaitOptions,
+  ReverseMirrorOptions,
+} from "./mirror-types.js";
+
+const POLL_MS = 200;
+
+type Change = Partial<RequestOf<"alterMirror">> & Pick<RequestOf<"alterMirror">, "action">;
+
+const mirrorName = textOf("a mirror's name");
+const address = textOf("the other cluster's address");
+const count = optional(integerFrom(0, Number.MAX_SAFE_INTEGER));
+
+/** The error must not show the value. */
+const secret: Rule<string> = (value, name) => {
+  if (typeof value !== "string") {
+    throw refusal(`${name}: expected a text`);
+  }
+  return value;
+};
+
+/** Refuses anything but an object without showing it: it may be a password in the wrong place. */
+const hiding =
+  <T>(inner: Rule<T>): Rule<T> =>
+  (value, name, warn) => {
+    if (typeof value !== "object") {
+      throw refusal(`${name}: expected an object`);
+    }
+    return inner(value, name, warn);
+  };
+
+const alterOptions = {
+  ...callOptions,
+  auth: optional(
+    hiding(
+      objectOf<NonNullable<AlterMirrorOptions["auth"]>>({
+        username: optional(textOf("a user's name")),
+        password: optional(secret),
+        mechanism: optional(oneOf("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")),
+        token: optional(secret),
+      }),
+    ),
+  ),
+  tls: optional(
+    hiding(
+      objectOf<NonNullable<AlterMirrorOptions["tls"]>>({
+        ca: optional(secret),
+        fingerprint: optional(secret),
+        cert: optional(secret),
+        key: optional(secret),
+      }),
+    ),
+  ),
+  bytesPerSecond: count,
+};
+
+const waitOptions = {
+  ...callOptions,
+  onProgress: optional(
+    rule<NonNullable<MirrorWaitOptions["onProgress"]>>(
+      "a function",
+      (value) => typeof value === "function",
+    ),
+  ),
+};
+
+const createOptions = {
+  ...alterOptions,
+  ...waitOptions,
+  from: optional(address),
+  to: optional(address),
+  topics: optional(textOf("a topic or a pattern")),
+  last: count,
+  once: optional(trueOrFalse),
+  groups: optional(trueOrFalse),
+  schemas: optional(trueOrFalse),
+};
+const promoteOptions = { ...waitOptions, now: optional(trueOrFalse) };
+const reverseOptions = { ...alterOptions, ...waitOptions, from: address };
+
+function connectionOf({ auth, bytesPerSecond, tls }: AlterMirrorOptions): Omit<Change, "action"> {
+  const { mechanism = null, password = null, token = null, username = null } = auth ?? {};
+  const { ca = null, cert = null, fingerprint = null, key = null } = tls ?? {};
+  const credentials = { username, password, mechanism, token, ca, fingerprint, cert, key };
+  return {
+    credentials: (auth ?? tls) ? credentials : null,
+    bytesPerSecond: bytesPerSecond ?? null,
+  };
+}
+
+/** Manages mirrors. Changes need the permission `alter` on the cluster. */
+export class MirrorAdmin {
+  readonly #context: () => AdminContext;
+
+  constructor(context: () => AdminContext) {
+    this.#context = context;
+  }
+
+  /** Lists the mirrors by name, with their lag and their problems. */
+  async list(options: CallOptions = {}): Promise<readonly MirrorDescription[]> {
+    const context = this.#context();
+    return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
+      const { body } = await context.client.request("any", "describeMirrors", {}, attempt);
+      return body.mirrors as readonly MirrorDescription[];
+    });
+  }
+
+  /**
+   * Creates a mirror of the topic or pattern `name`. With `once`, resolves when the copy is done.
+   * @throws MillraceError `INVALID_REQUEST` if the other cluster cannot be read,
+   *   `POLICY_VIOLATION` for a loop or an existing topic, `DUPLICATE_RESOURCE`, `RESOURCE_NOT_FOUND`
+   */
+  async create(name: string, options: CreateMirrorOptions): Promise<void> {
+    const given = readCallOptions(this.#context(), options, createOptions);
+    const { from, groups = true, last = null, once = false, schemas = true, to } = given;
+    if ((from === undefined) === (to === undefined)) {
+      throw refusal('a mirror needs either its source, { from: "wss://..." }, or a target in "to"');
+    }
+    await this.#change(name, given, {
+      ...connectionOf(given),
+      action: "create",
+      address: from ?? to ?? null,
+      topics: given.topics ?? null,
+      isOutbound: to !== undefined,
+      last,
+      isOnce: once,
+      copiesGroups: groups,
+      copiesSchemas: schemas,
+    });
+    if (once) {
+      await this.#waitWhile(name, given, () => true);
+    }
+  }
+
+  /** Changes the bandwidth limit, or replaces the login and the TLS settings together. */
+  async alter(name: string, options: AlterMirrorOptions): Promise<void> {
+    const given = readCallOptions(this.#context(), options, alterOptions);
+    await this.#change(name, given, { ...connectionOf(given), action: "alter" });
+  }
+
+  /** Stops copying. The topics stay read-only. */
+  async pause(name: string, options: CallOptions = {}): Promise<void> {
+    const given = readCallOptions(this.#context(), options, callOptions);
+    await this.#change(name, given, { action: "pause" });
+  }
+
+  /** Continues a paused or diverged mirror, or cancels a planned promotion that still waits. */
+  async resume(name: string, options: CallOptions = {}): Promise<void> {
+    const given = readCallOptions(this.#context(), options, callOptions);
+    await this.#change(name, given, { action: "resume" });
+  }
+
+  /** Deletes a mirror. Its topics stay, and become writable. */
+  async delete(name: string, options: MirrorWaitOptions = {}): Promise<void> {
+    const given = readCallOptions(this.#context(), options, waitOptions);
+    await this.#change(name, given, { action: "delete" });
+    await this.#waitWhile(name, given, ({ state }) => state === "promoting");
+  }
+
+  /**
+   * Makes the mirror's topics writable. It first blocks the source and waits for its last records;
+   * with `now` it does neither.
+   * @throws MillraceError `POLICY_VIOLATION`, also if the promotion is cancelled
+   */
+  async promote(
+    name: string,
+    options: MirrorWaitOptions & { readonly now?: boolean | undefined } = {},
+  ): Promise<MirrorPromotion> {
+    const { now = false, ...given } = readCallOptions(this.#context(), options, promoteOptions);
+    const topics = now ? ((await this.#find(name, given))?.topics ?? []) : [];
+    await this.#change(name, given, { action: now ? "promoteNow" : "promote" });
+    const isBusy = ({ state }: MirrorDescription) => state === "draining" || state === "promoting";
+    const mirror = await this.#waitWhile(name, given, isBusy);
+    if (mirror?.state !== "promoted") {
+      throw new MillraceError("POLICY_VIOLATION", `the promotion of mirror ${name} was cancelled`);
+    }
+    const isKnown = (field: "lagRecords" | "lagMs") => topics.every((it) => it[field] !== null);
+    const lagRecords = topics.reduce((sum, topic) => sum + (topic.lagRecords ?? 0), 0);
+    const lagMs = topics.reduce((longest, topic) => Math.max(longest, topic.lagMs ?? 0), 0);
+    return {
+      mirror,
+      missingRecords: isKnown("lagRecords") ? lagRecords : null,
+      missingMs: isKnown("lagMs") ? lagMs : null,
+    };
+  }
+
+  /**
+   * Makes this cluster, the old source, follow the cluster whose mirror `name` was promoted. The
+   * records that never arrived there are cut off, and kept in each topic's `lostTopic`.
+   * @throws MillraceError `POLICY_VIOLATION` if that cluster has no such promoted mirror
+   */
+  async reverse(name: string, options: ReverseMirrorOptions): Promise<MirrorDescription> {
+    const given = readCallOptions(this.#context(), options, reverseOptions);
+    const change = { ...connectionOf(given), action: "reverse", address: given.from } as const;
+    await this.#change(name, given, change);
+    const mirror = await this.#waitWhile(name, given, ({ state }) => state === "reversing");
+    if (mirror === undefined) {
+      throw new MillraceError("RESOURCE_NOT_FOUND", `the mirror ${name} was deleted meanwhile`);
+    }
+    return mirror;
+  }
+
+  async #change(name: string, options: CallOptions, change: Change): Promise<void> {
+    const request = {
+      name: readArgument(name, "name", mirrorName),
+      address: null,
+      topics: null,
+      isOutbound: false,
+      credentials: null,
+      bytesPerSecond: null,
+      last: null,
+      isOnce: false,
+      copiesGroups: true,
+      copiesSchemas: true,
+      ...change,
+    };
+    const context = this.#context();
+    await call(context, options, async (attempt) => {
+      await context.client.request("any", "alterMirror", request, attempt).catch((error) => {
+        const isGone = isMillraceError(error) && error.code === "RESOURCE_NOT_FOUND";
+        if (!(isGone && attempt.isRepeated && change.action === "delete")) {
+          throw error;
+        }
+      });
+    });
+  }
+
+  async #find(name: string, { signal }: CallOptions): Promise<MirrorDescription | undefined> {
+    return (await this.list({ signal })).find((mirror) => mirror.name === name);
+  }
+
+  /** Returns the mirror when it is done, or undefined when it is gone. */
+  async #waitWhile(
+    name: string,
+    options: MirrorWaitOptions,
+    isBusy: (mirror: MirrorDescription) => boolean,
+  ): Promise<MirrorDescription | undefined> {
+    const { clock } = this.#context().client.runtime;
+    const { onProgress, timeoutMs = Number.POSITIVE_INFINITY } = options;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    for (;;) {
+      const mirror = await this.#find(name, options);
+      if (mirror === undefined || !isBusy(mirror)) {
+        return mirror;
+      }
+      onProgress?.(mirror);
+      if (clock.monotonicMs() >= deadlineMs) {
+        const reasons = mirror.problems.map(({ message }) => `; ${message}`).join("");
+        const message = `the mirror ${name} is still ${mirror.state}, and the brokers continue`;
+        throw new MillraceError("REQUEST_TIMED_OUT", message + reasons);
+      }
+      await clock.sleep(POLL_MS);
+    }
+  }
+}

@@ -1,0 +1,148 @@
+// Mirrors in the metadata. Like quotas they are JSON entries of the cluster's configuration: one
+// for each mirror, and one for each topic that a mirror has ever touched.
+
+import {
+  array,
+  boolean,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  oneOf,
+  type Schema,
+  type TopicId,
+} from "@millrace/protocol";
+import { abortedAtPromotion, mirrorCredentials } from "@millrace/protocol/internal";
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { anyText, parseEntry } from "../security/stored-entry.js";
+
+const MIRRORS = "mirrors";
+const TOPICS = "mirrored-topics";
+const MIRRORS_KEY = configResourceKey("cluster", MIRRORS);
+const TOPICS_KEY = configResourceKey("cluster", TOPICS);
+
+const mirrorSchema = map({
+  name: anyText,
+  /** The metadata offset of the last change to the mirror or to one of its topics. */
+  revision: integer(),
+  /**
+   * - `draining`: a planned promotion waits for the source's last records.
+   * - `promoting`, `deleting`: copying has stopped, and open transactions are being aborted.
+   * - `blocked`: this cluster is the source of a mirror that is being promoted, or was.
+   */
+  state: oneOf("running", "paused", "draining", "promoting", "deleting", "promoted", "blocked"),
+  pattern: anyText,
+  address: anyText,
+  isOutbound: boolean,
+  remoteClusterId: anyText,
+  /** For `blocked`: the revision of the other cluster's mirror. */
+  remoteRevision: integer(),
+  credentials: nullable(mirrorCredentials),
+  bytesPerSecond: integer(),
+  last: nullable(integer()),
+  isOnce: boolean,
+  copiesGroups: boolean,
+  copiesSchemas: boolean,
+  isSourceBlocked: boolean,
+});
+
+const offsets = array(integer());
+
+const topicSchema = map({
+  mirror: anyText,
+  /**
+   * A promotion goes from `copying` through `sealing` to `writable`. A reversal goes from `blocked`
+   * or `writable` through `saving` and `cutting` to `copying`; its topic for the lost records is
+   * `receiving` meanwhile.
+   */
+  phase: oneOf("copying", "sealing", "writable", "blocked", "saving", "cutting", "receiving"),
+  /** For `receiving`: the local topic whose records are saved. */
+  sourceTopicId: anyText,
+  lineage: array(anyText),
+  generation: integer(),
+  /** By partition, as the next two: the first offset to copy. A missing entry is 0. */
+  starts: offsets,
+  /** The offsets at which a single copy is complete, or at which a reversal cuts. */
+  stops: offsets,
+  /** The ends at the promotion. */
+  cuts: offsets,
+  aborted: array(abortedAtPromotion),
+  /** The reason why the topic differs from its source. Copying stops until an operator acts. */
+  divergence: nullable(anyText),
+  /** The last recorded contact with the source, for a compacted topic. */
+  contactMs: integer(),
+  lostTopic: nullable(anyText),
+  lostRecords: integer(),
+});
+
+/** A mirror as the metadata stores it. */
+export type Mirror = Infer<typeof mirrorSchema>;
+/** A topic's part in a mirror. The entry outlives the topic, so that its id is never used again. */
+export type MirroredTopic = Infer<typeof topicSchema>;
+
+const nothing: ReadonlyMap<string, never> = new Map<string, never>();
+
+/** Returns a reader that parses a resource once per change, because producers consult it. */
+function entriesOf<T>(key: string, schema: Schema<T>, what: string) {
+  const parsed = new WeakMap<object, ReadonlyMap<string, T>>();
+  /** The entries of the last change by their text: the next change leaves most of them alone. */
+  let known = new Map<string, T>();
+  return (image: MetadataImage): ReadonlyMap<string, T> => {
+    const stored = image.configs.get(key);
+    if (stored === undefined) {
+      return nothing;
+    }
+    let entries = parsed.get(stored);
+    if (entries === undefined) {
+      const parse = (text: string): T => known.get(text) ?? parseEntry(schema, text, what);
+      known = new Map(Array.from(stored.values(), (text) => [text, parse(text)]));
+      entries = new Map(Array.from(stored, ([id, text]) => [id, parse(text)]));
+      parsed.set(stored, entries);
+    }
+    return entries;
+  };
+}
+
+/** Returns the mirrors by name. */
+export const mirrorsOf: (image: MetadataImage) => ReadonlyMap<string, Mirror> = entriesOf(
+  MIRRORS_KEY,
+  mirrorSchema,
+  "a mirror",
+);
+
+/** Returns the topics' entries by topic id. */
+export const mirroredTopics: (image: MetadataImage) => ReadonlyMap<TopicId, MirroredTopic> =
+  entriesOf(TOPICS_KEY, topicSchema, "a mirrored topic");
+
+/** Returns why clients cannot change the topic's records; undefined if they can. */
+export function readOnlyReason(image: MetadataImage, topicId: TopicId): string | undefined {
+  const entry = mirroredTopics(image).get(topicId);
+  if (entry === undefined || entry.phase === "writable") {
+    return undefined;
+  }
+  const name = image.topicsById.get(topicId)?.name;
+  return entry.phase === "blocked"
+    ? `topic ${name} is read-only, because its mirror in another cluster took over; write there, or unblock it: millrace mirrors delete '${entry.mirror}'`
+    : `topic ${name} is a read-only mirror; write to its source, or promote it: millrace mirrors promote '${entry.mirror}'`;
+}
+
+/** Returns whether the cluster's own transactions may still end in the topic. */
+export function takesMarkers(image: MetadataImage, topicId: TopicId): boolean {
+  const phase = mirroredTopics(image).get(topicId)?.phase ?? "writable";
+  return phase === "writable" || phase === "blocked" || phase === "saving";
+}
+
+const entryRecord = (resourceName: string, key: string, entry: object | null): MetadataRecord => ({
+  kind: "config",
+  body: { resourceType: "cluster", resourceName, key, value: entry && JSON.stringify(entry) },
+});
+
+export const mirrorRecord = (name: string, mirror: Mirror | null): MetadataRecord =>
+  entryRecord(MIRRORS, name, mirror);
+
+export const mirroredTopicRecord = (topicId: TopicId, entry: MirroredTopic): MetadataRecord =>
+  entryRecord(TOPICS, topicId, entry);
+
+export const isMirrorRecord = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" && body.resourceType === "cluster" && body.resourceName === MIRRORS;

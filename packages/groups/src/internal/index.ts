@@ -1,0 +1,5 @@
+/**
+ * Names that only Millrace's own packages use. They may change in any release.
+ * @packageDocumentation
+ */
+export { matchesTopicPattern, topicPatternProblem } from "../topic-pattern.js";

@@ -1,0 +1,101 @@
+import { expect, it } from "vitest";
+import { cutLink } from "../sim/mirrors/site.js";
+import { numbered, withSites } from "./sites.js";
+
+const refused = { code: "POLICY_VIOLATION" };
+const at = (offset: number) => [{ topic: "orders", partition: 0, offset }];
+
+it("switches there and back, with one writable side at a time", () =>
+  withSites(async ({ eu, us }) => {
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    for (const [old, next] of [[eu, us], [us, eu], [eu, us]] as const) {
+      await old.write("orders", numbered(3));
+      const promotion = await next.admin.mirrors.promote("orders");
+      expect(promotion).toMatchObject({ missingRecords: 0, mirror: { isSourceBlocked: true } });
+      expect(await old.admin.mirrors.list()).toMatchObject([{ state: "blocked" }]);
+      await expect(old.write("orders", ["late"])).rejects.toMatchObject(refused);
+      await next.write("orders", ["new"]);
+      const reversed = await old.admin.mirrors.reverse("orders", { from: next.address });
+      expect(reversed.topics).toMatchObject([{ lostTopic: null, lostRecords: 0 }]);
+      await old.caughtUp();
+      expect(await old.read("orders")).toEqual(await next.read("orders"));
+    }
+    expect(await eu.read("orders")).toHaveLength(12);
+  }));
+
+it("unblocks the source when a planned promotion is cancelled", () =>
+  withSites(async ({ eu, us }) => {
+    await eu.write("orders", numbered(50));
+    await us.admin.mirrors.create("orders", { from: eu.address, bytesPerSecond: 10 });
+    const promotion = us.admin.mirrors.promote("orders").catch((error: unknown) => error);
+    await eu.mirror(({ state }) => state === "blocked");
+    await us.admin.mirrors.resume("orders");
+    expect(await promotion).toMatchObject(refused);
+    await eu.until(async () => (await eu.admin.mirrors.list()).length === 0);
+    await eu.write("orders", ["again"]);
+  }));
+
+it("waits for an idle source when it cannot block it", () =>
+  withSites(async ({ eu, us, simulation }) => {
+    await us.admin.mirrors.create("orders", { from: "kafka://eu-1:9092" });
+    const promotion = us.admin.mirrors.promote("orders");
+    for (const value of numbered(10)) {
+      await eu.write("orders", [value]);
+      await simulation.sleep(1_000);
+    }
+    const waiting = { state: "draining", problems: [{ subject: "promotion" }] };
+    expect(await us.admin.mirrors.list()).toMatchObject([waiting]);
+    await promotion;
+    expect(await us.read("orders")).toHaveLength(10);
+  }));
+
+it("keeps what a reversal cuts off, and rewinds the groups that read it", () =>
+  withSites(async ({ eu, us, simulation }) => {
+    await eu.write("orders", numbered(3));
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.caughtUp();
+    await expect(eu.admin.mirrors.reverse("orders", { from: us.address })).rejects.toMatchObject(refused);
+    const restore = cutLink(simulation, eu, us);
+    await eu.write("orders", numbered(2, 3));
+    await eu.admin.createPartitions("orders", 2);
+    await eu.write("orders", ["in a new partition"], 1);
+    await eu.admin.alterGroupOffsets("billing", at(5));
+    const original = await eu.read("orders");
+    await simulation.sleep(8_000);
+    const { missingMs } = await us.admin.mirrors.promote("orders", { now: true });
+    expect(missingMs).toBeGreaterThan(8_000);
+    await us.write("orders", numbered(4, 100));
+    restore();
+    const { topics } = await eu.admin.mirrors.reverse("orders", { from: us.address });
+    const lostTopic = expect.stringMatching(/^orders\.lost-\d{4}-\d\d-\d\d$/);
+    expect(topics).toMatchObject([{ lostRecords: 3, lostTopic }]);
+    expect(await eu.read(topics[0]?.lostTopic ?? "")).toEqual(original.slice(3));
+    expect(await eu.admin.listGroupOffsets("billing")).toMatchObject(at(3));
+    await eu.caughtUp();
+    expect(await eu.read("orders")).toEqual(await us.read("orders"));
+
+    // The cluster that was promoted last must not go back to an earlier promotion.
+    await eu.admin.mirrors.promote("orders", { now: true });
+    await expect(eu.admin.mirrors.reverse("orders", { from: us.address })).rejects.toMatchObject(refused);
+  }));
+
+it("restores the values that compaction removed in favour of lost ones", () =>
+  withSites(
+    async ({ eu, us, simulation }) => {
+      const set = { "cleanup.policy": "compact", "segment.ms": 1000, "min.cleanable.dirty.ratio": 0 };
+      await eu.admin.alterConfig({ topic: "orders" }, { set });
+      await eu.write("orders", ["a=1", "b=1"]);
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      await us.caughtUp();
+      await us.admin.mirrors.promote("orders", { now: true });
+      for (const text of ["a=lost", "c=lost"]) {
+        await eu.write("orders", [text]);
+        await simulation.sleep(5_000);
+      }
+      expect((await eu.read("orders")).join()).not.toContain("a=1");
+      await eu.admin.mirrors.reverse("orders", { from: us.address });
+      await eu.caughtUp();
+      expect(await eu.read("orders")).toEqual(await us.read("orders"));
+    },
+    { eu: { nodes: 3, broker: { "log.cleaner.backoff.ms": "1000" } } },
+  ));

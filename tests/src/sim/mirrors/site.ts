@@ -1,0 +1,179 @@
+// One of the simulated clusters of a mirror, with a client of its own.
+
+import { Admin, type MirrorDescription } from "@millrace/client-admin";
+import { ClusterClient, errorFromItem } from "@millrace/client-core";
+import { Producer } from "@millrace/client-producer";
+import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
+import type { Logger } from "@millrace/runtime";
+import type { SimNode, Simulation } from "@millrace/simulation";
+import { ClusterHost } from "../cluster/cluster-host.js";
+import type { Planted } from "../cluster/planted-bugs.js";
+
+export interface SiteOptions {
+  readonly nodes?: number;
+  readonly broker?: Readonly<Record<string, string>>;
+  readonly planted?: Planted;
+  readonly logger?: Logger | undefined;
+}
+
+/** A committed record as `PARTITION@OFFSET TIMESTAMP KEY=VALUE`. */
+export type Line = string;
+
+const PATIENCE_MS = 120_000;
+const decoder = new TextDecoder();
+
+export class Site {
+  readonly host: ClusterHost;
+  readonly client: ClusterClient;
+  readonly admin: Admin;
+  readonly machines: readonly SimNode[];
+  readonly #simulation: Simulation;
+
+  private constructor(simulation: Simulation, name: string, options: SiteOptions) {
+    const { broker = {}, logger, nodes = 1, planted = {} } = options;
+    this.#simulation = simulation;
+    this.host = new ClusterHost({
+      simulation,
+      name,
+      nodes,
+      broker,
+      planted,
+      decorate: (runtime) => ({ ...runtime, logger: logger ?? runtime.logger }),
+    });
+    this.machines = this.host.urls.map((_, index) => simulation.node(`${name}-${index + 1}`));
+    const runtime = simulation.node(`${name}-client`).runtime();
+    this.client = new ClusterClient({ runtime, bootstrap: this.host.urls });
+    this.admin = new Admin({ client: this.client, timeoutMs: PATIENCE_MS });
+  }
+
+  static async start(simulation: Simulation, name: string, options: SiteOptions = {}) {
+    const site = new Site(simulation, name, options);
+    site.host.start();
+    await site.until(() => site.host.hosts.every(({ isServing }) => isServing));
+    await site.until(async () => {
+      const { brokers } = await site.admin.describeCluster();
+      return brokers.filter(({ state }) => state === "running").length === site.machines.length;
+    });
+    return site;
+  }
+
+  get address(): string {
+    return this.host.urls.join(",");
+  }
+
+  /** @throws Error if the condition does not come true within two virtual minutes */
+  async until(condition: () => unknown, describe = (): unknown => condition): Promise<void> {
+    const deadlineMs = this.#simulation.nowMs + PATIENCE_MS;
+    while (!(await condition())) {
+      if (this.#simulation.nowMs > deadlineMs) {
+        throw new Error(`waited in vain: ${String(await describe())}`);
+      }
+      await this.#simulation.sleep(100);
+    }
+  }
+
+  /** Waits until the site's first mirror meets a condition, and returns it. */
+  async mirror(condition: (mirror: MirrorDescription) => unknown): Promise<MirrorDescription> {
+    let mirror: MirrorDescription | undefined;
+    const isMet = async (): Promise<unknown> => {
+      [mirror] = await this.admin.mirrors.list();
+      return mirror && condition(mirror);
+    };
+    await this.until(isMet, () => JSON.stringify(mirror));
+    return mirror as MirrorDescription;
+  }
+
+  /** Waits until the first mirror has everything that its source had at the call. */
+  async caughtUp(): Promise<MirrorDescription> {
+    await this.#simulation.sleep(2_000);
+    return await this.mirror(
+      ({ problems, topics }) => problems.length === 0 && topics.every(({ lagMs }) => lagMs === 0),
+    );
+  }
+
+  /** Writes each value as a batch of its own to partition 0. `KEY=VALUE` has a key. */
+  async write(topic: string, values: readonly string[], partition = 0): Promise<void> {
+    const producer = new Producer({ client: this.client });
+    try {
+      for (const text of values) {
+        const [key = null, value = text] = text.includes("=") ? text.split("=") : [];
+        await producer.send({ topic, partition, key, value });
+      }
+    } finally {
+      await producer.close();
+    }
+  }
+
+  /** Returns a topic's committed records, once no transaction is open in it. */
+  async read(topic: string): Promise<Line[]> {
+    const lines: Line[] = [];
+    for (const { partition } of (await this.admin.describeTopic(topic)).partitions) {
+      const read = (): Promise<Line[]> => this.#readPartition(topic, partition);
+      lines.push(...(await this.client.retry(read, { timeoutMs: PATIENCE_MS })));
+    }
+    return lines;
+  }
+
+  async #readPartition(topic: string, partition: number): Promise<Line[]> {
+    const { partitions, topicId } = await this.admin.describeTopic(topic);
+    const { leaderId: nodeId = -1, logStartOffset } = partitions[partition] ?? {};
+    const limits = { compute: this.client.runtime.compute, maxDecompressedBytes: 1 << 26 };
+    const lines: Line[] = [];
+    for (let offset = logStartOffset ?? -1; ; ) {
+      const unused = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, flushedOffset: -1 };
+      const place = {
+        topicId,
+        partition,
+        fetchOffset: offset,
+        maxBytes: 1 << 20,
+        logStartOffset: -1,
+      };
+      const { body, records } = await this.client.request({ nodeId }, "fetch", {
+        replicaId: -1,
+        maxWaitMs: 0,
+        minBytes: 0,
+        maxBytes: 1 << 20,
+        isolationLevel: 1,
+        sessionId: 0,
+        sessionEpoch: -1,
+        partitions: [{ ...place, ...unused }],
+        forgotten: [],
+        rack: null,
+      });
+      const [result] = body.partitions;
+      if (result === undefined || result.errorCode !== 0) {
+        const cause = result && errorFromItem(result);
+        throw new MillraceError("LEADER_NOT_AVAILABLE", cause?.message);
+      }
+      if (result.lastStableOffset < result.highWatermark) {
+        throw new MillraceError("OFFSET_NOT_AVAILABLE", `a transaction is open in ${topic}`);
+      }
+      if (records.length === 0) {
+        return lines;
+      }
+      for (const { header, position } of batchHeaders(records)) {
+        const wanted = [...(await readBatch(records, position, limits))].filter(
+          (record) => record.offset >= offset,
+        );
+        for (const { key, offset: at, timestamp, value } of wanted) {
+          const [keyText, valueText] = [key, value].map((bytes) => bytes && decoder.decode(bytes));
+          lines.push(`${partition}@${at} ${timestamp} ${keyText}=${valueText}`);
+        }
+        offset = header.lastOffset + 1;
+      }
+    }
+  }
+}
+
+/** Cuts the link between two sites. Returns the function that restores it. */
+export function cutLink({ network }: Simulation, one: Site, other: Site): () => void {
+  const pairs = one.machines.flatMap((near) => other.machines.map((far) => [near, far] as const));
+  for (const [near, far] of pairs) {
+    network.partition(near, far);
+  }
+  return () => {
+    for (const [near, far] of pairs) {
+      network.heal(near, far);
+    }
+  };
+}
