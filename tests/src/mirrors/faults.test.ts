@@ -8,7 +8,9 @@ const auth = { username: "mirror", password: PASSWORD };
 
 /** The fault must show in the listing, the cluster's health and the metrics. */
 async function expectNamed({ metrics, simulation, us }: Sites, cause: string): Promise<void> {
-  const { problems } = await us.mirror((mirror) => mirror.problems.some((it) => it.cause === cause));
+  const { problems } = await us.mirror((mirror) =>
+    mirror.problems.some((it) => it.cause === cause),
+  );
   await simulation.sleep(500);
   const health = (await us.admin.describeCluster()).problems.map(({ message }) => message);
   expect(health).toContainEqual(expect.stringContaining("mirror orders"));
@@ -80,7 +82,12 @@ describe.each([
       await us.admin.mirrors.alter("orders", { auth: { ...auth, password: `new ${PASSWORD}` } });
       await expectRecovered(sites);
       const { admin } = us;
-      const shown = [admin.mirrors.list(), admin.describeConfig("cluster"), admin.describeTopics(), metrics()];
+      const shown = [
+        admin.mirrors.list(),
+        admin.describeConfig("cluster"),
+        admin.describeTopics(),
+        metrics(),
+      ];
       const audit = await us.read("__audit");
       expect(audit.join()).toContain("mirror:orders alter");
       expect(JSON.stringify([await Promise.all(shown), errors, log, audit])).not.toContain("horse");
@@ -107,7 +114,11 @@ describe.each([
       await eu.write("orders", ["lost"]);
       await us.caughtUp();
       const copy = await us.read("orders");
-      eu.host.hosts[0]?.crash({ powerLoss: true }, 10, () => backup && machine?.disk.restore(backup));
+      eu.host.hosts[0]?.crash(
+        { powerLoss: true },
+        10,
+        () => backup && machine?.disk.restore(backup),
+      );
       await expectNamed(sites, "diverged");
       await eu.write("orders", ["else", "more"]);
       await simulation.sleep(5_000);
@@ -117,7 +128,9 @@ describe.each([
       await simulation.sleep(10_000);
       await expectNamed(sites, "diverged");
       expect(await us.read("orders")).toEqual(copy);
-      await expect(us.admin.mirrors.promote("orders", { timeoutMs: 20_000 })).rejects.toThrow(/lost records/);
+      await expect(us.admin.mirrors.promote("orders", { timeoutMs: 20_000 })).rejects.toThrow(
+        /lost records/,
+      );
     }));
 
   it("deleted the topic, or created it again", () =>
@@ -163,7 +176,11 @@ it("needs only read access at the source, and the cluster permission here", () =
     await eu.admin.createTopic("secrets");
     await eu.write("orders", numbered(3));
     await eu.admin.alterGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 2 }]);
-    const reader = new Admin({ runtime: simulation.node("reader").runtime(), bootstrap: us.address, auth });
+    const reader = new Admin({
+      runtime: simulation.node("reader").runtime(),
+      bootstrap: us.address,
+      auth,
+    });
     await expect(reader.mirrors.create("*", { from: eu.address })).rejects.toMatchObject({
       code: "CLUSTER_AUTHORIZATION_FAILED",
     });

@@ -1,6 +1,6 @@
 import type { BrokerOptions } from "@millrace/broker";
-import type { LogManager } from "@millrace/storage";
 import { Transactions } from "@millrace/client-producer/transactions";
+import type { LogManager } from "@millrace/storage";
 import { describe, expect, it } from "vitest";
 import { Site } from "../sim/mirrors/site.js";
 import { numbered, withSites } from "./sites.js";
@@ -34,7 +34,7 @@ describe.each([
       await expect(inTransaction).rejects.toMatchObject(refused);
       await expect(us.admin.createPartitions("orders", 2)).rejects.toMatchObject(refused);
       const trimmed = us.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 1 }]);
- await expect(trimmed).rejects.toMatchObject(refused);
+      await expect(trimmed).rejects.toMatchObject(refused);
       await eu.write("orders", ["after"]);
       await us.caughtUp();
       expect(await us.read("orders")).toEqual(await eu.read("orders"));
@@ -69,7 +69,11 @@ describe.each([
     const keyed = (first: number) => numbered(30, first).map((value, at) => `k${at % 3}=${value}`);
     return withSites(
       async ({ eu, us, simulation }) => {
-        const config = { "cleanup.policy": "compact", "segment.ms": 1000, "min.cleanable.dirty.ratio": 0 };
+        const config = {
+          "cleanup.policy": "compact",
+          "segment.ms": 1000,
+          "min.cleanable.dirty.ratio": 0,
+        };
         await eu.admin.createTopic("table", { partitions: 1, config });
         const writeAndCompact = async (first: number) => {
           await eu.write("table", keyed(first));
@@ -173,7 +177,9 @@ it("pauses, resumes, and keeps its topics when it is deleted", () =>
     await us.admin.mirrors.delete("orders");
     await us.write("orders", ["mine"]);
     expect(await us.read("orders")).toHaveLength(4);
-    await expect(us.admin.mirrors.pause("orders")).rejects.toMatchObject({ code: "RESOURCE_NOT_FOUND" });
+    await expect(us.admin.mirrors.pause("orders")).rejects.toMatchObject({
+      code: "RESOURCE_NOT_FOUND",
+    });
   }));
 
 it("stays below its bandwidth limit, and reports the lag meanwhile", () =>
@@ -191,16 +197,25 @@ it("stays below its bandwidth limit, and reports the lag meanwhile", () =>
 
 it("refuses loops, existing topics, missing topics and bad addresses", () =>
   withSites(async ({ eu, us, simulation }) => {
-    const create = (site: Site, name: string, from: string) => site.admin.mirrors.create(name, { from });
+    const create = (site: Site, name: string, from: string) =>
+      site.admin.mirrors.create(name, { from });
     await expect(create(eu, "x*", eu.address)).rejects.toMatchObject(refused);
-    await expect(create(us, "missing", eu.address)).rejects.toMatchObject({ code: "RESOURCE_NOT_FOUND" });
+    await expect(create(us, "missing", eu.address)).rejects.toMatchObject({
+      code: "RESOURCE_NOT_FOUND",
+    });
     for (const from of ["ws://eu-1:1", "http://eu-1", "kafka://eu-1", "kafka://eu-1:1", ""]) {
-      await expect(create(us, "orders", from)).rejects.toMatchObject({ code: expect.stringMatching(/^INVALID_/) });
+      await expect(create(us, "orders", from)).rejects.toMatchObject({
+        code: expect.stringMatching(/^INVALID_/),
+      });
     }
-    await expect(create(us, "ord(ers)", eu.address)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
+    await expect(create(us, "ord(ers)", eu.address)).rejects.toMatchObject({
+      code: "INVALID_REQUEST",
+    });
     await create(us, "orders", eu.address);
     await create(us, "orders", eu.address);
-    await expect(create(us, "orders", "kafka://eu-1:9092")).rejects.toMatchObject({ code: "DUPLICATE_RESOURCE" });
+    await expect(create(us, "orders", "kafka://eu-1:9092")).rejects.toMatchObject({
+      code: "DUPLICATE_RESOURCE",
+    });
     await expect(create(us, "ord*", eu.address)).rejects.toMatchObject(refused);
     const back = us.admin.mirrors.create("back", { topics: "orders", to: "kafka://eu-1:9092" });
     await expect(back).rejects.toThrow(/loop/);
@@ -212,7 +227,8 @@ it("refuses loops, existing topics, missing topics and bad addresses", () =>
 
 it("sends committed records to Kafka, through restarts of both sides", () =>
   withSites(async ({ eu, us, simulation }) => {
-    const values = async (site: Site) => (await site.read("orders")).map((line) => line.replace(/@\d+/, ""));
+    const values = async (site: Site) =>
+      (await site.read("orders")).map((line) => line.replace(/@\d+/, ""));
     await eu.write("orders", ["k=v", ...numbered(5)]);
     await new Transactions(eu.client).run((tx) => tx.send({ topic: "orders", value: "in one" }));
     await eu.admin.mirrors.create("orders", { to: "kafka://us-1:9092" });

@@ -8,7 +8,11 @@ const at = (offset: number) => [{ topic: "orders", partition: 0, offset }];
 it("switches there and back, with one writable side at a time", () =>
   withSites(async ({ eu, us }) => {
     await us.admin.mirrors.create("orders", { from: eu.address });
-    for (const [old, next] of [[eu, us], [us, eu], [eu, us]] as const) {
+    for (const [old, next] of [
+      [eu, us],
+      [us, eu],
+      [eu, us],
+    ] as const) {
       await old.write("orders", numbered(3));
       const promotion = await next.admin.mirrors.promote("orders");
       expect(promotion).toMatchObject({ missingRecords: 0, mirror: { isSourceBlocked: true } });
@@ -54,7 +58,9 @@ it("keeps what a reversal cuts off, and rewinds the groups that read it", () =>
     await eu.write("orders", numbered(3));
     await us.admin.mirrors.create("orders", { from: eu.address });
     await us.caughtUp();
-    await expect(eu.admin.mirrors.reverse("orders", { from: us.address })).rejects.toMatchObject(refused);
+    await expect(eu.admin.mirrors.reverse("orders", { from: us.address })).rejects.toMatchObject(
+      refused,
+    );
     const restore = cutLink(simulation, eu, us);
     await eu.write("orders", numbered(2, 3));
     await eu.admin.createPartitions("orders", 2);
@@ -76,13 +82,19 @@ it("keeps what a reversal cuts off, and rewinds the groups that read it", () =>
 
     // The cluster that was promoted last must not go back to an earlier promotion.
     await eu.admin.mirrors.promote("orders", { now: true });
-    await expect(eu.admin.mirrors.reverse("orders", { from: us.address })).rejects.toMatchObject(refused);
+    await expect(eu.admin.mirrors.reverse("orders", { from: us.address })).rejects.toMatchObject(
+      refused,
+    );
   }));
 
 it("restores the values that compaction removed in favour of lost ones", () =>
   withSites(
     async ({ eu, us, simulation }) => {
-      const set = { "cleanup.policy": "compact", "segment.ms": 1000, "min.cleanable.dirty.ratio": 0 };
+      const set = {
+        "cleanup.policy": "compact",
+        "segment.ms": 1000,
+        "min.cleanable.dirty.ratio": 0,
+      };
       await eu.admin.alterConfig({ topic: "orders" }, { set });
       await eu.write("orders", ["a=1", "b=1"]);
       await us.admin.mirrors.create("orders", { from: eu.address });

@@ -46,7 +46,8 @@ function describeTopic(broker: BrokerServices, topic: TopicImage): Description["
   const { aborted, cuts, generation, lineage, phase, sourceTopicId } = entry;
   const mirror = mirrorsOf(image).get(entry.mirror);
   // A partial copy cannot be the source of its original, which would lose its older records.
-  const isPromoted = phase === "writable" && cuts.length > 0 && mirror?.state === "promoted" && mirror.last === null;
+  const isPromoted =
+    phase === "writable" && cuts.length > 0 && mirror?.state === "promoted" && mirror.last === null;
   return {
     name,
     topicId,

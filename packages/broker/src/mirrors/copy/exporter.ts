@@ -4,10 +4,10 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
 import { groupBy } from "../group-by.js";
-import { joined } from "@millrace/protocol/internal";
 import { demandSuccess } from "../own-cluster.js";
 import { Throttle } from "../pacing.js";
 import { fault, Problems } from "../problems.js";

@@ -92,7 +92,10 @@ export class PartitionCopy {
         `the source has lost records: it ends at offset ${endOffset}, and the mirror at ${position}; ${startOver(topic)}`,
       );
     }
-    this.lag.observe(position, endOffset, nowMs);
+    if (endOffset > position) {
+      // Equal ends prove nothing before the batches were compared.
+      this.lag.observe(position, endOffset, nowMs);
+    }
     if (startOffset > position) {
       throw fault(
         "trimmed",

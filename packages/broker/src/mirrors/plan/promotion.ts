@@ -95,8 +95,8 @@ export function hasArrived(round: Round, view: SourceView): boolean {
       : (view.topics.get(topic.name)?.partitions ?? []).map((each) => each?.endOffset);
     const hasReached = (end: number | undefined, partition: number): boolean => {
       const progress = round.progressOf(topic.topicId, partition);
-      // A lag of 0 shows that the leader has compared its log with the source's.
-      const isCompared = round.mirror.isOnce || progress?.lagRecords === 0;
+      // A lag of 0 shows that the leader has just compared its log with the source's.
+      const isCompared = round.mirror.isOnce || progress?.lagMs === 0;
       return isCompared && (progress?.endOffset ?? -1) >= (end ?? Number.POSITIVE_INFINITY);
     };
     return entry.divergence === null && ends.every(hasReached);

@@ -54,7 +54,7 @@ export function mirrorsCreateCommand(context: CommandContext): Command {
   return addExamples(command, [
     "millrace mirrors create orders --from wss://eu.example.com",
     "millrace mirrors create 'shop.*' --from kafka://kafka.example.com:9092",
-    "millrace mirrors create orders --from wss://eu.example.com --last 10000 --once",
+    "millrace mirrors create orders --from wss://prod --last 10000 --once",
     "millrace mirrors create orders --to kafka://kafka.example.com:9092",
   ]);
 }

@@ -67,6 +67,6 @@ export function mirrorsReverseCommand(context: CommandContext): Command {
   addClientOptions(addRemoteOptions(command), context);
   return addExamples(command, [
     "millrace mirrors reverse orders",
-    "millrace mirrors reverse orders -b wss://eu.example.com --from wss://us.example.com",
+    "millrace mirrors reverse orders -b wss://eu --from wss://us",
   ]);
 }
