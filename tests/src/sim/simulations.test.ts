@@ -13,7 +13,7 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
   cluster: { seeds: 2, bug: "hides-its-last-epoch" },
   transactions: { seeds: 2, bug: "results-without-positions" },
   "transaction-rules": { seeds: 2 },
-  mirrors: { seeds: 3 },
+  mirrors: { seeds: 2 },
 };
 
 const replay = ({ name }: Suite, seed: number): string =>

@@ -220,6 +220,12 @@ export const mirrorsSuite: Suite = {
   unit: "records",
   bugs: Object.keys(mirrorBugs),
   plantedSeedsMax: 40,
+  rareBugs: {
+    "promotes-without-draining": 4,
+    "leaves-transactions-open": 9,
+    "forgets-the-aborted-transactions": 9,
+    "trusts-the-source": 3,
+  },
   requiredFaults: [],
   faultsSeenWithin: 200,
   run: runSeed,
