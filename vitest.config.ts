@@ -22,6 +22,7 @@ const packages = [
   "client-admin",
   "client-schemas",
   "broker",
+  "streams",
   "dashboard",
   "cli",
   "testing",

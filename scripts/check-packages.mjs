@@ -157,7 +157,12 @@ function checkDeclarations(entries, { label, compilerOptions, skip }) {
   return problems.length;
 }
 
-const serverOnly = new Set(["@millrace/server", "@millrace/cli", "@millrace/testing"]);
+const serverOnly = new Set([
+  "@millrace/server",
+  "@millrace/cli",
+  "@millrace/testing",
+  "@millrace/streams",
+]);
 let failures = 0;
 try {
   const entries = packages();

@@ -17,12 +17,14 @@ const output = join(root, "docs", "api");
 const documented = [
   { name: "millrace", source: "apps/sdk/src/index.ts" },
   { name: "@millrace/testing", source: "packages/testing/src/index.ts" },
+  { name: "@millrace/streams", source: "packages/streams/src/index.ts" },
 ];
 
 /** The sources, not the built declarations: docstrings and lines as they are written. */
 function sourcePaths() {
   const paths = {
     millrace: [join(root, "apps/sdk/src/index.ts")],
+    "millrace/internal": [join(root, "apps/sdk/src/internal/index.ts")],
     "@millrace/server": [join(root, "apps/broker/src/index.ts")],
   };
   for (const name of readdirSync(join(root, "packages"))) {

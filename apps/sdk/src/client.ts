@@ -184,6 +184,11 @@ export abstract class Client implements AsyncDisposable {
     };
   }
 
+  /** @internal */
+  static clusterOf(client: Client): ClusterClient {
+    return client.#open;
+  }
+
   /** The cluster's id; null until a broker has responded. */
   get clusterId(): string | null {
     return this.#cluster.clusterId;

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { type RunningServer, startServer } from "@millrace/server";
+import * as streams from "@millrace/streams";
 import * as sdkTraceNode from "@opentelemetry/sdk-trace-node";
 import ts from "typescript";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
@@ -40,6 +41,7 @@ const guides = [
   "typed-topics",
   "schema-registry",
   "tables",
+  "streams",
   "tracing",
   "administration",
   "coming-from-kafkajs",
@@ -51,6 +53,7 @@ const modules: Record<string, unknown> = {
   "millrace/avro": avro,
   "millrace/protobuf": protobuf,
   "millrace/opentelemetry": opentelemetry,
+  "@millrace/streams": streams,
   "@opentelemetry/sdk-trace-node": sdkTraceNode,
   zod,
 };

@@ -65,7 +65,7 @@ function fetchKafka(say: Say): void {
     }
   }
   const lib = join(kafkaDirectory, "lib");
-  if (!existsSync(lib) || !readdirSync(lib).includes(`kafka_2.13-${KAFKA_VERSION}.jar`)) {
+  if (!existsSync(lib) || !readdirSync(lib).includes(`kafka-streams-${KAFKA_VERSION}.jar`)) {
     if (findProgram("mvn") === undefined) {
       throw new MissingPrerequisite("Maven is needed to fetch Kafka's jars: apt-get install maven");
     }
@@ -77,6 +77,7 @@ function fetchKafka(say: Say): void {
 <groupId>local</groupId><artifactId>kafka-peer</artifactId><version>1</version><dependencies>
 ${dependency("org.apache.kafka", "kafka_2.13", KAFKA_VERSION)}
 ${dependency("org.apache.kafka", "kafka-tools", KAFKA_VERSION)}
+${dependency("org.apache.kafka", "kafka-streams", KAFKA_VERSION)}
 ${dependency("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J_VERSION)}
 </dependencies></project>
 `,
@@ -102,6 +103,7 @@ ${dependency("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J_VERSION)}
     join(lib, "*"),
     join(here, "java", "Driver.java"),
     join(here, "java", "Service.java"),
+    join(here, "java", "WindowedCount.java"),
   ]);
   if (!compiled.ok) {
     throw new Error(`the Java programs do not compile:\n${lastLines(compiled.output)}`);

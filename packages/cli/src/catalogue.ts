@@ -23,6 +23,7 @@ import { profileEntries } from "./commands/profile/entries.js";
 import { quotasEntries } from "./commands/quotas/entries.js";
 import { schemasEntries } from "./commands/schemas/entries.js";
 import { startEntries } from "./commands/start/entries.js";
+import { streamsEntries } from "./commands/streams/entries.js";
 import { tokensEntries } from "./commands/tokens/entries.js";
 import { topEntries } from "./commands/top/entries.js";
 import { topicsEntries } from "./commands/topics/entries.js";
@@ -32,6 +33,7 @@ import { usersEntries } from "./commands/users/entries.js";
 export const groups: Readonly<Record<string, string>> = {
   topics: "create, list, describe, change and delete topics",
   groups: "inspect consumer groups, and reset their offsets",
+  streams: "inspect and reset stream applications",
   transactions: "see which transactions are open, and end them",
   dead: "inspect and replay dead letters",
   schemas: "register, check and inspect schemas",
@@ -56,6 +58,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...topEntries,
   ...topicsEntries,
   ...groupsEntries,
+  ...streamsEntries,
   ...transactionsEntries,
   ...deadEntries,
   ...schemasEntries,

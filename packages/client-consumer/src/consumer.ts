@@ -35,6 +35,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     this.#core = new ConsumerCore(options, this);
   }
 
+  /** @internal */
+  static coreOf(consumer: Consumer): ConsumerCore {
+    return consumer.#core;
+  }
+
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord> {
     return this.records();
   }

@@ -34,10 +34,11 @@ export interface GroupOptions {
   readonly instanceId?: string | undefined;
   /**
    * The assignment strategy. `"uniform"` balances with few moves, `"range"` co-locates equal
-   * partition numbers of several topics, and `"roundrobin"` takes turns. Default: the choice of
+   * partition numbers of several topics, and `"roundrobin"` takes turns. `"copartitioned"`
+   * co-locates with few moves, and needs the same topics in all members. Default: the choice of
    * most members, or else `"uniform"`.
    */
-  readonly assignor?: "uniform" | "sticky" | "range" | "roundrobin" | undefined;
+  readonly assignor?: "uniform" | "sticky" | "range" | "roundrobin" | "copartitioned" | undefined;
   /**
    * The broker takes the partitions of a member that is silent for this long, in milliseconds. How
    * long a record's handler takes does not matter. Default: the broker's
@@ -80,7 +81,7 @@ const listener = rule<AssignmentListener>("a function", (value) => typeof value 
 export const groupOptions = {
   group: optional(name),
   instanceId: optional(name),
-  assignor: optional(oneOf("uniform", "sticky", "range", "roundrobin")),
+  assignor: optional(oneOf("uniform", "sticky", "range", "roundrobin", "copartitioned")),
   sessionTimeoutMs: withDefault(integerFrom(0, TIME_MAX), 0),
   rebalanceTimeoutMs: withDefault(integerFrom(1, 1_800_000), 300_000),
   autoCommit: withDefault(trueOrFalse, true),

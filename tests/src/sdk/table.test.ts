@@ -64,6 +64,19 @@ describe("a table", () => {
     expect((await changes.next()).value).toEqual({ key: "l", value: 0 });
   });
 
+  it("serializes a key once for a write", async () => {
+    let calls = 0;
+    const serialize = (key: string) => {
+      calls++;
+      return key;
+    };
+    await using table = client.table(await newTopic(1), {
+      key: { serialize, deserialize: () => "a" },
+    });
+    await table.set("a", 1);
+    expect(calls).toBe(1);
+  });
+
   it("becomes ready behind a transaction marker, and behind a trimmed log", async () => {
     const topic = await newTopic(2);
     await client.transaction((tx) => tx.send({ topic, partition: 0, key: "a", value: "1" }));

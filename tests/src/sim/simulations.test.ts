@@ -12,6 +12,7 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
   raft: { seeds: 40, bug: "votes-for-shorter-logs" },
   cluster: { seeds: 2, bug: "hides-its-last-epoch" },
   transactions: { seeds: 2, bug: "results-without-positions" },
+  streams: { seeds: 2, bug: "output-without-state" },
   "transaction-rules": { seeds: 2 },
   mirrors: { seeds: 2 },
 };

@@ -7,6 +7,7 @@ import { mirrorsSuite } from "./mirrors/mirrors-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
 import { storageSuite } from "./storage/storage-suite.js";
+import { streamsSuite } from "./streams/streams-suite.js";
 import type { Suite } from "./suite.js";
 import { transactionRulesSuite } from "./transactions/rules-suite.js";
 import { transactionsSuite } from "./transactions/transactions-suite.js";
@@ -21,4 +22,5 @@ export const suites: readonly Suite[] = [
   transactionsSuite,
   transactionRulesSuite,
   mirrorsSuite,
+  streamsSuite,
 ];

@@ -22,6 +22,8 @@ export interface TableReaderHooks<Key, Value> {
 export class TableReader<Key, Value> {
   /** Resolves after `onLoaded`, `onError` or `close`. */
   readonly loaded: Promise<void>;
+  /** False while the load will still cover every record that is committed now. */
+  hasAskedForEnds = false;
   readonly #waits: OffsetWaits;
   readonly #consumer: TypedConsumer<Key, Value | null>;
   readonly #clock: Clock;
@@ -50,26 +52,25 @@ export class TableReader<Key, Value> {
   /**
    * Resolves when all records that were committed before the call are applied, or after `close`.
    */
-  async catchUp(): Promise<void> {
-    while (!this.#isClosed) {
-      try {
-        const ends = await this.#consumer.untyped.endOffsets();
-        if (this.#isLoaded) {
-          this.#reloadIfAdded((await this.#hooks.countPartitions()) - 1);
-        } else {
-          this.#partitions = ends.length;
-        }
-        await Promise.all(
-          ends.map(({ partition, offset }) => this.#waits.until(partition, offset)),
-        );
-        return;
-      } catch (error) {
-        if (!(this.#isClosed || (isMillraceError(error) && error.retriable && !error.fatal))) {
-          throw error;
-        }
-        await this.#clock.sleep(this.#isClosed ? 0 : RETRY_MS);
+  catchUp(): Promise<void> {
+    return this.#persist(async () => {
+      await this.#consumer.untyped.ready();
+      this.hasAskedForEnds = true;
+      const ends = await this.#consumer.untyped.endOffsets();
+      if (this.#isLoaded) {
+        await this.checkPartitions();
+      } else {
+        this.#partitions = ends.length;
       }
-    }
+      await Promise.all(ends.map(({ partition, offset }) => this.#waits.until(partition, offset)));
+    });
+  }
+
+  /** Reports a gap if the topic has more partitions than the load has covered. */
+  checkPartitions(): Promise<void> {
+    return this.#persist(async () =>
+      this.#reloadIfAdded((await this.#hooks.countPartitions()) - 1),
+    );
   }
 
   /** Resolves when the record at this offset is applied, or after `close`. */
@@ -82,6 +83,20 @@ export class TableReader<Key, Value> {
     this.#isClosed = true;
     this.#waits.end();
     return this.#consumer.close();
+  }
+
+  /** Repeats the attempt after a retriable error, until the reader closes. */
+  async #persist(attempt: () => Promise<void>): Promise<void> {
+    while (!this.#isClosed) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!(this.#isClosed || (isMillraceError(error) && error.retriable && !error.fatal))) {
+          throw error;
+        }
+        await this.#clock.sleep(this.#isClosed ? 0 : RETRY_MS);
+      }
+    }
   }
 
   /** Records of an added partition may be older than the rows, and only a load compares them. */

@@ -4,12 +4,12 @@ import {
   abortSignal,
   type ClusterClient,
   type OptionTable,
-  onAbort,
   optional,
   readOptions,
   refusal,
+  underSignal,
 } from "@millrace/client-core";
-import type { CloseOptions } from "@millrace/client-producer";
+import type { CloseOptions, Producer, ProducerRecord } from "@millrace/client-producer";
 import { withoutPrefix } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
@@ -25,7 +25,6 @@ import {
 } from "../typed/serde.js";
 import { Topic, type TopicClient } from "../typed/topic.js";
 import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
-import type { TypedProducer } from "../typed/typed-producer.js";
 import type { TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
@@ -71,7 +70,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
   #rows: ReadonlyMap<string, Row<KeyOut, ValueOut>> | undefined;
-  #producer: TypedProducer<KeyIn, ValueIn | null> | undefined;
+  #producer: Producer | undefined;
   /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
   #stoppedBy: MillraceError | undefined;
 
@@ -119,10 +118,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    */
   async ready(options: TableWaitOptions = {}): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
-    await this.#abortable(
-      this.#withReader((reader) => reader.catchUp()),
-      signal,
+    const covering = this.#reader.hasAskedForEnds ? undefined : this.#reader;
+    // A load that has yet to ask for the end offsets covers this call.
+    const isCurrent = this.#withReader((reader) =>
+      reader === covering ? reader.checkPartitions() : reader.catchUp(),
     );
+    await underSignal(isCurrent, signal);
     this.#current();
   }
 
@@ -194,7 +195,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   async close(options: CloseOptions = {}): Promise<void> {
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
-      this.#producer?.untyped.close(options),
+      this.#producer?.close(options),
     ]);
   }
 
@@ -205,16 +206,15 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   async #write(key: KeyIn, value: ValueIn | null, options: TableWaitOptions): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
-    this.#idOf(key);
-    this.#producer ??= this.#topic.producer();
-    const record = { key, value } as TypedProducerRecord<KeyIn, ValueIn | null>;
+    const record = this.#recordOf(key, value);
+    this.#producer ??= this.#topic.producer().untyped;
     const sentWith = this.#reader;
     const { partition, offset } = await this.#producer.send(record, { signal });
     // After a reload the offset may belong to a topic or a log that no longer exists.
     const applied = this.#withReader((reader) =>
       reader === sentWith ? reader.readBack(partition, offset) : reader.catchUp(),
     );
-    await this.#abortable(applied, signal);
+    await underSignal(applied, signal);
   }
 
   /** Runs a wait on the loaded reader, and again if a reload replaces that reader meanwhile. */
@@ -225,17 +225,6 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       await reader.loaded;
       await wait(reader);
     } while (reader !== this.#reader);
-  }
-
-  #abortable(work: Promise<void>, signal: AbortSignalLike | undefined): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const abort = (): void =>
-        reject(new MillraceError("ABORTED", `the wait for the table ${this.name} was aborted`));
-      if (signal?.aborted === true) {
-        abort();
-      }
-      void work.then(resolve, reject).finally(onAbort(signal, abort));
-    });
   }
 
   #read(): TableReader<KeyOut, ValueOut> {
@@ -309,11 +298,15 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #idOf(key: KeyIn): string {
-    const record = this.#topic.record({ key, value: null } as TypedProducerRecord<KeyIn, null>);
+    return idOf(this.#recordOf(key, null).key as Uint8Array | string);
+  }
+
+  #recordOf(key: KeyIn, value: ValueIn | null): ProducerRecord {
+    const record = this.#topic.record({ key, value } as TypedProducerRecord<KeyIn, ValueIn | null>);
     if (record.key === null || record.key === undefined) {
       throw this.#invalid("a key cannot be null");
     }
-    return idOf(record.key);
+    return record;
   }
 
   #invalid(problem: string): MillraceError {

@@ -13,7 +13,7 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { Handover } from "./handover.js";
-import { Member } from "./member.js";
+import { Member, type OwnedPartition } from "./member.js";
 import { Membership } from "./membership.js";
 import { Positions, type PositionsOptions } from "./positions.js";
 import { RebalanceNotifier } from "./rebalance-notifier.js";
@@ -136,6 +136,11 @@ export class Group implements PartitionSource {
 
   get memberId(): string {
     return this.#member.memberId;
+  }
+
+  /** @throws MillraceError `INVALID_ARGUMENT` for a partition that the member does not own */
+  owned(topic: string, partition: number): OwnedPartition {
+    return this.#taken.find(topic, partition).owned;
   }
 
   /** Joins. The topics that are named must exist. */

@@ -2,4 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { deadLetter, isHopeless } from "../processing/dead-letters.js";
+export { retryTable } from "../processing/run-options.js";
+export { type Claim, claimOf } from "./claims.js";
 export { recordProbeOf } from "./record-probe.js";

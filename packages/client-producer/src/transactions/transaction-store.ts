@@ -32,6 +32,14 @@ export interface StoreOptions {
   readonly offsets?: GroupOffsets | undefined;
 }
 
+/** A partition that a transaction has written to. */
+export interface StoredPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** The offset after the transaction's last record; -1 when the broker did not report it. */
+  readonly endOffset: number;
+}
+
 /** Known to its coordinator; it writes one transaction at a time. */
 interface Identity {
   readonly producerId: number;
@@ -66,15 +74,17 @@ export class TransactionStore {
    * Stores and commits the records, or nothing.
    * @throws MillraceError `isDefinite(error)` returns whether the transaction is surely rolled back
    */
-  async store(records: readonly TakenRecord[], options: StoreOptions): Promise<void> {
+  async store(
+    records: readonly TakenRecord[],
+    options: StoreOptions,
+  ): Promise<readonly StoredPartition[]> {
     const topics = await this.#topicsOf(records, options);
     for (let left = PRODUCERS_MAX; ; left--) {
       const batches = batchesOf(records, topics, this.#partitioner);
       const producer =
         this.#takeKnown(options) ?? (await this.#newIdentity(options, records[0]?.topic));
       try {
-        await this.#storeAs(producer, batches, options);
-        return;
+        return await this.#storeAs(producer, batches, options);
       } catch (error) {
         if (left === 1 || !isForgotten(error)) {
           throw error;
@@ -95,7 +105,8 @@ export class TransactionStore {
     producer: Identity,
     batches: readonly PartitionBatches[],
     options: StoreOptions,
-  ): Promise<void> {
+  ): Promise<readonly StoredPartition[]> {
+    const stored: StoredPartition[] = [];
     try {
       const sent = await Promise.allSettled(
         batches.map((each) => this.#sendAll(each, producer, options)),
@@ -104,6 +115,7 @@ export class TransactionStore {
         if (outcome.status === "rejected") {
           throw outcome.reason;
         }
+        stored.push(outcome.value);
       }
       throwIfAborted(options.signal);
     } catch (error) {
@@ -114,6 +126,7 @@ export class TransactionStore {
     }
     const { offsets } = options;
     await this.#end(producer, true, offsets ? { offsets } : { timeoutMs: END_TIMEOUT_MS });
+    return stored;
   }
 
   async #topicsOf(
@@ -197,19 +210,24 @@ export class TransactionStore {
     batches: PartitionBatches,
     { producerEpoch, producerId }: Identity,
     options: StoreOptions,
-  ): Promise<void> {
+  ): Promise<StoredPartition> {
     const { compute } = this.#client.runtime;
+    const { builders, partition, topic } = batches;
+    let baseOffset = -1;
     for (const bytes of encodeBatches(batches, { producerEpoch, producerId }, compute)) {
       const send = () => this.#sendOne(batches, bytes, options);
-      await this.#client.retry(send, this.#patience(options));
+      baseOffset = await this.#client.retry(send, this.#patience(options));
     }
+    const endOffset = baseOffset < 0 ? -1 : baseOffset + (builders.at(-1)?.recordCount ?? 0);
+    return { topic, partition, endOffset };
   }
 
+  /** Returns the batch's base offset. */
   async #sendOne(
     { partition, topic }: PartitionBatches,
     bytes: Uint8Array,
     { signal, timeoutMs }: StoreOptions,
-  ): Promise<void> {
+  ): Promise<number> {
     const { metadata } = this.#client;
     const { partitions, topicId } = await metadata.topic(topic, { signal });
     const leaderId = partitions[partition]?.leaderId;
@@ -247,6 +265,7 @@ export class TransactionStore {
         ? new MillraceError(code, reasonOf(error), { retriable: true, details })
         : error;
     }
+    return entry.baseOffset;
   }
 
   /** Asks until the response is there: the epoch makes it safe. */

@@ -26,7 +26,7 @@ export class Turns {
   async take(
     sizeBytes: number,
     signal: AbortSignalLike | undefined,
-    work: () => Promise<void>,
+    work: () => Promise<unknown>,
   ): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       const waiting: Waiting = {

@@ -178,3 +178,12 @@ describe("roundrobin", () => {
     ).toEqual({ x: "a0 a2 b2", y: "a1 b0", z: "b1" });
   });
 });
+
+describe("copartitioned", () => {
+  it("gives a member the same partition numbers of all topics", () => {
+    const members = [member("x", "ab"), member("y", "ab")];
+    expect(
+      spoken(assign("copartitioned", { members, topics: [topic("a", 2), topic("b", 4)] })),
+    ).toEqual({ x: "b0 b2 a0", y: "b1 b3 a1" });
+  });
+});

@@ -30,14 +30,14 @@ const FIRST_EPOCH = 32_762;
 
 const RESULTS = ["invoices", "orders-dead"] as const;
 
-interface Plan {
+export interface Plan {
   readonly nodes: number;
   readonly schedule: readonly Fault[];
   readonly weather: FaultOptions;
   readonly partitions: number;
 }
 
-function drawPlan({ random, seed }: Simulation): Plan {
+export function drawPlan({ random, seed }: Simulation): Plan {
   const nodes = random.below(2) === 0 ? 1 : 3;
   const { disk, network, node } = swarmFaults(seed);
   return {

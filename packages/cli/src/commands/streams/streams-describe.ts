@@ -1,0 +1,72 @@
+// `millrace streams describe NAME`
+
+import { type ApplicationDescription, describeApplication } from "@millrace/streams/internal";
+import { Argument, Command } from "commander";
+import { withClient } from "../../client.js";
+import type { CommandContext } from "../../context.js";
+import {
+  addClientOptions,
+  addExamples,
+  type ClientOptions,
+  type OutputOptions,
+} from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { formatCount } from "../../terminal/numbers.js";
+import { type Column, renderTable } from "../../terminal/table.js";
+import { escapeControls } from "../../terminal/text.js";
+
+type Topic = ApplicationDescription["topics"][number];
+type Store = ApplicationDescription["stores"][number];
+
+function topicColumns({ offsets }: ApplicationDescription): readonly Column<Topic>[] {
+  const lagOf = ({ name }: Topic): string => {
+    const own = offsets.filter(({ topic }) => topic === name);
+    return own.length === 0 ? "-" : formatCount(own.reduce((sum, { lag }) => sum + lag, 0));
+  };
+  return [
+    { title: "Topic", value: ({ name }) => escapeControls(name), isFlexible: true },
+    { title: "Role", value: ({ role }) => escapeControls(role) },
+    { title: "Partitions", value: ({ partitions }) => formatCount(partitions), align: "right" },
+    { title: "Lag", value: lagOf, align: "right" },
+  ];
+}
+
+const storeColumns: readonly Column<Store>[] = [
+  { title: "Store", value: ({ name }) => escapeControls(name) },
+  { title: "Kind", value: ({ kind }) => escapeControls(kind) },
+  { title: "From", value: ({ topics }) => escapeControls(topics.join(", ")), isFlexible: true },
+];
+
+async function describe(
+  context: CommandContext,
+  name: string,
+  options: ClientOptions & OutputOptions,
+): Promise<void> {
+  const { signal, terminal } = context;
+  const application = await withClient(context, options, (client) =>
+    describeApplication(client, name, { signal }),
+  );
+  if (options.json) {
+    terminal.out(jsonText(application));
+    return;
+  }
+  const { members, stores, tasks, topics } = application;
+  const style = { colors: terminal.colors, width: terminal.columns };
+  const sections = [
+    `Application ${name}, tasks: ${tasks}, processes: ${members}`,
+    renderTable(topics, topicColumns(application), style),
+    ...(stores.length === 0 ? [] : [renderTable(stores, storeColumns, style)]),
+  ];
+  terminal.out(sections.join("\n\n"));
+}
+
+export function streamsDescribeCommand(context: CommandContext): Command {
+  const command = new Command("describe")
+    .description("show an application's topics, stores and lag")
+    .addArgument(new Argument("<name>", "a stream application"))
+    .action((name: string, options: ClientOptions & OutputOptions) =>
+      describe(context, name, options),
+    );
+  addClientOptions(command, context);
+  return addExamples(command, ["millrace streams describe revenue"]);
+}

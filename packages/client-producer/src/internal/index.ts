@@ -1,0 +1,6 @@
+/**
+ * Names that only Millrace's own packages use. They may change in any release.
+ * @packageDocumentation
+ */
+export { type TakenRecord, takeRecord } from "../intake/taken-record.js";
+export { type StoredPartition, TransactionStore } from "../transactions/transaction-store.js";

@@ -1,0 +1,38 @@
+// Validates the arguments of the operators when the application is built.
+
+import { mismatch, optional, type Rule, readArgument, refusal } from "@millrace/client-core";
+import type { Serde, SerdeLike } from "millrace";
+import { serdeLike, toSerde } from "millrace/internal";
+import { simpleName, topicName } from "../streams-options.js";
+import type { Untyped } from "../topology/graph.js";
+
+/** Operators run inside a transaction's step, which cannot wait. */
+export const syncFunction: Rule<(...parameters: Untyped[]) => Untyped> = (value, name) => {
+  if (typeof value !== "function") {
+    throw refusal(mismatch(name, "a function", value));
+  }
+  if (value.constructor.name.startsWith("Async")) {
+    throw refusal(`${name}: operators must be synchronous; do asynchronous work in consumer.run()`);
+  }
+  return value as () => unknown;
+};
+
+const serdeRule: Rule<Serde<Untyped, Untyped>> = (value, name) => {
+  const like: SerdeLike<Untyped, Untyped> = serdeLike(value, name);
+  if ("~codec" in like) {
+    throw refusal(`${name}: streams cannot use avro() or protobuf(); use JSON, cbor() or a serde`);
+  }
+  return toSerde(like);
+};
+
+export const serdeOption = optional(serdeRule);
+
+export const readName = (name: string): string => readArgument(name, "name", simpleName);
+export const readTopic = (topic: string): string => readArgument(topic, "topic", topicName);
+
+/** @param functions the function arguments of an operator, by name */
+export function checkFunctions(functions: Readonly<Record<string, unknown>>): void {
+  for (const [name, value] of Object.entries(functions)) {
+    readArgument(value, name, syncFunction);
+  }
+}

@@ -1,0 +1,130 @@
+// Prepares the cluster for a run: compares the application with its manifest, and creates the
+// internal topics and the manifest at the first start.
+
+import { type ClusterClient, refusal } from "@millrace/client-core";
+import { Producer } from "@millrace/client-producer";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { StreamsConfig } from "../streams-options.js";
+import { INTERNAL_MESSAGE_BYTES } from "../task/pending-work.js";
+import { type Graph, topicsOf } from "../topology/graph.js";
+import { type Layout, layoutOf } from "../topology/layout.js";
+import {
+  changelogOf,
+  changeRefusal,
+  differences,
+  ifExists,
+  isInternal,
+  MANIFEST_KEY,
+  MANIFEST_VERSION,
+  type Manifest,
+  type ManifestTopic,
+  readManifest,
+  topologyOf,
+} from "./manifest.js";
+import { TopicCatalog } from "./topic-catalog.js";
+
+const LIMIT = "max.message.bytes";
+/** A dead letter is larger than its record by its headers. */
+const LETTER_HEADER_BYTES = 16 * 1024;
+/** The application purges its `keyBy` topics itself, because event times may be old. */
+const KEEP = { "cleanup.policy": "delete", "retention.ms": -1, "retention.bytes": -1 };
+const COMPACT = { "cleanup.policy": "compact" };
+/** Compaction and purging skip the active segment, so small segments keep these topics short. */
+const SIZES = { "segment.bytes": 32 * 2 ** 20, [LIMIT]: INTERNAL_MESSAGE_BYTES };
+
+/** The facts about the cluster that a run depends on. */
+export interface Deployment {
+  readonly layout: Layout;
+  readonly topicIds: ReadonlyMap<string, string>;
+  /** The `max.message.bytes` of the topics that the application is known to write. */
+  readonly limits: ReadonlyMap<string, number>;
+  /** The time for which the changelog keeps its tombstones. */
+  readonly tombstoneMs: number;
+}
+
+/**
+ * @throws MillraceError `INVALID_CONFIG_VALUE` for a changed application,
+ *   `UNKNOWN_TOPIC_OR_PARTITION` for a missing input or output, and the errors of requests
+ */
+export async function provision(
+  client: ClusterClient,
+  { graph, config }: { readonly graph: Graph; readonly config: StreamsConfig },
+  signal: AbortSignalLike,
+): Promise<Deployment> {
+  const { name: application, deadLetter } = config;
+  const catalog = new TopicCatalog(client, signal);
+  const existing = new Map<string, number>();
+  for (const { topic } of graph.inputs.filter((input) => !isInternal(input))) {
+    existing.set(topic, (await catalog.describe(topic)).partitions.length);
+  }
+  await Promise.all([...graph.sinks.keys()].map((topic) => catalog.describe(topic)));
+  const layout = layoutOf(graph, existing);
+  const current = (): Manifest => manifestOf(graph, layout, catalog);
+  const internal = current().topics.filter(isInternal);
+
+  let stored = await readManifest(client, application, signal);
+  if (stored === undefined) {
+    const inUse = await createInternalTopics(catalog, internal);
+    if (inUse.length === 0) {
+      const { name: topic } = await catalog.ensure(topologyOf(application), 1, KEEP);
+      await using producer = new Producer({ client });
+      const value = JSON.stringify(current());
+      await producer.send({ topic, partition: 0, key: MANIFEST_KEY, value }, { signal });
+    }
+    // Of the processes that start at the same time, the first manifest wins.
+    stored = await readManifest(client, application, signal);
+    if (stored === undefined) {
+      throw refusal(
+        `${application} needs new topics named ${inUse.join(", ")}; delete the existing ones, or rename the application`,
+      );
+    }
+  }
+  await Promise.all(internal.map(({ name }) => ifExists(catalog.describe(name))));
+  const changes = differences(stored, current());
+  if (changes.length > 0) {
+    throw changeRefusal(application, changes);
+  }
+
+  if (deadLetter !== undefined) {
+    const bytes = Math.max(...catalog.settings(LIMIT).values()) + LETTER_HEADER_BYTES;
+    await catalog.ensure(deadLetter, 1, { [LIMIT]: bytes });
+  }
+  return {
+    layout,
+    topicIds: new Map([...catalog.found].map(([name, { topicId }]) => [name, topicId])),
+    limits: catalog.settings(LIMIT),
+    tombstoneMs: catalog.settings("delete.retention.ms").get(changelogOf(application)) as number,
+  };
+}
+
+function manifestOf(graph: Graph, layout: Layout, { found }: TopicCatalog): Manifest {
+  const changelog = { topic: changelogOf(graph.name), role: "changelog" } as const;
+  return {
+    version: MANIFEST_VERSION,
+    topics: [...graph.inputs, changelog].map(({ topic: name, role }) => ({
+      name,
+      role,
+      partitions: layout.partitions.get(name) ?? layout.tasks,
+      topicId: found.get(name)?.topicId ?? "",
+    })),
+    stores: graph.nodes.flatMap((node) =>
+      node.store ? { ...node.store, topics: topicsOf(node) } : [],
+    ),
+  };
+}
+
+/** Returns the topics that exist with records or with another partition count. */
+async function createInternalTopics(
+  catalog: TopicCatalog,
+  topics: readonly ManifestTopic[],
+): Promise<string[]> {
+  const inUse: string[] = [];
+  for (const { name, role, partitions: count } of topics) {
+    const config = { ...(role === "keyBy" ? KEEP : COMPACT), ...SIZES };
+    const { partitions } = await catalog.ensure(name, count, config);
+    if (partitions.length !== count || partitions.some(({ logEndOffset }) => logEndOffset > 0)) {
+      inUse.push(name);
+    }
+  }
+  return inUse;
+}

@@ -1,0 +1,66 @@
+// Reads one partition of an internal topic up to its end.
+
+import { Consumer, type ConsumerBatch } from "@millrace/client-consumer";
+import {
+  AbortSource,
+  type ClusterClient,
+  onAbort,
+  throwIfAborted,
+  underSignal,
+} from "@millrace/client-core";
+import type { AbortSignalLike } from "@millrace/runtime";
+
+/** The position also moves without a record, past transaction markers. */
+const POLL_MS = 10;
+const PREFETCH_BYTES = 4 * 2 ** 20;
+
+export interface ReadOptions {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly signal: AbortSignalLike | undefined;
+  onBatch(batch: ConsumerBatch, endOffset: number): void;
+}
+
+/**
+ * Reads the committed records below the high watermark, and returns that offset. The call thus
+ * waits for the outcome of every transaction that has written to the partition before it.
+ * @throws MillraceError `ABORTED`, `OFFSET_OUT_OF_RANGE`, and the errors of a consumer
+ */
+export async function readToEnd(client: ClusterClient, options: ReadOptions): Promise<number> {
+  const { topic, partition, offset, signal, onBatch } = options;
+  const reading = {
+    client,
+    partitions: [{ topic, partition, offset }],
+    onOutOfRange: "fail",
+  } as const;
+  await using probe = new Consumer({ ...reading, isolation: "uncommitted" });
+  const [last] = await underSignal(probe.endOffsets(), signal);
+  const end = last?.offset ?? 0;
+  if (offset >= end) {
+    return offset;
+  }
+  await using consumer = new Consumer({ ...reading, maxPrefetchBytes: PREFETCH_BYTES });
+  const done = new AbortSource();
+  const stopListening = onAbort(signal, () => done.abort("the read was aborted"));
+  const position = (): number => consumer.positions()[0]?.offset ?? offset;
+  const poll = (): void => {
+    if (position() >= end) {
+      done.abort("the end is reached");
+    } else {
+      timer = client.runtime.clock.setTimer(POLL_MS, poll);
+    }
+  };
+  let timer = client.runtime.clock.setTimer(POLL_MS, poll);
+  try {
+    for await (const batch of consumer.batches({ signal: done.signal })) {
+      throwIfAborted(signal);
+      onBatch(batch, end);
+    }
+  } finally {
+    timer.cancel();
+    stopListening();
+  }
+  throwIfAborted(signal);
+  return position();
+}

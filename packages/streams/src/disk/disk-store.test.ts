@@ -1,0 +1,67 @@
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { PendingWork } from "../task/pending-work.js";
+import { diskStore } from "./index.js";
+
+let directory: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), "millrace-disk-store-"));
+});
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
+
+const open = (changelogId = "one") =>
+  diskStore({ directory }).open({ application: "app", changelogId, partition: 0 });
+const changes = (entries: Record<string, string | null>) =>
+  new Map([["s", new Map(Object.entries(entries))]]);
+const failure = expect.objectContaining({ code: "KAFKA_STORAGE_ERROR" });
+
+it("keeps entries and the position, and admits one user at a time", () => {
+  const store = open();
+  store.write(changes({ a: "|1", "😀": "5|é", b: "|2" }), { offset: 3, atMs: 1 });
+  store.write(changes({ b: null }), { offset: 2 ** 40, atMs: 2 });
+  expect(open).toThrow(failure);
+  store.close();
+  const again = open();
+  expect(again.position).toEqual({ offset: 2 ** 40, atMs: 2 });
+  expect(["a", "😀", "b"].map((key) => again.get("s", key))).toEqual(["|1", "5|é", undefined]);
+  again.clear();
+  expect([again.position, again.get("s", "a")]).toEqual([undefined, undefined]);
+  again.close();
+});
+
+it("deletes the files of an application that was reset, and names a corrupt file", () => {
+  open("old").close();
+  open("new").close();
+  expect(readdirSync(join(directory, "app")).filter((name) => name.includes("old"))).toEqual([]);
+  writeFileSync(join(directory, "app", "task-0.bad.v1.sqlite"), "no database".repeat(100));
+  expect(() => open("bad")).toThrow(failure);
+});
+
+it("fires more timers than one page holds, each once and in order", () => {
+  const store = open();
+  const work = new PendingWork({ store, budget: { bytes: 0 }, limits: new Map() });
+  const state = work.state("s");
+  const commit = () => {
+    work.keep();
+    work.committed(work.seal().changes, { offset: 0, atMs: 0 });
+  };
+  for (let index = 0; index < 25_000; index++) {
+    state.set(`k${index}`, "", 10 + (index % 2));
+  }
+  commit();
+  state.time = 100;
+  const fired: number[] = [];
+  for (let due = state.nextDue(); due !== undefined; due = state.nextDue()) {
+    fired.push(due.dueAt);
+    state.delete(due.key);
+    if (fired.length === 5) {
+      state.set("later", "", 50);
+    } else if (fired.length === 12_000) {
+      commit();
+    }
+  }
+  expect(fired).toEqual([...Array(12_500).fill(10), ...Array(12_500).fill(11), 50]);
+  store.close();
+});

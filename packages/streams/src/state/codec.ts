@@ -1,0 +1,64 @@
+// Converts the values of state to text. State is always stored serialized, so an operator that
+// changes a value and then throws leaves no trace, and a value is the same after a restart.
+
+import { InvalidDataError, type Serde } from "millrace";
+import { pack, unpackBytes } from "./packed.js";
+
+export interface Codec<Value> {
+  write(value: Value): string;
+  read(text: string): Value;
+}
+
+export const numberCodec: Codec<number> = { write: String, read: Number };
+
+/** Without a serde, the codec is JSON that refuses the values that it would alter. */
+export function codecOf<Value>(serde: Serde<Value> | undefined): Codec<Value> {
+  if (serde === undefined) {
+    return { write: writeExactJson, read: JSON.parse };
+  }
+  return {
+    write(value) {
+      const content = serde.serialize(value);
+      return content === null ? "" : `=${pack(content)}`;
+    },
+    read: (text) => serde.deserialize(text === "" ? null : unpackBytes(text.slice(1))),
+  };
+}
+
+/** @throws InvalidDataError for a value that `JSON.parse` would not return equal */
+export function writeExactJson(value: unknown): string {
+  // This call comes first because it rejects cycles.
+  const text = JSON.stringify(value);
+  assertExact(value);
+  return text;
+}
+
+function assertExact(value: unknown): void {
+  if (typeof value === "string" || typeof value === "boolean" || value === null) {
+    return;
+  }
+  if (Array.isArray(value)) {
+    for (const item of value) {
+      assertExact(item);
+    }
+  } else if (isPlainObject(value)) {
+    for (const name in value) {
+      if (value[name] !== undefined) {
+        assertExact(value[name]);
+      }
+    }
+  } else if (!Number.isFinite(value)) {
+    const kind = typeof value === "number" ? value : (value?.constructor?.name ?? typeof value);
+    const message = `JSON cannot hold ${kind}; convert it, or give the operator a serde such as cbor()`;
+    throw new InvalidDataError([{ message }]);
+  }
+}
+
+/** Also accepts the objects of another realm, which Jest's tests create. */
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object") {
+    return false;
+  }
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}

@@ -1,0 +1,94 @@
+// Applies `retry` and `deadLetter` to the records and timers whose operators threw.
+
+import { deadLetter, isHopeless } from "@millrace/client-consumer/internal";
+import { Backoff } from "@millrace/client-core";
+import { describeError } from "@millrace/client-core/internal";
+import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { ClientRuntime, Clock } from "@millrace/runtime";
+import { type ConsumerRecord, deadLetterHeaders } from "millrace";
+import type { StreamsConfig } from "../streams-options.js";
+
+export interface TaskRuntime extends Pick<ClientRuntime, "random"> {
+  readonly clock: Pick<Clock, "monotonicMs" | "nowMs">;
+  readonly logger: Pick<ClientRuntime["logger"], "error" | "warn">;
+}
+
+/** The entry of a window, a join or a timer that was due. */
+export interface FailedEntry {
+  readonly store: string;
+  readonly partition: number;
+  readonly key: string;
+  readonly value: string;
+}
+
+/** The header that names the store in the dead letter of a window or a timer. */
+const STORE_HEADER = "__dlq.errors.store";
+
+export class Failures {
+  /** The monotonic time of the next attempt; undefined while the task waits for none. */
+  retryAtMs: number | undefined;
+  readonly #config: StreamsConfig;
+  readonly #runtime: TaskRuntime;
+  readonly #backoff: Backoff;
+
+  constructor(config: StreamsConfig, runtime: TaskRuntime) {
+    const { backoffMs: initialMs, backoffMaxMs: maxMs } = config.retry;
+    this.#config = config;
+    this.#runtime = runtime;
+    this.#backoff = new Backoff({ initialMs, maxMs, random: runtime.random });
+  }
+
+  /**
+   * Returns the dead letter, or undefined after scheduling another attempt.
+   * @throws the error itself, when it is final and there is no dead-letter topic
+   */
+  handle(
+    subject: ConsumerRecord | FailedEntry,
+    error: unknown,
+    attempts: number,
+  ): TakenRecord | undefined {
+    const { deadLetter: topic, name: group, retry } = this.#config;
+    const { clock, logger } = this.#runtime;
+    const place =
+      "store" in subject
+        ? { store: subject.store }
+        : { topic: subject.topic, offset: subject.offset };
+    const { partition } = subject;
+    const fields = {
+      application: group,
+      ...place,
+      partition,
+      attempts,
+      error: describeError(error),
+    };
+    if (attempts < retry.attempts && !isHopeless(error) && retry.isRetriable(error)) {
+      logger.warn(fields, "an operator failed; its task retries after a backoff");
+      this.retryAtMs = clock.monotonicMs() + this.#backoff.delayMs(attempts - 1);
+      return undefined;
+    }
+    if (topic === undefined) {
+      logger.error(
+        fields,
+        "an operator failed and stops the application; fix it, or set deadLetter",
+      );
+      throw error;
+    }
+    logger.warn(fields, `an operator failed; its input goes to ${topic}`);
+    const nowMs = clock.nowMs();
+    if (!("store" in subject)) {
+      return {
+        ...deadLetter(topic, subject, { error, attempts, group, nowMs }),
+        partition: undefined,
+      };
+    }
+    const headers = [
+      { key: STORE_HEADER, value: subject.store },
+      { key: deadLetterHeaders.group, value: group },
+      { key: deadLetterHeaders.attempts, value: String(attempts) },
+      { key: deadLetterHeaders.message, value: describeError(error, 1_000) },
+      { key: deadLetterHeaders.failedAt, value: String(nowMs) },
+    ];
+    const { key, value } = subject;
+    return { topic, partition: undefined, key, value, headers, timestamp: nowMs };
+  }
+}

@@ -1,0 +1,303 @@
+// A task runs the operators over one partition number of all inputs. It does no network I/O: the
+// worker and `testStreams` feed it records, and commit what it seals.
+
+import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { ConsumerRecord } from "millrace";
+import { undecodable } from "../operators/topics.js";
+import { NO_TIME, type OperatorState } from "../state/operator-state.js";
+import type { StateChanges, StorePosition } from "../state/store.js";
+import type { StreamsConfig } from "../streams-options.js";
+import type { Graph, Push } from "../topology/graph.js";
+import type { Layout } from "../topology/layout.js";
+import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } from "./checkpoint.js";
+import {
+  combine,
+  combineWatermarks,
+  idleIntervalMs,
+  parseWatermark,
+  type Watermark,
+} from "./event-time.js";
+import { Failures, type TaskRuntime } from "./failures.js";
+import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
+import { createPipeline, type Stage } from "./pipeline.js";
+import { TaskInput } from "./task-input.js";
+
+/** Counts of one process since its start. They include work that a takeover repeats. */
+export interface Counters {
+  /** The processed records, including those of `keyBy` topics. */
+  processed: number;
+  /** The records that came too late for a window or a join. */
+  late: number;
+  /** The records and timers that went to the dead-letter topic. */
+  deadLetters: number;
+}
+
+export interface TaskOptions extends PendingWorkOptions {
+  readonly graph: Graph;
+  readonly layout: Layout;
+  readonly config: StreamsConfig;
+  readonly runtime: TaskRuntime;
+  readonly counters: Counters;
+  readonly partition: number;
+  /** The offsets at which a task without a checkpoint starts. */
+  readonly firstOffsets?: ReadonlyMap<string, number>;
+}
+
+/** The content of one commit. */
+export interface SealedWork {
+  readonly records: readonly TakenRecord[];
+  readonly changes: StateChanges;
+  readonly checkpoint: Checkpoint;
+}
+
+export class Task {
+  /** The inputs that have the task's partition, tables first. */
+  readonly inputs: readonly TaskInput[];
+  readonly #options: TaskOptions;
+  readonly #work: PendingWork;
+  readonly #failures: Failures;
+  readonly #stages: readonly Stage[];
+  readonly #entrances = new Map<TaskInput, Push>();
+  readonly #sentWatermarks = new Map<string, Watermark>();
+  #sequence: number;
+  #isChanged = false;
+  /** False while the operators lag behind the event time of the inputs. */
+  #isSettled = false;
+
+  constructor(options: TaskOptions) {
+    const { config, counters, firstOffsets, graph, layout, partition, runtime } = options;
+    const checkpoint = readCheckpoint(options.store);
+    const work = new PendingWork(options);
+    const partitionsOf = (topic: string): number => layout.partitions.get(topic) as number;
+    this.#options = options;
+    this.#work = work;
+    this.#failures = new Failures(config, runtime);
+    this.#sequence = checkpoint?.sequence ?? 0;
+    this.#stages = createPipeline(graph, {
+      state: (name) => work.state(name),
+      send: (record) => work.send(record),
+      partitionsOf,
+      countLate: () => counters.late++,
+    });
+    for (const [name, time] of checkpoint?.times ?? []) {
+      work.state(name).time = time;
+    }
+    const saved = new Map(checkpoint?.inputs);
+    for (const { node, operator, sources } of this.#stages) {
+      if (node.input !== undefined && partition < partitionsOf(node.input.topic)) {
+        const { topic } = node.input;
+        // An empty table must read its topic whole, whatever offsets a reset has kept.
+        const offset = node.input.role === "stream" ? firstOffsets?.get(topic) : 0;
+        const start = saved.get(topic) ?? { offset: offset ?? 0 };
+        const writers = layout.writers.get(topic) ?? 0;
+        const input = new TaskInput(node.input, writers, start, runtime.clock.monotonicMs());
+        sources.push(input);
+        this.#entrances.set(input, operator.inputs[0] as Push);
+      }
+    }
+    const rank = ({ definition }: TaskInput): number => (definition.role === "table" ? 0 : 1);
+    this.inputs = [...this.#entrances.keys()].sort((a, b) => rank(a) - rank(b));
+  }
+
+  /** The monotonic time at which a failed operator is tried again. */
+  get retryAtMs(): number | undefined {
+    return this.#failures.retryAtMs;
+  }
+
+  /** The least event time of the operators with timers; null while one of them has none. */
+  get eventTime(): number | null {
+    const timed = this.#stages.filter(({ operator }) => operator.fire !== undefined);
+    const time = Math.min(...timed.map((stage) => stage.time));
+    return time === NO_TIME || timed.length === 0 ? null : time;
+  }
+
+  /**
+   * Processes due timers and queued records, until none is left, the budget is spent or an operator
+   * must be retried.
+   * @throws the final error of an operator, without a dead-letter topic; the errors of the store
+   */
+  process(): void {
+    if ((this.retryAtMs ?? 0) > this.#options.runtime.clock.monotonicMs()) {
+      return;
+    }
+    this.#failures.retryAtMs = undefined;
+    // A record may have set a timer that is due already.
+    this.#isSettled = false;
+    if (!this.#settle()) {
+      return;
+    }
+    for (const input of this.inputs) {
+      for (let record = input.peek(); record !== undefined; record = input.peek()) {
+        if (this.#options.budget.bytes <= 0 || !this.#processRecord(input, record)) {
+          return;
+        }
+        input.pop(record);
+        this.#isChanged = true;
+      }
+    }
+  }
+
+  /** Moves an input without queued records past offsets that hold none. */
+  skipTo(input: TaskInput, offset: number): void {
+    if (offset > input.position && input.peek() === undefined) {
+      input.position = offset;
+      this.#isChanged = true;
+    }
+  }
+
+  /** Advances the event time of a quiet input by the wall clock. */
+  followClock(input: TaskInput): void {
+    input.followClock(this.#options.runtime.clock.monotonicMs());
+    this.#isSettled = false;
+  }
+
+  /** Takes the work since the last commit; undefined when there is none. */
+  seal(): SealedWork | undefined {
+    this.#sendWatermarks();
+    if (!this.#isChanged) {
+      return undefined;
+    }
+    this.#isChanged = false;
+    const checkpoint: Checkpoint = {
+      sequence: ++this.#sequence,
+      inputs: this.inputs.map((input) => [input.definition.topic, input.checkpoint]),
+      times: this.#stages.flatMap(({ state }) =>
+        state ? [[state.name, state.time] as const] : [],
+      ),
+    };
+    this.#work.state(CHECKPOINT_STORE).set(CHECKPOINT_KEY, JSON.stringify(checkpoint));
+    this.#work.keep();
+    return { ...this.#work.seal(), checkpoint };
+  }
+
+  committed({ changes }: SealedWork, position: StorePosition): void {
+    this.#work.committed(changes, position);
+  }
+
+  /** Returns false when the record must be processed again later. */
+  #processRecord(input: TaskInput, source: ConsumerRecord): boolean {
+    const isKeyBy = input.definition.role === "keyBy";
+    let decoded: ReturnType<TaskInput["definition"]["decode"]> | undefined;
+    try {
+      if (isKeyBy && source.key === null) {
+        this.#readWatermark(input, source);
+      } else {
+        decoded = input.definition.decode(source);
+      }
+    } catch (error) {
+      return this.#recordFailed(input, source, error);
+    }
+    if (decoded !== undefined && !isKeyBy && decoded.record.timestamp > input.time) {
+      input.time = decoded.record.timestamp;
+      this.#isSettled = false;
+    }
+    // Timers up to the record's time fire before the record.
+    if (!this.#settle()) {
+      return false;
+    }
+    if (decoded !== undefined) {
+      try {
+        (this.#entrances.get(input) as Push)(decoded.record, decoded.id);
+      } catch (error) {
+        return this.#recordFailed(input, source, error);
+      }
+      this.#work.keep();
+      this.#options.counters.processed++;
+    }
+    return true;
+  }
+
+  #readWatermark(input: TaskInput, source: ConsumerRecord): void {
+    try {
+      const mark = parseWatermark(source.text(), input.watermarks.length);
+      input.watermarks[mark.task] = mark;
+    } catch (cause) {
+      throw undecodable(source, "watermark", cause);
+    }
+    combineWatermarks(input, input.watermarks, this.#options.config.idleMs);
+    this.#isSettled = false;
+  }
+
+  #recordFailed(input: TaskInput, source: ConsumerRecord, error: unknown): boolean {
+    this.#work.rollBack();
+    return this.#sendLetter(this.#failures.handle(source, error, ++input.attempts));
+  }
+
+  #sendLetter(letter: TakenRecord | undefined): boolean {
+    if (letter !== undefined) {
+      this.#work.send(letter);
+      this.#work.keep();
+      this.#options.counters.deadLetters++;
+    }
+    return letter !== undefined;
+  }
+
+  /** Passes the event time down the stages and fires their timers. False: it must be resumed. */
+  #settle(): boolean {
+    for (const stage of this.#isSettled ? [] : this.#stages) {
+      const { state } = stage;
+      combine(stage, stage.sources);
+      if (state !== undefined && stage.operator.fire !== undefined) {
+        state.time = Math.max(state.time, stage.time);
+        stage.time = state.time;
+        if (!this.#fireTimers(stage, state)) {
+          return false;
+        }
+      }
+      for (const { progress, delayMs } of stage.outputs) {
+        progress.time = Math.max(NO_TIME, stage.time - delayMs);
+        progress.isIdle = stage.isIdle;
+      }
+    }
+    this.#isSettled = true;
+    return true;
+  }
+
+  #fireTimers(stage: Stage, state: OperatorState): boolean {
+    const { budget, partition } = this.#options;
+    for (let due = state.nextDue(); due !== undefined; due = state.nextDue()) {
+      const { key, dueAt } = due;
+      if (budget.bytes <= 0) {
+        return false;
+      }
+      try {
+        stage.operator.fire?.(key, dueAt);
+      } catch (error) {
+        this.#work.rollBack();
+        const entry = { store: state.name, partition, key, value: state.get(key) as string };
+        if (!this.#sendLetter(this.#failures.handle(entry, error, ++stage.attempts))) {
+          return false;
+        }
+        (stage.operator.discard ?? state.delete.bind(state))(key);
+      }
+      this.#work.keep();
+      stage.attempts = 0;
+      this.#isChanged = true;
+    }
+    return true;
+  }
+
+  #sendWatermarks(): void {
+    const { config, layout, partition: task, runtime } = this.#options;
+    const atMs = Math.floor(runtime.clock.nowMs());
+    // Until the stages have settled, their timers may still write older records.
+    for (const { node, time, isIdle } of this.#isSettled ? this.#stages : []) {
+      const topic = node.repartitionsTo;
+      if (topic === undefined || task >= (layout.writers.get(topic) as number)) {
+        continue;
+      }
+      const sent = this.#sentWatermarks.get(topic);
+      const isFresh = !isIdle || Math.abs(atMs - (sent?.atMs ?? 0)) < idleIntervalMs(config.idleMs);
+      if (sent?.time === time && sent.isIdle === isIdle && isFresh) {
+        continue;
+      }
+      const mark = { task, time, isIdle, atMs };
+      const value = JSON.stringify(mark);
+      for (let partition = 0; partition < (layout.partitions.get(topic) as number); partition++) {
+        this.#work.send({ topic, partition, key: null, value, timestamp: atMs });
+      }
+      this.#sentWatermarks.set(topic, mark);
+      this.#isChanged = true;
+    }
+  }
+}

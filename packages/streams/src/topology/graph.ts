@@ -1,0 +1,145 @@
+// An application as a graph of nodes. Each task creates its own operators from these nodes.
+
+import { refusal } from "@millrace/client-core";
+import type { TakenRecord } from "@millrace/client-producer/internal";
+import type { ConsumerRecord, RecordHeader, Serde } from "millrace";
+import type { OperatorState } from "../state/operator-state.js";
+
+/** A record on its way through the operators. */
+export interface StreamRecord<Key, Value> {
+  readonly key: Key;
+  readonly value: Value;
+  /** The event time, in milliseconds since 1970. */
+  readonly timestamp: number;
+  /** The headers of the input record. The results of windows and timers have none. */
+  readonly headers: readonly RecordHeader[];
+}
+
+/** The typed API guarantees that connected operators agree on their keys and values. */
+// biome-ignore lint/suspicious/noExplicitAny: the graph connects operators of all types
+export type Untyped = any;
+
+/** Passes a record on. `id` is the packed key, which addresses state and is written to topics. */
+export type Push = (record: StreamRecord<Untyped, Untyped>, id: string | null) => void;
+
+/** The services of a task for its operators. */
+export interface TaskContext {
+  state(name: string): OperatorState;
+  send(record: TakenRecord): void;
+  partitionsOf(topic: string): number;
+  countLate(): void;
+}
+
+export interface Operator {
+  /** One function for each parent; the one function of an input's node gets the topic's records. */
+  readonly inputs: readonly Push[];
+  /** Handles an entry that is due. It must delete the entry, or set it again. */
+  fire?(key: string, dueAt: number): void;
+  /** Removes the cause of a `fire` that failed finally. Default: the entry is deleted. */
+  discard?(key: string): void;
+}
+
+/** One of a node's outputs. */
+export interface Output {
+  readonly node: Node;
+  readonly port: number;
+  /** The output's records may be this much older than the node's event time. */
+  readonly delayMs: number;
+}
+
+/** A topic that the application reads. */
+export interface Input {
+  readonly topic: string;
+  readonly role: "stream" | "table" | "keyBy";
+  /** The partition count that the user chose for a `keyBy` topic. */
+  readonly partitions?: number | undefined;
+  readonly key: Serde<Untyped, unknown>;
+  readonly value: Serde<Untyped, unknown>;
+  /** @throws MillraceError `INVALID_RECORD` */
+  decode(record: ConsumerRecord): { record: StreamRecord<unknown, unknown>; id: string | null };
+}
+
+export interface Node {
+  readonly parents: readonly Output[];
+  readonly input?: Input;
+  /** The node's state. A change of `kind` makes the stored entries unusable. */
+  readonly store?: { readonly name: string; readonly kind: string };
+  /** The table whose state this node reads. */
+  readonly table?: Node;
+  /** The `keyBy` topic that this node writes. */
+  readonly repartitionsTo?: string;
+  /** `emit` and `emitFinal` are the ports 0 and 1. */
+  create(task: TaskContext, emit: Push, emitFinal: Push): Operator;
+}
+
+export const outputOf = (node: Node, port = 0, delayMs = 0): Output => ({ node, port, delayMs });
+
+const RESERVED = ["changelog", "topology"];
+
+export class Graph {
+  readonly name: string;
+  /** Each node comes after its parents. */
+  readonly nodes: Node[] = [];
+  /** The topics of `to` and `late`, with the serdes that `testStreams` reads them with. */
+  readonly sinks = new Map<
+    string,
+    { key: Serde<Untyped, unknown>; value: Serde<Untyped, unknown> }
+  >();
+  #isFrozen = false;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  get inputs(): Input[] {
+    return this.nodes.flatMap(({ input }) => input ?? []);
+  }
+
+  /** @throws MillraceError `INVALID_CONFIG_VALUE` */
+  add(node: Node): Node {
+    const { input, parents, store, table } = node;
+    if (this.#isFrozen) {
+      throw refusal(`${this.name} has started; add all operators before run() or testStreams()`);
+    }
+    const used = [...parents.map((parent) => parent.node), ...(table ? [table] : [])];
+    if (!used.every((each) => this.nodes.includes(each))) {
+      throw refusal(`${this.name} cannot use a stream or a table of another application`);
+    }
+    if (input !== undefined && this.inputs.some(({ topic }) => topic === input.topic)) {
+      throw refusal(`${this.name} reads ${input.topic} twice; use one stream in both places`);
+    }
+    if (store !== undefined && this.nodes.some((each) => each.store?.name === store.name)) {
+      throw refusal(`${this.name} has two stores named "${store.name}"; rename one`);
+    }
+    this.nodes.push(node);
+    return node;
+  }
+
+  /** Returns the name of a `keyBy` topic. @throws MillraceError `INVALID_CONFIG_VALUE` */
+  keyByTopic(name: string): string {
+    const topic = `${this.name}.${name}`;
+    if (RESERVED.includes(name) || this.inputs.some((input) => input.topic === topic)) {
+      throw refusal(`keyBy: the topic ${topic} is in use; choose another name`);
+    }
+    return topic;
+  }
+
+  /** @throws MillraceError `INVALID_CONFIG_VALUE` for an application without inputs */
+  freeze(): void {
+    if (this.nodes.length === 0) {
+      throw refusal(`${this.name} reads no topic; call stream() or table() first`);
+    }
+    this.#isFrozen = true;
+  }
+}
+
+/** Returns the topics whose records reach a node without passing through another topic. */
+export function topicsOf(node: Node): string[] {
+  const upstream = new Set([node]);
+  for (const { parents } of upstream) {
+    for (const parent of parents) {
+      upstream.add(parent.node);
+    }
+  }
+  return [...upstream].flatMap(({ input }) => input?.topic ?? []).sort();
+}

@@ -1,0 +1,294 @@
+// A task while this process owns it: restores it, connects it to the consumer, and turns its work
+// into the content of a transaction.
+
+import { Admin } from "@millrace/client-admin";
+import type { Consumer, ConsumerBatch } from "@millrace/client-consumer";
+import { type Claim, claimOf } from "@millrace/client-consumer/internal";
+import { AbortSource, type ClusterClient, throwIfAborted } from "@millrace/client-core";
+import type { StoredPartition, TakenRecord } from "@millrace/client-producer/internal";
+import { MillraceError, type RequestOf, type TopicPartition } from "@millrace/protocol";
+import { changelogOf, changeRefusal } from "../application/manifest.js";
+import type { Deployment } from "../application/provision.js";
+import type { StateStore } from "../state/store.js";
+import { readCheckpoint } from "../task/checkpoint.js";
+import { Task, type TaskOptions } from "../task/task.js";
+import type { TaskInput } from "../task/task-input.js";
+import { changelogRecords, restore } from "./changelog.js";
+import type { TaskHealth } from "./health.js";
+import { persist } from "./persist.js";
+
+/** A deposed leader can report an old end of the changelog for a few seconds. */
+const MISSING_COMMIT_MS = 60_000;
+
+export interface WorkerParts extends Pick<TaskOptions, "budget" | "config" | "counters" | "graph"> {
+  readonly client: ClusterClient;
+  readonly consumer: Consumer;
+  readonly deployment: Deployment;
+}
+
+/** One task's share of a transaction. */
+export interface TaskCommit {
+  readonly owner: OwnedTask;
+  readonly records: readonly TakenRecord[];
+  readonly offsets: RequestOf<"offsetCommit">["partitions"];
+  /** Applies the committed changes to the store. */
+  onCommitted(stored: readonly StoredPartition[]): void;
+}
+
+export class OwnedTask {
+  readonly partition: number;
+  /** The group's member that holds the task's partitions. */
+  readonly memberId: string;
+  /** The committed offset of each input. */
+  readonly committedOffsets = new Map<string, number>();
+  readonly #parts: WorkerParts;
+  readonly #changelog: TopicPartition;
+  /** The prefix of the offsets' metadata, which ends with the checkpoint's sequence number. */
+  readonly #metadataPrefix: string;
+  /** The claims date from the takeover, so a task that was lost in between cannot commit. */
+  readonly #claims: ReadonlyMap<string, Claim>;
+  readonly #store: StateStore;
+  readonly #closing = new AbortSource();
+  readonly #paused = new Set<string>();
+  /** The ends of the tables at the takeover, until the task has reached them. */
+  readonly #tableEnds = new Map<TaskInput, number>();
+  #task: Task | undefined;
+  #isDraining = false;
+  #restoredRecords = 0;
+  #remainingOffsets: number | null = null;
+
+  /** The consumer must have paused the partitions. */
+  constructor(parts: WorkerParts, partition: number, topics: readonly string[]) {
+    const { config, consumer, deployment } = parts;
+    const changelogId = deployment.topicIds.get(changelogOf(config.name)) as string;
+    this.partition = partition;
+    this.#parts = parts;
+    this.#changelog = { topic: changelogOf(config.name), partition };
+    this.#metadataPrefix = `streams:${changelogId}:`;
+    this.#claims = new Map(topics.map((topic) => [topic, claimOf(consumer, { topic, partition })]));
+    this.memberId = ([...this.#claims.values()][0] as Claim).memberId;
+    for (const [topic, { topicId }] of this.#claims) {
+      if (topicId !== deployment.topicIds.get(topic)) {
+        throw changeRefusal(config.name, [`topic ${topic} was deleted`]);
+      }
+      this.#paused.add(topic);
+    }
+    this.#store = config.store.open({ application: config.name, changelogId, partition });
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  get health(): TaskHealth {
+    const activity = this.#tableEnds.size > 0 ? "loading" : "running";
+    const state = this.#task?.retryAtMs === undefined ? activity : "retrying";
+    return {
+      partition: this.partition,
+      state: this.#task === undefined ? "restoring" : state,
+      restoredRecords: this.#restoredRecords,
+      remainingOffsets: this.#remainingOffsets,
+      eventTime: this.#task?.eventTime ?? null,
+    };
+  }
+
+  /** Restores the state, and moves the consumer to the positions that belong to it. */
+  async start(): Promise<void> {
+    const { client, consumer, deployment } = this.#parts;
+    const { partition } = this;
+    const { runtime } = client;
+    const { signal } = this.#closing;
+    const options = { operation: `restoring ${this.#changelog.topic}-${partition}`, signal };
+    const firstOffsets = await persist(runtime, options, () => this.#restore());
+    const tableEnds = await persist(runtime, options, () => this.#findTableEnds());
+    throwIfAborted(signal);
+    const store = this.#store;
+    const task = new Task({
+      ...this.#parts,
+      ...deployment,
+      runtime,
+      partition,
+      store,
+      firstOffsets,
+    });
+    for (const input of task.inputs) {
+      const { topic } = input.definition;
+      if (input.position > 0 && input.position !== (firstOffsets.get(topic) ?? 0)) {
+        const fields = { topic, partition, offset: input.position };
+        runtime.logger.warn(fields, "ignoring the group's offset: it does not belong to the state");
+      }
+      // Retention may have deleted the first offsets before the application's first start.
+      consumer.seek(topic, partition, input.position === 0 ? "earliest" : input.position);
+      if (tableEnds.has(topic)) {
+        this.#tableEnds.set(input, tableEnds.get(topic) as number);
+      }
+    }
+    this.#task = task;
+    this.process();
+  }
+
+  /** Ignores a batch from before the takeover, which `start` reads again. */
+  add(batch: ConsumerBatch): void {
+    const input = this.#task?.inputs.find(({ definition }) => definition.topic === batch.topic);
+    input?.add(batch, this.#parts.client.runtime.clock.monotonicMs());
+    this.process();
+  }
+
+  process(): void {
+    const task = this.#task;
+    if (task === undefined || this.#isDraining) {
+      return;
+    }
+    const { consumer } = this.#parts;
+    const { partition } = this;
+    task.process();
+    for (const input of task.inputs) {
+      if (input.position >= (this.#tableEnds.get(input) ?? Number.POSITIVE_INFINITY)) {
+        this.#tableEnds.delete(input);
+      }
+    }
+    for (const { topic, role } of task.inputs.map(({ definition }) => definition)) {
+      const mustWait =
+        task.retryAtMs !== undefined || (role !== "table" && this.#tableEnds.size > 0);
+      if (mustWait && !this.#paused.has(topic)) {
+        this.#paused.add(topic);
+        consumer.pause([{ topic, partition }]);
+      } else if (!mustWait && this.#paused.delete(topic)) {
+        consumer.resume([{ topic, partition }]);
+      }
+    }
+  }
+
+  /**
+   * Moves the positions past transaction markers. Call it only at the start of an event loop turn,
+   * when no batch is on its way from the consumer to `add`.
+   */
+  skipMarkers(): void {
+    for (const input of this.#task?.inputs ?? []) {
+      const position = this.#parts.consumer.position(input.definition.topic, this.partition);
+      this.#task?.skipTo(input, position ?? 0);
+    }
+  }
+
+  /** Returns the inputs that have had no record for `idleMs`. */
+  quietInputs(): TaskInput[] {
+    const { client, config } = this.#parts;
+    const nowMs = client.runtime.clock.monotonicMs();
+    return this.#task?.inputs.filter((input) => input.isQuiet(nowMs, config.idleMs)) ?? [];
+  }
+
+  /** Lets the quiet inputs that are read to their end follow the wall clock. */
+  followClock(endOf: (topic: string, partition: number) => number | undefined): void {
+    for (const input of this.quietInputs()) {
+      if (
+        input.position >=
+        (endOf(input.definition.topic, this.partition) ?? Number.POSITIVE_INFINITY)
+      ) {
+        this.#task?.followClock(input);
+      }
+    }
+  }
+
+  restartSilence(): void {
+    for (const input of this.#task?.inputs ?? []) {
+      input.restartSilence(this.#parts.client.runtime.clock.monotonicMs());
+    }
+  }
+
+  /** Takes the work since the last commit; undefined when there is none. */
+  seal(): TaskCommit | undefined {
+    const task = this.#task;
+    const work = task?.seal();
+    if (task === undefined || work === undefined) {
+      return undefined;
+    }
+    const { changes, checkpoint } = work;
+    const atMs = Math.floor(this.#parts.client.runtime.clock.nowMs());
+    const metadata = this.#metadataPrefix + checkpoint.sequence;
+    return {
+      owner: this,
+      records: [...work.records, ...changelogRecords(this.#changelog, changes, atMs)],
+      offsets: checkpoint.inputs.map(([topic, { offset }]) => {
+        const { topicId, partition, epoch } = this.#claims.get(topic) as Claim;
+        return { topicId, partition, epoch, offset, leaderEpoch: -1, metadata, progress: null };
+      }),
+      onCommitted: (stored) => {
+        const { topic, partition } = this.#changelog;
+        const end = stored.find((each) => each.topic === topic && each.partition === partition);
+        // An earlier offset is safe: a restore then applies the same changes again.
+        const offset = Math.max(end?.endOffset ?? 0, this.#store.position?.offset ?? 0);
+        task.committed(work, { offset, atMs });
+        for (const [name, input] of checkpoint.inputs) {
+          this.committedOffsets.set(name, input.offset);
+        }
+      },
+    };
+  }
+
+  /** Stops processing. The work so far can still be committed. */
+  drain(): void {
+    this.#isDraining = true;
+  }
+
+  /** Drops the uncommitted work. */
+  close(): void {
+    if (!this.isClosed) {
+      this.drain();
+      this.#closing.abort("the task is closed");
+      this.#task = undefined;
+      this.#store.close();
+    }
+  }
+
+  /** Returns the group's offsets, once the store has the commit that wrote them. */
+  async #restore(): Promise<Map<string, number>> {
+    const { client, config, deployment } = this.#parts;
+    const { clock } = client.runtime;
+    const { signal } = this.#closing;
+    for (let sinceMs: number | undefined; ; await clock.sleep(200, signal)) {
+      await restore(client, {
+        ...this.#changelog,
+        store: this.#store,
+        tombstoneMs: deployment.tombstoneMs,
+        signal,
+        onProgress: (records, remainingOffsets) => {
+          this.#restoredRecords += records;
+          this.#remainingOffsets = remainingOffsets;
+        },
+      });
+      const all = await new Admin({ client }).listGroupOffsets(config.name, { signal });
+      throwIfAborted(signal);
+      const own = all.filter(({ partition }) => partition === this.partition);
+      const sequences = own.map(({ metadata }) =>
+        metadata?.startsWith(this.#metadataPrefix)
+          ? Number(metadata.slice(this.#metadataPrefix.length))
+          : 0,
+      );
+      if ((readCheckpoint(this.#store)?.sequence ?? 0) >= Math.max(0, ...sequences)) {
+        this.#remainingOffsets = 0;
+        return new Map(own.map(({ topic, offset }) => [topic, offset]));
+      }
+      sinceMs ??= clock.monotonicMs();
+      if (clock.monotonicMs() - sinceMs > MISSING_COMMIT_MS) {
+        throw new MillraceError(
+          "CORRUPT_RECORD",
+          `${this.#changelog.topic}-${this.partition} has lost committed records; rebuild the state with \`millrace streams reset ${config.name}\``,
+          { retriable: false },
+        );
+      }
+    }
+  }
+
+  async #findTableEnds(): Promise<Map<string, number>> {
+    const admin = new Admin({ client: this.#parts.client });
+    const options = { partitions: [this.partition], signal: this.#closing.signal };
+    const ends = new Map<string, number>();
+    for (const { topic, role } of this.#parts.graph.inputs) {
+      if (role === "table" && this.#claims.has(topic)) {
+        const [end] = await admin.listOffsets(topic, "latest", options);
+        ends.set(topic, end?.offset ?? 0);
+      }
+    }
+    return ends;
+  }
+}
