@@ -5,8 +5,11 @@ import { Admin, type AdminOptions } from "@millrace/client-admin";
 import {
   Consumer,
   type ConsumerOptions,
+  type ConsumerSurroundings,
   type DeadLetterProducer,
   type DeadLetterTopic,
+  QueueConsumer,
+  type QueueConsumerOptions,
   type RecordPlace,
   readDeadLetters,
   recordTimes,
@@ -49,6 +52,7 @@ import {
   tracingRule,
 } from "./tracing.js";
 import { Topic, type TopicTypes } from "./typed/topic.js";
+import { isQueue } from "./typed/typed-queue.js";
 
 /** Options of a client. */
 export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
@@ -223,27 +227,31 @@ export abstract class Client implements AsyncDisposable {
   }
 
   /**
+   * Creates a worker of a queue. Any number of them share a partition.
+   * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
+   */
+  consumer(options: QueueConsumerOptions): QueueConsumer;
+  /**
    * Creates a consumer: `for await (const record of client.consumer({ topics: ["orders"] }))`.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  consumer(options: ConsumerOptions): Consumer {
+  consumer(options: ConsumerOptions): Consumer;
+  consumer(options: ConsumerOptions | QueueConsumerOptions): Consumer | QueueConsumer {
     this.#outlet ??= createOutlet({
       admin: () => this.admin(),
       producer: (producerOptions) => this.#createProducer(producerOptions, true),
       cluster: this.#open,
     });
     const tracing = this.#tracing;
-    return this.#adopt(
-      new Consumer({
-        ...copyOptions(options),
-        client: this.#open,
-        outlet: this.#outlet,
-        aroundAttempt:
-          tracing &&
-          (({ record, ...attempt }, work) =>
-            tracing.by.traceAttempt(record, work, { ...tracing.about, ...attempt })),
-      }),
-    );
+    const surroundings: ConsumerSurroundings = {
+      outlet: this.#outlet,
+      aroundAttempt:
+        tracing &&
+        (({ record, ...attempt }, work) =>
+          tracing.by.traceAttempt(record, work, { ...tracing.about, ...attempt })),
+    };
+    const all = { ...copyOptions(options), ...surroundings, client: this.#open };
+    return this.#adopt(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
   }
 
   /**

@@ -37,6 +37,7 @@ const guides = [
   "producing",
   "consuming",
   "retries",
+  "queues",
   "transactions",
   "typed-topics",
   "schema-registry",

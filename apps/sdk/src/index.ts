@@ -44,6 +44,7 @@ export {
   type GroupStats,
   type GroupTarget,
   type ItemResult,
+  type ListScheduledOptions,
   type ListTransactionsOptions,
   type MirrorAdmin,
   type MirrorDescription,
@@ -56,6 +57,7 @@ export {
   type OpenTransaction,
   type PartitionDescription,
   type PartitionOffset,
+  type QueuePartition,
   type Quorum,
   type QuotaAdmin,
   type QuotaDescription,
@@ -64,6 +66,9 @@ export {
   type RecordDeletion,
   type ResourceChange,
   type ReverseMirrorOptions,
+  type ScheduledAdmin,
+  type ScheduledRecord,
+  type ScheduledRecords,
   type TokenAdmin,
   type TokenListing,
   type TokenOptions,
@@ -96,6 +101,7 @@ export {
   type DeadLetterProducer,
   DeadLetterTopic,
   deadLetterHeaders,
+  type ExpiredRecord,
   type FailedRecord,
   type FetchingPartition,
   type Gap,
@@ -109,6 +115,11 @@ export {
   type PartitionOffset as PartitionPosition,
   type PausedPartition,
   type PlatformAbortSignal,
+  QueueConsumer,
+  type QueueConsumerOptions,
+  type QueueHandler,
+  QueueRecord,
+  type QueueRunOptions,
   type RecordContext,
   type RecordFailure,
   type RecordHandler,
@@ -195,4 +206,9 @@ export type { Issue, StandardSchema } from "./typed/standard-schema.js";
 export type { Topic, TopicTypes } from "./typed/topic.js";
 export type { OnInvalid, TypedConsumer, TypedConsumerOptions } from "./typed/typed-consumer.js";
 export type { TypedProducer } from "./typed/typed-producer.js";
+export type {
+  TypedQueueConsumer,
+  TypedQueueOptions,
+  TypedQueueRecord,
+} from "./typed/typed-queue.js";
 export type { TypedProducerRecord, TypedRecord } from "./typed/typed-record.js";

@@ -229,6 +229,18 @@ export const brokerConfigKeys = {
     { default: groupsConfigDefaults.groupSizeMax, min: 1, example: 200 },
     "The most members of one consumer group.",
   ),
+  "group.share.record.lock.duration.ms": number(
+    { default: 30_000, min: 1000, max: 3_600_000, unit: "ms", example: 60_000 },
+    "How long a queue's worker holds a record without renewing its lock. The SDK renews locks by itself.",
+  ),
+  "group.share.delivery.count.limit": number(
+    { default: 5, min: 2, max: 1000, example: 10 },
+    "After this many deliveries a queue drops a record that a Kafka client releases. The SDK's workers write a dead letter instead.",
+  ),
+  "group.share.partition.max.record.locks": number(
+    { default: 2000, min: 100, max: 3500, example: 3000 },
+    "The most records of one partition that the workers of a queue hold at once.",
+  ),
   "offset.metadata.max.bytes": number(
     { default: groupsConfigDefaults.offsetMetadataMaxBytes, min: 0, unit: "bytes", example: 256 },
     "The longest text that a consumer may store with a committed offset.",

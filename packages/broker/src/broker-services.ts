@@ -22,6 +22,8 @@ import type { RefusedNodes } from "./nodes/refused-nodes.js";
 import type { Registration } from "./nodes/registration.js";
 import type { PartitionSet } from "./partitions/partition-set.js";
 import type { ProducerIds } from "./partitions/producer-ids.js";
+import type { Queues } from "./queues/queues.js";
+import type { Schedulers } from "./scheduling/schedulers.js";
 import type { Callers } from "./security/access.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
 import type { Logins } from "./security/logins.js";
@@ -57,6 +59,10 @@ export interface BrokerServices {
   readonly groups: GroupCoordinators;
   /** The hosts of all replicated state machines. */
   readonly shards: ShardHosts;
+  /** The share groups in the partitions that this node leads. */
+  readonly queues: Queues;
+  /** The delayed records that this node delivers. */
+  readonly schedulers: Schedulers;
   readonly responses: ByteBudget;
   readonly figures: BrokerMetrics;
   readonly stats: NodeStats;

@@ -20,6 +20,8 @@ import { membershipFeature } from "./features/membership.js";
 import { mirrorsFeature } from "./features/mirrors.js";
 import { monitoringFeature } from "./features/monitoring.js";
 import { partitionsFeature } from "./features/partitions.js";
+import { queuesFeature } from "./features/queues.js";
+import { schedulingFeature } from "./features/scheduling.js";
 import { schemaRegistryFeature } from "./features/schema-registry.js";
 import { shardsFeature } from "./features/shards.js";
 import { storageFeature } from "./features/storage.js";
@@ -77,6 +79,8 @@ export class Broker {
       mirrorsFeature(context, registry),
       groupsFeature(context),
       schemaRegistryFeature(context, registry),
+      queuesFeature(context),
+      schedulingFeature(context),
       httpApiFeature(context, options.servesHttpApi ?? true),
       shardsFeature(context),
       auditFeature(context),

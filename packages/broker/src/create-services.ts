@@ -19,7 +19,9 @@ import { RefusedNodes } from "./nodes/refused-nodes.js";
 import { missingLogs, Registration } from "./nodes/registration.js";
 import { PartitionSet } from "./partitions/partition-set.js";
 import { ProducerIds } from "./partitions/producer-ids.js";
+import { Queues } from "./queues/queues.js";
 import { Replication } from "./replication/replication.js";
+import { Schedulers } from "./scheduling/schedulers.js";
 import { Callers } from "./security/access.js";
 import { Logins } from "./security/logins.js";
 import { Quotas } from "./security/quotas.js";
@@ -88,6 +90,8 @@ export function createServices(
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
   const shards = new ShardHosts({ runtime, controller, partitions, nodes });
+  const producerIds = new ProducerIds(controller);
+  const groups = new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards });
   const stats = new NodeStats(
     {
       figures,
@@ -126,9 +130,11 @@ export function createServices(
     replicaSessions: new WeakMap(),
     newestReplicaSession: { number: 0 },
     parkedFetches: new ParkedFetches(runtime.clock),
-    producerIds: new ProducerIds(controller),
-    groups: new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards }),
+    producerIds,
+    groups,
     shards,
+    queues: new Queues({ runtime, controller, partitions, nodes, config, groups }),
+    schedulers: new Schedulers({ runtime, controller, partitions, nodes, producerIds }),
     responses,
     figures,
     stats,

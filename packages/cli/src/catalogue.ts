@@ -21,6 +21,7 @@ import { partitionsEntries } from "./commands/partitions/entries.js";
 import { produceEntries } from "./commands/produce/entries.js";
 import { profileEntries } from "./commands/profile/entries.js";
 import { quotasEntries } from "./commands/quotas/entries.js";
+import { scheduledEntries } from "./commands/scheduled/entries.js";
 import { schemasEntries } from "./commands/schemas/entries.js";
 import { startEntries } from "./commands/start/entries.js";
 import { streamsEntries } from "./commands/streams/entries.js";
@@ -35,6 +36,7 @@ export const groups: Readonly<Record<string, string>> = {
   groups: "inspect consumer groups, and reset their offsets",
   streams: "inspect and reset stream applications",
   transactions: "see which transactions are open, and end them",
+  scheduled: "list and cancel delayed records",
   dead: "inspect and replay dead letters",
   schemas: "register, check and inspect schemas",
   cluster: "inspect, start, upgrade and recover a cluster",
@@ -60,6 +62,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...groupsEntries,
   ...streamsEntries,
   ...transactionsEntries,
+  ...scheduledEntries,
   ...deadEntries,
   ...schemasEntries,
   ...produceEntries,

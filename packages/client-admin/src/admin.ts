@@ -21,9 +21,11 @@ import {
 } from "./item-outcomes.js";
 import { MirrorAdmin } from "./mirrors.js";
 import * as partitionOffsets from "./partition-offsets.js";
+import { describeQueue, type QueuePartition } from "./queues.js";
 import { Quorum } from "./quorum.js";
 import { QuotaAdmin } from "./quotas.js";
 import * as replicas from "./replicas.js";
+import { ScheduledAdmin } from "./scheduled.js";
 import { describeStats, type NodeStats, type NodeStatsOptions } from "./stats.js";
 import { TokenAdmin } from "./tokens.js";
 import { describeTopics } from "./topic-descriptions.js";
@@ -41,6 +43,7 @@ export class Admin implements AsyncDisposable {
   readonly mirrors = new MirrorAdmin(() => this.#open);
   readonly quotas = new QuotaAdmin(() => this.#open);
   readonly transactions = new TransactionAdmin(() => this.#open);
+  readonly scheduled = new ScheduledAdmin(() => this.#open);
   readonly #context: AdminContext;
   readonly #ownsClient: boolean;
   #closed: Promise<void> | undefined;
@@ -271,6 +274,22 @@ export class Admin implements AsyncDisposable {
   ): Promise<groups.GroupDescription> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return groups.describeGroup(
+      this.#open,
+      id,
+      readCallOptions(this.#context, options, takes.callOptions),
+    );
+  }
+
+  /**
+   * Returns the waiting, running and delayed records of a queue, by partition.
+   * @throws MillraceError `GROUP_ID_NOT_FOUND`, also for an ordinary group; ...
+   */
+  async describeQueue(
+    groupId: string,
+    options: CallOptions = {},
+  ): Promise<readonly QueuePartition[]> {
+    const id = readArgument(groupId, "groupId", takes.groupId);
+    return describeQueue(
       this.#open,
       id,
       readCallOptions(this.#context, options, takes.callOptions),

@@ -5,6 +5,7 @@ import type { Offset } from "@millrace/protocol";
 import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 import { listOffsets, type OffsetSpec } from "./partition-offsets.js";
+import { describeQueue, type QueuePartition } from "./queues.js";
 
 /** How far a group is behind in one partition. */
 export interface GroupLag {
@@ -24,6 +25,8 @@ export interface GroupLag {
    * bounds.
    */
   readonly isOffline?: true;
+  /** The figures of a queue, whose `lag` counts only unfinished records. */
+  readonly queue?: QueuePartition;
 }
 
 /** Options of `Admin.groupLag`. */
@@ -84,11 +87,29 @@ export async function groupLag(
       const memberId = owners.get(`${topic}-${partition}`) ?? null;
       if (known !== undefined || memberId !== null) {
         const metadata = known?.metadata ?? null;
-        rows.push({ topic, partition, ...lagIn(range, known?.offset ?? null), memberId, metadata });
+        rows.push({
+          topic,
+          partition,
+          ...lagIn(range, known?.offset ?? null),
+          memberId,
+          metadata,
+        });
       }
     }
   }
-  return rows;
+  return group.type === "share"
+    ? withQueue(rows, await describeQueue(context, groupId, options))
+    : rows;
+}
+
+/** A queue finishes records out of order, and stores its leader's claim in place of metadata. */
+function withQueue(rows: readonly GroupLag[], partitions: readonly QueuePartition[]): GroupLag[] {
+  const byName = new Map(partitions.map((each) => [`${each.topic}-${each.partition}`, each]));
+  return rows.map((row) => {
+    const queue = byName.get(`${row.topic}-${row.partition}`);
+    const figures = queue && { queue, lag: queue.waiting + queue.running + queue.delayed };
+    return { ...row, metadata: null, ...figures };
+  });
 }
 
 function lagIn(

@@ -10,7 +10,7 @@ import { named, type TopicPartitions, topicNames } from "./topic-names.js";
 /** One of the cluster's groups. */
 export interface GroupListing {
   readonly groupId: string;
-  /** `"consumer"`, or `"classic"` for members that speak Kafka's older protocol. */
+  /** `"consumer"`, `"share"` for a queue, or `"classic"` for Kafka's older protocol. */
   readonly type: string;
   /**
    * `"empty"`, `"assigning"` (members changed), `"reconciling"` (partitions move) or `"stable"`.
@@ -206,7 +206,7 @@ interface WireError {
 }
 
 /** Looks the coordinator up for each attempt: it may have moved. */
-function atCoordinator<T>(
+export function atCoordinator<T>(
   context: AdminContext,
   { groupId, options }: { readonly groupId: string; readonly options: CallOptions },
   ask: (nodeId: NodeId, attempt: Attempt) => Promise<T>,

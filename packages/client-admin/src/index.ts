@@ -59,6 +59,7 @@ export type {
   PartitionOffset,
   RecordDeletion,
 } from "./partition-offsets.js";
+export type { QueuePartition } from "./queues.js";
 // The metadata quorum
 export type { ClusterUpgrade, Quorum, QuorumDescription, Voter } from "./quorum.js";
 // Quotas
@@ -75,6 +76,12 @@ export type {
   PartitionName,
   PartitionReassignment,
 } from "./replicas.js";
+export type {
+  ListScheduledOptions,
+  ScheduledAdmin,
+  ScheduledRecord,
+  ScheduledRecords,
+} from "./scheduled.js";
 // Statistics
 export type { ClientStats, GroupStats, NodeStats, NodeStatsOptions, TopicStats } from "./stats.js";
 // Users and their tokens

@@ -10,6 +10,7 @@ import {
   type TopicPartition,
 } from "@millrace/protocol";
 import { ConsumerRecord } from "./consumer-record.js";
+import type { Expiry } from "./expiry.js";
 import { isForOtherGroup } from "./replay-target.js";
 
 /** Records that cannot be read: from `offset` to the end of their batch. */
@@ -20,6 +21,14 @@ export interface CorruptRange extends TopicPartition {
 
 /** Throws, or returns to skip the range. */
 export type OnCorrupt = (range: CorruptRange, cause: unknown) => void;
+
+/** The records that a batch leaves out. */
+export interface RecordFilter {
+  /** The consumer's group. Records that were replayed for another group are left out. */
+  readonly groupId?: string | undefined;
+  /** Undefined: expired records are handed out. */
+  readonly expiry?: Expiry | undefined;
+}
 
 /**
  * The records of one batch, as the producer made it: all of one partition, decoded one by one while
@@ -35,7 +44,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
   readonly highWatermark: Offset;
   readonly #batch: RecordBatch;
   readonly #onCorrupt: OnCorrupt;
-  readonly #groupId: string | undefined;
+  readonly #filter: RecordFilter;
 
   /** @internal */
   constructor(
@@ -47,7 +56,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
     },
     batch: RecordBatch,
     onCorrupt: OnCorrupt,
-    groupId?: string,
+    filter: RecordFilter = {},
   ) {
     this.topic = place.topic;
     this.partition = place.partition;
@@ -56,7 +65,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
     this.highWatermark = place.highWatermark;
     this.#batch = batch;
     this.#onCorrupt = onCorrupt;
-    this.#groupId = groupId;
+    this.#filter = filter;
   }
 
   /** Records in the batch; those left out at its beginning included. */
@@ -71,13 +80,17 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
 
   /** @throws MillraceError `CORRUPT_RECORD` unless the consumer skips what it cannot read. */
   [Symbol.iterator](): IterableIterator<ConsumerRecord> {
+    return this.#records(this.#filter);
+  }
+
+  /** @internal A run checks each record's expiry when its turn comes. */
+  withExpired(): IterableIterator<ConsumerRecord> {
+    return this.#records({ groupId: this.#filter.groupId });
+  }
+
+  #records(filter: RecordFilter): IterableIterator<ConsumerRecord> {
     const { header, payload } = this.#batch;
-    return new BatchRecords(
-      this,
-      new RecordWalker(header, payload),
-      this.#onCorrupt,
-      this.#groupId,
-    );
+    return new BatchRecords(this, new RecordWalker(header, payload), this.#onCorrupt, filter);
   }
 }
 
@@ -86,18 +99,20 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
   readonly #walker: RecordWalker;
   readonly #onCorrupt: OnCorrupt;
   readonly #groupId: string | undefined;
+  readonly #expiry: Expiry | undefined;
   #isSkipped = false;
 
   constructor(
     batch: ConsumerBatch,
     walker: RecordWalker,
     onCorrupt: OnCorrupt,
-    groupId: string | undefined,
+    { expiry, groupId }: RecordFilter,
   ) {
     this.#batch = batch;
     this.#walker = walker;
     this.#onCorrupt = onCorrupt;
     this.#groupId = groupId;
+    this.#expiry = expiry;
   }
 
   [Symbol.iterator](): this {
@@ -115,7 +130,11 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
         const isForOthers =
           this.#groupId !== undefined && isForOtherGroup(walker, batch.topic, this.#groupId);
         if (walker.offset >= batch.firstOffset && !isForOthers) {
-          return { done: false, value: new ConsumerRecord(batch, walker) };
+          const record = new ConsumerRecord(batch, walker);
+          if (this.#expiry?.hasExpired(record) !== true) {
+            return { done: false, value: record };
+          }
+          this.#expiry.reportOnce(record);
         }
       } catch (error) {
         this.#isSkipped = true;

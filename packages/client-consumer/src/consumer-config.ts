@@ -75,6 +75,11 @@ export interface ConsumerOptions extends GroupOptions {
    * `"fail"`.
    */
   readonly onCorrupt?: "fail" | "skip" | undefined;
+  /**
+   * The response to a record whose `ttlMs` is over by this machine's clock: skip and count it, or
+   * deliver it like any other. Default `"skip"`.
+   */
+  readonly onExpired?: "skip" | "deliver" | undefined;
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
   /** Time that the broker may hold a fetch while it waits for records. Default 500. */
@@ -151,6 +156,7 @@ export const consumerOptions = {
   onOutOfRange: optional(oneOf("earliest", "latest", "fail")),
   isolation: withDefault(oneOf("committed", "uncommitted"), "committed"),
   onCorrupt: withDefault(oneOf("fail", "skip"), "fail"),
+  onExpired: withDefault(oneOf("skip", "deliver"), "skip"),
   checkCrcs: withDefault(trueOrFalse, true),
   maxWaitMs: withDefault(integerFrom(0, 600_000), 500),
   minBytes: withDefault(integerFrom(0, SIZE_MAX), 1),
@@ -190,6 +196,7 @@ const consumerHabits: OptionHints = {
   eachMessage: "write run(async (record) => { ... })",
   eachBatch: "write for await (const batch of consumer.batches())",
   partitionsConsumedConcurrently: "write run(handler, { concurrency })",
+  mode: 'the only mode is "queue", for consumer() of a Millrace or for new QueueConsumer()',
   concurrency: ofRun,
   orderBy: ofRun,
   signal: "that is for records(), batches() and run()",

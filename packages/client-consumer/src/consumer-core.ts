@@ -10,6 +10,7 @@ import {
   readConsumerOptions,
 } from "./consumer-config.js";
 import { EventListeners } from "./consumer-events.js";
+import { Expiry } from "./expiry.js";
 import { Fetcher } from "./fetching/fetcher.js";
 import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
 import { Group } from "./groups/group.js";
@@ -38,6 +39,8 @@ export class ConsumerCore {
   readonly #ownsClient: boolean;
   readonly config: ConsumerConfig;
   readonly events: EventListeners;
+  /** Undefined: expired records are delivered. */
+  readonly expiry: Expiry | undefined;
   readonly #buffer: PrefetchBuffer;
   readonly #reader: BatchReader;
   readonly delivery: Delivery;
@@ -61,12 +64,15 @@ export class ConsumerCore {
     const isReady = (): boolean => this.subscription.isReady;
     this.readiness = new Readiness({ clock: runtime.clock, isReady });
     this.events = new EventListeners(runtime, () => this.health());
+    const expiry = new Expiry(runtime.clock, (record) => this.events.tell("expired", record));
+    this.expiry = config.onExpired === "skip" ? expiry : undefined;
     this.#buffer = new PrefetchBuffer(this.config);
     this.#reader = new BatchReader({
       ...this.config,
       compute: runtime.compute,
       buffer: this.#buffer,
       groupId: config.group?.id,
+      expiry: this.expiry,
       onGap: (gap) => this.events.tellGap(gap),
     });
     this.delivery = new Delivery({
@@ -110,6 +116,7 @@ export class ConsumerCore {
         delivery: this.delivery,
         journal: this.group?.positions,
         config: this.config,
+        expiry: this.expiry,
         onFailed: (failure) => this.events.tell("failed", failure),
         onRejected: () => this.group?.membership.readerFailed(),
         rewind: (state) => this.#rewind(state),

@@ -3,6 +3,7 @@
 import { describeError } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
+import type { ExpiredRecord } from "./expiry.js";
 import type { ConsumerHealth } from "./partitions/consumer-health.js";
 
 /**
@@ -42,6 +43,7 @@ export interface RecordFailure extends TopicPartition {
 export interface ConsumerEvents {
   readonly gap: Gap;
   readonly failed: RecordFailure;
+  readonly expired: ExpiredRecord;
   /** A partition could not be read for two seconds; `health()` of that moment, with the reasons. */
   readonly stalled: ConsumerHealth;
   /** All partitions can be read again. */

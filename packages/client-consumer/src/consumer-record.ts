@@ -10,6 +10,7 @@ import {
   type TimestampMs,
 } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
+import { expiryIn } from "./expiry.js";
 
 const decoder = createTextDecoder();
 /** Node calls a method of this name for `console.log`. */
@@ -64,6 +65,12 @@ export class ConsumerRecord {
     const start = this.#valueStart + Math.max(0, this.#valueLength);
     const { offset } = this;
     return readRecordHeaders({ bytes: this.#bytes, start, end: this.#end, offset });
+  }
+
+  /** The end of the record's `ttlMs`, in milliseconds since 1970; undefined if it has none. */
+  get expiresAt(): TimestampMs | undefined {
+    const start = this.#valueStart + Math.max(0, this.#valueLength);
+    return expiryIn(this.#bytes, start, this.#end, this.offset);
   }
 
   /** The last header of this name as UTF-8 text; null when there is none, or it has no value. */

@@ -40,6 +40,11 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return consumer.#core;
   }
 
+  /** The number of records that this consumer found expired. */
+  get expiredCount(): number {
+    return this.#core.expiry?.count ?? 0;
+  }
+
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord> {
     return this.records();
   }
@@ -206,7 +211,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return this.#core.health();
   }
 
-  /** Subscribes to `gap`, `failed`, `stalled` or `recovered`. Returns the unsubscribe function. */
+  /** Subscribes to one of `ConsumerEvents`. Returns the unsubscribe function. */
   on<Name extends keyof ConsumerEvents>(
     name: Name,
     listener: (event: ConsumerEvents[Name]) => void,

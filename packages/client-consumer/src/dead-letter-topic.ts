@@ -105,6 +105,7 @@ export class DeadLetterTopic {
     signal?: AbortSignalLike | undefined,
   ): Promise<DeadLetterTopic> {
     await using consumer = new Consumer({
+      onExpired: "deliver",
       client,
       topics: topic,
       from: "earliest",

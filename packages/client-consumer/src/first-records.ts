@@ -31,6 +31,7 @@ export async function firstRecords(
     return records;
   }
   await using consumer = new Consumer({
+    onExpired: "deliver",
     client,
     partitions: places.map(({ offset, partition, topic }) => ({ topic, partition, offset })),
     maxPartitionBytes: 1,

@@ -20,6 +20,7 @@ export {
   originalOf,
 } from "./dead-letter-topic.js";
 export type { DeadLetterOutlet } from "./deprecated.js";
+export type { ExpiredRecord } from "./expiry.js";
 export type { AssignmentListener, GroupOptions } from "./group-options.js";
 export type { CommittedPosition } from "./groups/committer.js";
 export type {
@@ -52,6 +53,14 @@ export type {
   RunOptions,
   TransactionalRunOptions,
 } from "./processing/run-options.js";
+export { QueueConsumer } from "./queue/queue-consumer.js";
+export type {
+  QueueConsumerConstructorOptions,
+  QueueConsumerOptions,
+  QueueRunOptions,
+} from "./queue/queue-options.js";
+export { QueueRecord } from "./queue/queue-record.js";
+export type { QueueHandler } from "./queue/queue-run.js";
 export { readDeadLetters } from "./read-dead-letters.js";
 export type { IterationOptions } from "./reading/delivery.js";
 export { type RecordPlace, recordTimes } from "./record-times.js";

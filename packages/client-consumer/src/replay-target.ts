@@ -8,6 +8,7 @@ import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
 export const REPLAY_TARGET_HEADER = "__dlq.replay.for";
 
 const UNDERSCORE = 0x5f;
+const OWN_HEADER_BYTES_MIN = 12;
 const encoder = createTextEncoder();
 const decoder = createTextDecoder();
 
@@ -19,7 +20,7 @@ export function replayTargetHeader(topic: string, groupId: string): RecordHeader
 export function isForOtherGroup(record: RecordWalker, topic: string, groupId: string): boolean {
   const { bytes, end, offset } = record;
   const start = record.valueStart + Math.max(0, record.valueLength);
-  if (!mayHaveHeader(bytes, start, end)) {
+  if (!mayHaveOwnHeader(bytes, start, end)) {
     return false;
   }
   const headers = readRecordHeaders({ bytes, start, end, offset });
@@ -28,9 +29,12 @@ export function isForOtherGroup(record: RecordWalker, topic: string, groupId: st
   return target.startsWith(`${topic}/`) && target !== `${topic}/${groupId}`;
 }
 
-/** Looks for the two underscores of the name. That spares nearly all records the parsing. */
-function mayHaveHeader(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let at = start; at < end - REPLAY_TARGET_HEADER.length; at++) {
+/**
+ * Looks for the two underscores with which Millrace's own headers begin. That spares nearly all
+ * records the parsing.
+ */
+export function mayHaveOwnHeader(bytes: Uint8Array, start: number, end: number): boolean {
+  for (let at = start; at < end - OWN_HEADER_BYTES_MIN; at++) {
     if (bytes[at] === UNDERSCORE && bytes[at + 1] === UNDERSCORE) {
       return true;
     }

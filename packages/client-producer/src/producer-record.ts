@@ -9,18 +9,21 @@ export interface RecordMetadata {
   readonly topic: string;
   readonly partition: number;
   /**
-   * -1 with `acks: 0`, or when the broker knows only that it has the record (written before, long
-   * ago).
+   * -1 for a delayed record, with `acks: 0`, or when the broker knows only that it has the record
+   * (written before, long ago).
    */
   readonly offset: Offset;
   /**
    * The record's own, or the broker's when the topic has `message.timestamp.type=LogAppendTime`.
+   * For a delayed record, the time at which it is due.
    */
   readonly timestamp: TimestampMs;
   /** On how many replicas the record was when it was acknowledged; 0 with `acks: 0`. */
   readonly replicas: number;
   /** Whether each of them had it on disk (`fdatasync`). */
   readonly fsynced: boolean;
+  /** The id of a delayed record, for `admin.scheduled.cancel`. */
+  readonly id?: string | undefined;
 }
 
 /** The broker's acknowledgement of a batch. */

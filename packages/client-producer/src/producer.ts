@@ -2,6 +2,7 @@
 // client.
 
 import {
+  AbortSource,
   abortSignal,
   numberFrom,
   type OptionTable,
@@ -25,9 +26,17 @@ import {
 import type { ProducerBatch } from "./batches/producer-batch.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BufferSpace } from "./intake/buffer-space.js";
+import { DelayedSends } from "./intake/delayed-sends.js";
+import { Envelopes } from "./intake/envelopes.js";
 import { createPartitioner, type Partitioner } from "./intake/partitioner.js";
 import { RecordIntake } from "./intake/record-intake.js";
-import { listCalls, refuseAll, type SendCall, SingleCall } from "./intake/send-calls.js";
+import {
+  DelayedCall,
+  listCalls,
+  refuseAll,
+  type SendCall,
+  SingleCall,
+} from "./intake/send-calls.js";
 import { BulkSend, type SentRecords } from "./intake/sent-records.js";
 import { takeRecord } from "./intake/taken-record.js";
 import {
@@ -76,6 +85,10 @@ export class Producer implements AsyncDisposable {
   readonly #metrics = new MetricsRecorder();
   readonly #channel: DiagnosticsChannel;
   readonly #warn: Warn;
+  /** Created for the first delayed record. */
+  #delayed: DelayedSends | undefined;
+  /** Ends the look-ups of delayed records. */
+  readonly #closed = new AbortSource();
   #flushes = 0;
   #closing: Promise<void> | undefined;
 
@@ -158,6 +171,9 @@ export class Producer implements AsyncDisposable {
     this.#flushes++;
     try {
       this.#sender.wake();
+      if (this.#delayed?.isIdle === false) {
+        await this.#delayed.whenEnclosed();
+      }
       await this.#intake.whenDecided();
       await Promise.all(
         [...this.#accumulator.batches()].map(
@@ -214,6 +230,8 @@ export class Producer implements AsyncDisposable {
     const timer = clock.setTimer(timeoutMs, stopWaiting);
     await Promise.race([this.flush(), timeout]);
     timer.cancel();
+    this.#delayed?.close((topic) => closedError(topic));
+    this.#closed.abort("the producer is closed");
     this.#intake.close((topic) => closedError(topic));
     this.#accumulator.failAll((batch) =>
       deliveryError({
@@ -260,7 +278,9 @@ export class Producer implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const nowMs = this.#client.runtime.clock.nowMs();
       if (!isList(input)) {
-        submit(new SingleCall(takeRecord(input, nowMs), resolve, reject));
+        const record = takeRecord(input, nowMs);
+        const Call = record.schedule === undefined ? SingleCall : DelayedCall;
+        submit(new Call(record, resolve, reject));
         return;
       }
       const bulk = new BulkSend(input.length);
@@ -291,7 +311,9 @@ export class Producer implements AsyncDisposable {
 
   #giveUp(calls: readonly SendCall[], signal: AbortSignalLike): void {
     for (const call of calls) {
-      if (this.#intake.withdraw(call)) {
+      if (
+        call instanceof DelayedCall ? this.#delayed?.withdraw(call) : this.#intake.withdraw(call)
+      ) {
         refuseAll(call, abortedError(call.topic, true, signal));
       }
     }
@@ -304,11 +326,25 @@ export class Producer implements AsyncDisposable {
   }
 
   #submit(call: SendCall): void {
-    if (this.#closing === undefined) {
-      this.#intake.submit(call);
-    } else {
+    if (this.#closing !== undefined) {
       refuseAll(call, closedError(call.topic));
+    } else if (call instanceof DelayedCall) {
+      this.#delayed ??= this.#createDelayedSends();
+      this.#delayed.submit(call);
+    } else {
+      this.#intake.submit(call);
     }
+  }
+
+  #createDelayedSends(): DelayedSends {
+    const { acks, deliveryTimeoutMs, maxBlockMs } = this.#config;
+    const envelopes = new Envelopes({
+      client: this.#client,
+      partitioner: this.#partitioner,
+      timeoutMs: Math.min(maxBlockMs, deliveryTimeoutMs),
+      signal: this.#closed.signal,
+    });
+    return new DelayedSends(envelopes, this.#intake, acks === "all");
   }
 
   #batchClosed(batch: ProducerBatch): void {

@@ -269,9 +269,9 @@ describe("the metadata log", () => {
   });
 
   it("refuses metadata of a version that it does not know", () => {
-    const body = { name: "metadata.version", level: 6 };
+    const body = { name: "metadata.version", level: 8 };
     expect(() => applyRecord(emptyImage(), { kind: "featureLevel", body })).toThrow(
-      "the cluster's metadata has version 6, and this Millrace knows versions up to 5",
+      "the cluster's metadata has version 8, and this Millrace knows versions up to 7",
     );
   });
 

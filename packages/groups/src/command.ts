@@ -20,7 +20,7 @@ import type {
 } from "./classic-requests.js";
 import type { TopicPartitions } from "./partitions.js";
 import type { StateRecord } from "./state/apply.js";
-import type { ClientInfo } from "./state/group-state.js";
+import type { ClientInfo, QueueDefaults } from "./state/group-state.js";
 
 type Described = ResponseOf<"consumerGroupDescribe">["groups"][number];
 export type GroupDescription = Omit<Described, "errorCode" | "errorMessage"> & {
@@ -39,6 +39,8 @@ export type HeartbeatRequest = Omit<OwnHeartbeat, "partitions"> & {
   readonly partitions: OwnHeartbeat["partitions"] | null;
   /** The regular expression that `settings.topics` came from. It counts only with `settings`. */
   readonly regex?: { readonly source: string; readonly named: readonly string[] } | undefined;
+  /** Present for a member of a share group: the settings that a new group gets. */
+  readonly share?: QueueDefaults | undefined;
 };
 
 interface Exchanges {
@@ -81,6 +83,25 @@ interface Exchanges {
     undefined,
   ];
   readonly fetch: [{ readonly request: RequestOf<"offsetFetch"> }, ResponseOf<"offsetFetch">];
+  readonly queueState: [{ readonly request: RequestOf<"queueState"> }, ResponseOf<"queueState">];
+  /** The partitions in which a share group has started. */
+  readonly queuePartitions: [
+    { readonly groupId: string },
+    readonly { readonly topicId: TopicId; readonly partition: number }[],
+  ];
+  /** `defaults`: for a group that does not exist yet. */
+  readonly resetQueue: [
+    {
+      readonly groupId: string;
+      readonly defaults: QueueDefaults;
+      readonly partitions: readonly {
+        readonly topicId: TopicId;
+        readonly partition: number;
+        readonly offset: number;
+      }[];
+    },
+    undefined,
+  ];
   readonly list: [unknown, ResponseOf<"listGroups">];
   readonly describe: [{ readonly groupId: string }, GroupDescription];
   /** False: it takes further steps; ask again. */

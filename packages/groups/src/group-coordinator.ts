@@ -13,7 +13,8 @@ import {
 } from "@millrace/protocol";
 import { type Clock, type Logger, type Random, randomUuid } from "@millrace/runtime";
 import { AssignmentRunner } from "./assignment/assignment-runner.js";
-import type { GroupTopic } from "./assignment/topics.js";
+import { shareAssignment } from "./assignment/share-assignment.js";
+import { type GroupTopic, reads } from "./assignment/topics.js";
 import type {
   ClassicJoin,
   ClassicJoined,
@@ -36,6 +37,7 @@ import { createGroupMachine } from "./group-machine.js";
 import type { GroupsConfig } from "./groups-config.js";
 import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { type GroupOverview, overview } from "./operations/describe.js";
+import type { TopicPartitions } from "./partitions.js";
 import type { ClientInfo, GroupState } from "./state/group-state.js";
 
 /** The connection behind a request. */
@@ -114,7 +116,38 @@ export class GroupCoordinator {
     this.#hear(request, client);
     const answer = this.#submit({ kind: "heartbeat", request, client });
     this.#watch(connection);
-    return answer;
+    return request.share === undefined
+      ? answer
+      : answer.then((given) => {
+          const epoch = given.memberEpoch;
+          const partitions = this.#sharesOf(request).map((list) => ({ ...list, epoch }));
+          return { ...given, partitions };
+        });
+  }
+
+  /** Reads, claims or writes a share group's state in one partition, for that partition's leader. */
+  queueState(request: RequestOf<"queueState">): Promise<ResponseOf<"queueState">> {
+    return this.#submit({ kind: "queueState", request });
+  }
+
+  /** Returns the partitions in which a share group has started. */
+  queuePartitions(groupId: string): Promise<AnswerOf<"queuePartitions">> {
+    return this.#submit({ kind: "queuePartitions", groupId });
+  }
+
+  /** Returns the number of partitions of each existing topic that these settings read. */
+  partitionCountsFor(
+    settings: NonNullable<HeartbeatRequest["settings"]>,
+  ): readonly { readonly topicId: TopicId; readonly partitions: number }[] {
+    return this.#options.topics
+      .all()
+      .filter((topic) => reads({ settings }, topic))
+      .map(({ partitionCount, topicId }) => ({ topicId, partitions: partitionCount }));
+  }
+
+  /** Sets start offsets of a share group without members. */
+  async resetQueue(reset: Omit<CommandOf<"resetQueue">, "kind">): Promise<void> {
+    await this.#submit({ kind: "resetQueue", ...reset });
   }
 
   leave(request: RequestOf<"leaveGroup">): Promise<ResponseOf<"leaveGroup">> {
@@ -218,7 +251,13 @@ export class GroupCoordinator {
 
   async describe(groupId: string): Promise<GroupDescription & Result> {
     try {
-      return { ...(await this.#submit({ kind: "describe", groupId })), ...SUCCESS };
+      const group = await this.#submit({ kind: "describe", groupId });
+      const withShares = (member: GroupDescription["members"][number]) => {
+        const partitions = this.#sharesOf({ groupId, memberId: member.memberId });
+        return { ...member, partitions, target: partitions };
+      };
+      const members = group.type === "share" ? group.members.map(withShares) : group.members;
+      return { ...group, members, ...SUCCESS };
     } catch (error) {
       const nothing = { type: "consumer", state: "empty", epoch: 0, assignor: "", members: [] };
       return { groupId, ...nothing, ...resultOfError(error) };
@@ -282,6 +321,11 @@ export class GroupCoordinator {
   topicsWithOffsets(): ReadonlySet<TopicId> {
     const groups = [...this.#groups.state.groups.values()];
     return new Set(groups.flatMap(({ offsets }) => [...offsets.keys()]));
+  }
+
+  #sharesOf({ groupId, memberId }: MemberName): readonly TopicPartitions[] {
+    const group = this.#groups.state.groups.get(groupId);
+    return group === undefined ? [] : shareAssignment(group, memberId, this.#options.topics.all());
   }
 
   /** Partitions that do not exist. */

@@ -34,6 +34,7 @@ import { expireOffsets } from "./offsets/expiry.js";
 import { fetchOffsets } from "./offsets/fetch.js";
 import { commitLater, transactionEnded } from "./offsets/pending.js";
 import { describe, list } from "./operations/describe.js";
+import { queuePartitions, queueState, resetQueue } from "./queues/queue-state.js";
 import { applyRecord, type StateRecord } from "./state/apply.js";
 import { createGroupState, type GroupState } from "./state/group-state.js";
 import { expiryTimer, rebalanceTimer, sessionTimer, settleTimer } from "./timers.js";
@@ -65,6 +66,9 @@ const deciders: Deciders = {
   commitLater,
   transactionEnded,
   fetch: fetchOffsets,
+  queueState,
+  queuePartitions,
+  resetQueue,
   list,
   describe,
   delete: deleteGroup,

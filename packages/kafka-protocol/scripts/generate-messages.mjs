@@ -59,6 +59,13 @@ const served = {
   ListTransactions: 2,
   ConsumerGroupHeartbeat: 1,
   ConsumerGroupDescribe: 1,
+  ShareGroupHeartbeat: 1,
+  ShareGroupDescribe: 1,
+  ShareFetch: 2,
+  ShareAcknowledge: 2,
+  DescribeShareGroupOffsets: 1,
+  AlterShareGroupOffsets: 0,
+  DeleteShareGroupOffsets: 0,
 };
 
 const scalars = new Set([
@@ -192,7 +199,7 @@ class Printer {
 }
 
 const jarVersion = /(\d[\d.]*\d)\.jar$/.exec(basename(jar))?.[1] ?? "unknown";
-const banner = `// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka ${jarVersion}. Do not edit.\n\n`;
+const banner = `// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka ${jarVersion}. Do not\n// edit.\n\n`;
 
 function printApi(name, highest) {
   const request = definition(`${name}Request`);

@@ -7,6 +7,7 @@ import { alterClientQuotas } from "./messages/alter-client-quotas.js";
 import { alterConfigs } from "./messages/alter-configs.js";
 import { alterPartitionReassignments } from "./messages/alter-partition-reassignments.js";
 import { alterReplicaLogDirs } from "./messages/alter-replica-log-dirs.js";
+import { alterShareGroupOffsets } from "./messages/alter-share-group-offsets.js";
 import { alterUserScramCredentials } from "./messages/alter-user-scram-credentials.js";
 import { apiVersions } from "./messages/api-versions.js";
 import { consumerGroupDescribe } from "./messages/consumer-group-describe.js";
@@ -17,6 +18,7 @@ import { createTopics } from "./messages/create-topics.js";
 import { deleteAcls } from "./messages/delete-acls.js";
 import { deleteGroups } from "./messages/delete-groups.js";
 import { deleteRecords } from "./messages/delete-records.js";
+import { deleteShareGroupOffsets } from "./messages/delete-share-group-offsets.js";
 import { deleteTopics } from "./messages/delete-topics.js";
 import { describeAcls } from "./messages/describe-acls.js";
 import { describeClientQuotas } from "./messages/describe-client-quotas.js";
@@ -26,6 +28,7 @@ import { describeGroups } from "./messages/describe-groups.js";
 import { describeLogDirs } from "./messages/describe-log-dirs.js";
 import { describeProducers } from "./messages/describe-producers.js";
 import { describeQuorum } from "./messages/describe-quorum.js";
+import { describeShareGroupOffsets } from "./messages/describe-share-group-offsets.js";
 import { describeTransactions } from "./messages/describe-transactions.js";
 import { describeUserScramCredentials } from "./messages/describe-user-scram-credentials.js";
 import { electLeaders } from "./messages/elect-leaders.js";
@@ -49,6 +52,10 @@ import { offsetForLeaderEpoch } from "./messages/offset-for-leader-epoch.js";
 import { produce } from "./messages/produce.js";
 import { saslAuthenticate } from "./messages/sasl-authenticate.js";
 import { saslHandshake } from "./messages/sasl-handshake.js";
+import { shareAcknowledge } from "./messages/share-acknowledge.js";
+import { shareFetch } from "./messages/share-fetch.js";
+import { shareGroupDescribe } from "./messages/share-group-describe.js";
+import { shareGroupHeartbeat } from "./messages/share-group-heartbeat.js";
 import { syncGroup } from "./messages/sync-group.js";
 import { txnOffsetCommit } from "./messages/txn-offset-commit.js";
 
@@ -104,4 +111,11 @@ export const apis = {
   listTransactions,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
+  shareGroupHeartbeat,
+  shareGroupDescribe,
+  shareFetch,
+  shareAcknowledge,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
 } as const;

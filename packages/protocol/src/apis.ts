@@ -10,8 +10,10 @@ import * as hello from "./messages/hello.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
+import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
 import * as replicas from "./messages/replicas.js";
+import * as scheduling from "./messages/scheduling.js";
 import * as registry from "./messages/schema-registry.js";
 import * as stats from "./messages/stats.js";
 import * as tokens from "./messages/tokens.js";
@@ -189,6 +191,35 @@ export const apis = {
     mirrors.blockMirrorSourceResponse,
   ),
   mirrorProgress: forNodes(1044, mirrors.mirrorProgressRequest, mirrors.mirrorProgressResponse),
+  queueHeartbeat: forClients(1050, queues.queueHeartbeatRequest, queues.queueHeartbeatResponse),
+  queueFetch: forClients(
+    1051,
+    direct(queues.queueFetchRequest),
+    direct(queues.queueFetchResponse),
+    "response",
+  ),
+  queueAcknowledge: forClients(
+    1052,
+    direct(queues.queueAcknowledgeRequest),
+    direct(queues.queueAcknowledgeResponse),
+  ),
+  describeQueue: forClients(1053, queues.describeQueueRequest, queues.describeQueueResponse),
+  queueState: forNodes(1054, queues.queueStateRequest, queues.queueStateResponse),
+  prepareSchedule: forClients(
+    1055,
+    scheduling.prepareScheduleRequest,
+    scheduling.prepareScheduleResponse,
+  ),
+  listScheduled: forClients(
+    1056,
+    scheduling.listScheduledRequest,
+    scheduling.listScheduledResponse,
+  ),
+  cancelScheduled: forClients(
+    1057,
+    scheduling.cancelScheduledRequest,
+    scheduling.cancelScheduledResponse,
+  ),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   coordinateTxn: forNodes(

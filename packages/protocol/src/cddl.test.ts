@@ -26,8 +26,10 @@ import * as hello from "./messages/hello.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
+import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
 import * as replicas from "./messages/replicas.js";
+import * as scheduling from "./messages/scheduling.js";
 import * as schemaRegistry from "./messages/schema-registry.js";
 import * as stats from "./messages/stats.js";
 import * as tokens from "./messages/tokens.js";
@@ -88,6 +90,8 @@ function modules(): MessageModule[] {
     produce,
     fetch: fetchMessages,
     groups,
+    queues,
+    scheduling,
     configs,
     cluster,
     replicas,

@@ -196,6 +196,8 @@ export const wireErrors = {
   ),
   UNSUPPORTED_ASSIGNOR: row(112, "The broker does not know this assignor."),
   TRANSACTION_ABORTABLE: row(120, "The transaction was rolled back; run it again."),
+  INVALID_RECORD_STATE: row(121, "The worker has lost the record's lock; it is delivered again."),
+  FENCED_STATE_EPOCH: row(124, "The queue was reset, or has another leader; try again.", stale),
   /**
    * The broker's queues are full: the connection exceeded its credits, or all of them together did.
    */

@@ -8,6 +8,7 @@ import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
 import { watchMirror } from "./dashboard-mirrors.js";
+import { inspectQueue } from "./dashboard-queues.js";
 import { inspectSchemas } from "./dashboard-schemas.js";
 import type { Report } from "./report.js";
 
@@ -66,6 +67,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     report.check("a group is moved to the oldest record", moved === 0, { group, moved });
     const replayed = await replayDeadLetter(page, client, look);
     report.check("a dead letter goes back to where it came from", replayed);
+    const queue = await inspectQueue(page, client, look);
+    report.check("a queue shows its records by state, and a delayed one is cancelled", queue);
     await inspectSchemas(page, client, { base, look });
     report.check("two schema versions are compared, and an Avro record is found decoded", true);
     await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });

@@ -12,7 +12,7 @@ export type Command = readonly [string, ...string[]];
 const cache = fileURLToPath(
   new URL("../../../node_modules/.cache/kafka-clients/", import.meta.url),
 );
-const programs = fileURLToPath(new URL("../../src/kafka-matrix/programs/", import.meta.url));
+export const programs = fileURLToPath(new URL("../../src/kafka-matrix/programs/", import.meta.url));
 const jvm = ["-Xmx256M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
 /** Resolves with the standard output. @throws Error with the output, or that the program is missing */

@@ -12,6 +12,7 @@ import { KAFKA_VERSION, startKafka } from "../kafka-oracle/apache-kafka.js";
 import { BrokerProcess } from "../process/broker-process.js";
 import { franzGo } from "./clients.js";
 import { java, run } from "./install.js";
+import { drainShareGroup, SHARE_CONSUMER_VERSION } from "./share-group.js";
 import { until } from "./trial.js";
 
 export interface ToolCheck {
@@ -151,6 +152,13 @@ export const toolChecks: readonly ToolCheck[] = [
     version: KAFKA_VERSION,
     about: "`--execute` and `--verify` on three brokers",
     run: reassign,
+  },
+  {
+    name: "share-consumer",
+    version: SHARE_CONSUMER_VERSION,
+    about:
+      "drains a queue beside the SDK, across transactions and compaction; `kafka-share-groups.sh` resets it",
+    run: drainShareGroup,
   },
   {
     name: "mirror-maker",

@@ -120,6 +120,9 @@ export async function startKafka(config: Readonly<Record<string, string>>): Prom
     "transaction.state.log.replication.factor": 1,
     "transaction.state.log.min.isr": 1,
     "transaction.state.log.num.partitions": 1,
+    "share.coordinator.state.topic.replication.factor": 1,
+    "share.coordinator.state.topic.min.isr": 1,
+    "share.coordinator.state.topic.num.partitions": 1,
     "group.consumer.min.heartbeat.interval.ms": 1,
     ...config,
   };

@@ -48,10 +48,16 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "APIs",
     behaviour:
-      "Share groups, streams groups, delegation tokens, WriteTxnMarkers, ListConfigResources, DescribeTopicPartitions and the APIs that change features or voters are not advertised.",
-    reason:
-      "Millrace lacks these features, or has its own commands for them. A share consumer fails with `UnsupportedVersionException`.",
-    covers: at(/^apiVersions: ranges: \/(27|3[89]|4[01]|57|64|7[4-9]|[89]\d)$/, onlyKafkaHas),
+      "Streams groups, the requests among Kafka's own share coordinators, delegation tokens, WriteTxnMarkers, ListConfigResources, DescribeTopicPartitions and the APIs that change features or voters are not advertised.",
+    reason: "Millrace lacks these features, or has its own commands for them.",
+    covers: at(/^apiVersions: ranges: \/(27|3[89]|4[01]|57|64|7[45]|8\d|9[3-9])$/, onlyKafkaHas),
+  },
+  {
+    topic: "`share.version`",
+    behaviour:
+      "It is 1. A record that a Kafka client releases at the delivery limit is dropped and counted.",
+    reason: "The SDK's workers write dead letters themselves; the broker writes none.",
+    covers: at(/^apiVersions: features: \/\w+\/share\.version\//, millraceHas(1)),
   },
   {
     topic: "newest versions",
@@ -65,10 +71,10 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   },
   {
     topic: "features",
-    behaviour: "Only `group.version` and `transaction.version` are reported.",
+    behaviour: "Only `group.version`, `share.version` and `transaction.version` are reported.",
     reason: "The others, `metadata.version` among them, describe Kafka's own internals.",
     covers: at(
-      /^apiVersions: features: \/\w+Features\/(metadata|kraft|share|streams|eligible[\w.]+)\.version$/,
+      /^apiVersions: features: \/\w+Features\/(metadata|kraft|streams|eligible[\w.]+)\.version$/,
       onlyKafkaHas,
     ),
   },
@@ -181,7 +187,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "keys of brokers and groups",
     behaviour:
-      "They are read-only; deleting one succeeds. `kafka-reassign-partitions --throttle` is therefore refused.",
+      "They are read-only, except the `share.*` keys of [queues](queues.md#kafkas-share-groups); deleting one succeeds. `kafka-reassign-partitions --throttle` is therefore refused.",
     reason: "A broker reads its configuration at its start.",
     covers: either(
       at(/^incrementalAlterConfigs: set a broker key: /, millraceHas(INVALID_REQUEST)),

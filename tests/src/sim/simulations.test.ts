@@ -15,6 +15,7 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
   streams: { seeds: 2, bug: "output-without-state" },
   "transaction-rules": { seeds: 2 },
   mirrors: { seeds: 2 },
+  queues: { seeds: 4, bug: "a-release-drops-the-record" },
 };
 
 const replay = ({ name }: Suite, seed: number): string =>

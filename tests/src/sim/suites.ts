@@ -4,6 +4,7 @@ import { brokerSuite } from "./broker-suite.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
 import { mirrorsSuite } from "./mirrors/mirrors-suite.js";
+import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
 import { storageSuite } from "./storage/storage-suite.js";
@@ -21,6 +22,7 @@ export const suites: readonly Suite[] = [
   clusterSuite,
   transactionsSuite,
   transactionRulesSuite,
+  queuesSuite,
   mirrorsSuite,
   streamsSuite,
 ];

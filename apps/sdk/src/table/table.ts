@@ -229,6 +229,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
 
   #read(): TableReader<KeyOut, ValueOut> {
     const consumer = this.#topic.consumer({
+      // Every replica of a table must hold the same rows, whenever it reads them.
+      onExpired: "deliver",
       from: "earliest",
       onOutOfRange: "earliest",
       onInvalid: this.#onInvalid,

@@ -1,6 +1,11 @@
 // A topic with types: `client.topic("orders", { key: text(), value: json<Order>() })`.
 
-import type { Consumer, ConsumerOptions } from "@millrace/client-consumer";
+import type {
+  Consumer,
+  ConsumerOptions,
+  QueueConsumer,
+  QueueConsumerOptions,
+} from "@millrace/client-consumer";
 import {
   oneOf,
   optional,
@@ -30,12 +35,14 @@ import {
   type TypedConsumerOptions,
 } from "./typed-consumer.js";
 import { TypedProducer } from "./typed-producer.js";
+import { isQueue, TypedQueueConsumer, type TypedQueueOptions } from "./typed-queue.js";
 import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-record.js";
 
 /** The client that creates a typed topic's producers and consumers. */
 export interface TopicClient {
   readonly schemas: SchemaRegistry;
   producer(options?: ProducerOptions): Producer;
+  consumer(options: QueueConsumerOptions): QueueConsumer;
   consumer(options: ConsumerOptions): Consumer;
 }
 
@@ -151,16 +158,23 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     return new TypedProducer(this.name, this.#serdes, this.#client.producer(options), this.#ids);
   }
 
+  /** Creates a worker of a queue. @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
+  consumer(options: TypedQueueOptions): TypedQueueConsumer<KeyOut, ValueOut>;
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
-  consumer(options: TypedConsumerOptions = {}): TypedConsumer<KeyOut, ValueOut> {
+  consumer(options?: TypedConsumerOptions): TypedConsumer<KeyOut, ValueOut>;
+  consumer(
+    options: TypedConsumerOptions = {},
+  ): TypedConsumer<KeyOut, ValueOut> | TypedQueueConsumer<KeyOut, ValueOut> {
     const { onInvalid, partitions, rest } = readTypedConsumerOptions(options);
     const topic = this.name;
     const place =
       partitions === undefined
         ? { topics: [topic] }
         : { partitions: partitions.map((partition) => ({ topic, partition })) };
-    const consumer = this.#client.consumer({ ...rest, ...place });
-    return new TypedConsumer(this.#serdes, consumer, onInvalid);
+    const all = { ...rest, ...place };
+    return isQueue(all)
+      ? new TypedQueueConsumer(this.#serdes, this.#client.consumer(all), onInvalid)
+      : new TypedConsumer(this.#serdes, this.#client.consumer(all), onInvalid);
   }
 }
 

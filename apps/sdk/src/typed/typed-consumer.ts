@@ -75,14 +75,18 @@ export function readTypedConsumerOptions(options: TypedConsumerOptions): {
   };
 }
 
+export interface Decoding<Key, Value> {
+  readonly serdes: TopicSerdes<never, Key, never, Value>;
+  readonly onInvalid: OnInvalid;
+}
+
 /** Reads records as the topic's types. Seeking, pausing, positions and lag are `untyped`'s. */
 export class TypedConsumer<Key, Value>
   implements AsyncIterable<TypedRecord<Key, Value>>, AsyncDisposable
 {
   /** The consumer it stands on. */
   readonly untyped: Consumer;
-  readonly #serdes: TopicSerdes<never, Key, never, Value>;
-  readonly #onInvalid: OnInvalid;
+  readonly #how: Decoding<Key, Value>;
 
   /** @internal */
   constructor(
@@ -90,9 +94,8 @@ export class TypedConsumer<Key, Value>
     consumer: Consumer,
     onInvalid: OnInvalid,
   ) {
-    this.#serdes = serdes;
     this.untyped = consumer;
-    this.#onInvalid = onInvalid;
+    this.#how = { serdes, onInvalid };
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<TypedRecord<Key, Value>, void, undefined> {
@@ -107,7 +110,7 @@ export class TypedConsumer<Key, Value>
     options: IterationOptions = {},
   ): AsyncGenerator<TypedRecord<Key, Value>, void, undefined> {
     for await (const record of this.untyped.records(options)) {
-      const typed = await this.#read(record);
+      const typed = await readTyped(record, this.#how);
       if (typed !== undefined) {
         yield typed;
       }
@@ -135,7 +138,7 @@ export class TypedConsumer<Key, Value>
       return this.untyped.run(handler, options);
     }
     const work = async (record: ConsumerRecord, context: RecordContext): Promise<void> => {
-      const typed = await this.#read(record);
+      const typed = await readTyped(record, this.#how);
       if (typed !== undefined) {
         // It has a `send` in each run, which throws where there is no transaction.
         await handler(typed, context as RecordTransaction);
@@ -157,31 +160,33 @@ export class TypedConsumer<Key, Value>
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
 
-  /** undefined: it does not fit, and was dealt with. */
-  async #read(
-    record: ConsumerRecord,
-    needed?: SchemaNeeded,
-  ): Promise<TypedRecord<Key, Value> | undefined> {
-    try {
-      if (needed !== undefined) {
-        await needed.load().catch((error: unknown) => {
-          throw asMisfit(record, needed.part, error);
-        });
-      }
-      return deserialize(this.#serdes, record);
-    } catch (error) {
-      if (error instanceof SchemaNeeded) {
-        return this.#read(record, error);
-      }
-      const issues = issuesOf(error);
-      if (issues === undefined || this.#onInvalid === "fail") {
-        throw error;
-      }
-      if (this.#onInvalid !== "skip") {
-        await this.#onInvalid(record, issues);
-      }
-      return undefined;
+/** Decodes a record. Resolves to undefined if it does not fit, and `onInvalid` has dealt with it. */
+export async function readTyped<Key, Value>(
+  record: ConsumerRecord,
+  how: Decoding<Key, Value>,
+  needed?: SchemaNeeded,
+): Promise<TypedRecord<Key, Value> | undefined> {
+  const { onInvalid, serdes } = how;
+  try {
+    if (needed !== undefined) {
+      await needed.load().catch((error: unknown) => {
+        throw asMisfit(record, needed.part, error);
+      });
     }
+    return deserialize(serdes, record);
+  } catch (error) {
+    if (error instanceof SchemaNeeded) {
+      return readTyped(record, how, error);
+    }
+    const issues = issuesOf(error);
+    if (issues === undefined || onInvalid === "fail") {
+      throw error;
+    }
+    if (onInvalid !== "skip") {
+      await onInvalid(record, issues);
+    }
+    return undefined;
   }
 }

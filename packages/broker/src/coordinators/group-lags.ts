@@ -1,6 +1,8 @@
 // How far the groups of this node are behind: committed offsets beside the ends of the partitions.
 
 import type { GroupOverview } from "@millrace/groups";
+import { checkedItem } from "@millrace/protocol";
+import { queueProgress } from "@millrace/protocol/internal";
 import type { Partition } from "../partitions/partition.js";
 
 export interface GroupLag
@@ -26,6 +28,14 @@ export function openRecords(
   return { from, end, count: Math.max(0, end - from) };
 }
 
+/** Returns the number of records that a queue has finished beyond its offset. */
+const finishedIn = (progress: Uint8Array | null | undefined): number =>
+  progress
+    ? checkedItem(progress)
+        .as(queueProgress, "progress")
+        .done.reduce((sum, { done }) => sum + done, 0)
+    : 0;
+
 export function lagOf(group: GroupOverview, find: FindPartition): GroupLag {
   const { epoch, groupId, memberCount, state } = group;
   const topics: { topic: string; records: number }[] = [];
@@ -33,13 +43,14 @@ export function lagOf(group: GroupOverview, find: FindPartition): GroupLag {
   for (const [topicId, offsets] of group.offsets) {
     let records = 0;
     let topic: string | undefined;
-    for (const [number, { offset }] of offsets) {
+    for (const [number, { offset, progress }] of offsets) {
       const partition = find(topicId, number);
       if (partition === undefined) {
         omittedPartitions += 1;
       } else {
         topic = partition.topic;
-        records += openRecords(partition, offset).count;
+        const finished = group.type === "share" ? finishedIn(progress) : 0;
+        records += Math.max(0, openRecords(partition, offset).count - finished);
       }
     }
     if (topic !== undefined) {

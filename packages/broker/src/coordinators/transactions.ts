@@ -4,6 +4,7 @@
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import { readBarrier, takesMarkers } from "@millrace/controller/internal";
 import { MillraceError, type ProducerId } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { AnswerOf, CommandOf } from "@millrace/transactions";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { writeMarker } from "../partitions/transaction-records.js";
@@ -80,11 +81,15 @@ export class Transactions {
   }
 
   async #write({ partition, topicId }: Place, marker: CoordinatorMarker): Promise<void> {
-    if (this.#options.controller.image.topicsById.get(topicId)?.name === CONSUMER_OFFSETS_TOPIC) {
+    const name = this.#options.controller.image.topicsById.get(topicId)?.name;
+    if (name === CONSUMER_OFFSETS_TOPIC) {
       await this.#host.local(() => partition).groups.transactionEnded(marker);
       return;
     }
-    const lookup = this.#options.partitions.findWritable(topicId, partition);
+    const lookup = this.#options.partitions[name === SCHEDULED_TOPIC ? "find" : "findWritable"](
+      topicId,
+      partition,
+    );
     if (!lookup.ok) {
       throw new MillraceError(lookup.error);
     }

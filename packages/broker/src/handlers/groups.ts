@@ -5,7 +5,12 @@ import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
 import { groupText } from "../requests/audit-texts.js";
-import { groupResource, ofGroup, topicResource } from "../requests/authorization.js";
+import {
+  type Authorization,
+  groupResource,
+  ofGroup,
+  topicResource,
+} from "../requests/authorization.js";
 import type { Call } from "../requests/operation.js";
 import type { Access, Resource } from "../security/access.js";
 import { wireErrorOf } from "../wire-error.js";
@@ -47,16 +52,20 @@ export const findCoordinator: NativeOperation<"findCoordinator"> = {
 const subscribed = (pattern: string | null | undefined): readonly Resource[] =>
   pattern ? [topicResource(pattern.replace(/[*?].*$/, "*"))] : [];
 
+export const memberAuthorization: Authorization<
+  Pick<RequestOf<"consumerGroupHeartbeat">, "groupId" | "settings">
+> = {
+  group: "read",
+  topic: "read",
+  whole: ({ groupId, settings }) => [
+    groupResource(groupId),
+    ...(settings?.topics ?? []).map(topicResource),
+    ...subscribed(settings?.pattern),
+  ],
+};
+
 export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat"> = {
-  authorize: {
-    group: "read",
-    topic: "read",
-    whole: ({ groupId, settings }) => [
-      groupResource(groupId),
-      ...(settings?.topics ?? []).map(topicResource),
-      ...subscribed(settings?.pattern),
-    ],
-  },
+  authorize: memberAuthorization,
   audit: "none",
   quota: "exempt",
   handle: async (broker, request, call) => ({

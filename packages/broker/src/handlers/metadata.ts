@@ -10,6 +10,7 @@ import {
   topicMetadata,
   topicNameProblem,
 } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { Call } from "../requests/operation.js";
 import type { Access } from "../security/access.js";
@@ -100,7 +101,7 @@ function* itemsOf(
   // question.
   for (const name of new Set(topics)) {
     const topic = image.topicsByName.get(name);
-    const forbidden = access.problem("topic", name);
+    const forbidden = problemOf(topic, name, access);
     yield topic === undefined || forbidden !== undefined
       ? encodeTopic(forbidden ? refused(name, forbidden) : unknownName(name))
       : broker.encodedTopics.of(topic);
@@ -112,6 +113,12 @@ function* itemsOf(
       : broker.encodedTopics.of(topic);
   }
 }
+
+/** Every producer of delayed records needs the leaders of their topic, so all may describe it. */
+const problemOf = (topic: TopicImage | undefined, name: string, access: Access) =>
+  topic?.isInternal === true && name === SCHEDULED_TOPIC
+    ? undefined
+    : access.problem("topic", name);
 
 function answerOf(
   broker: BrokerServices,

@@ -25,9 +25,11 @@ import * as metadata from "./metadata.js";
 import * as mirrors from "./mirrors.js";
 import * as nodes from "./nodes.js";
 import * as produce from "./produce.js";
+import * as queues from "./queues.js";
 import * as quorum from "./quorum.js";
 import * as quotas from "./quotas.js";
 import * as replicas from "./replicas.js";
+import * as scheduling from "./scheduling.js";
 import * as schemaRegistry from "./schema-registry.js";
 import * as stalls from "./stalls.js";
 import * as tokens from "./tokens.js";
@@ -59,9 +61,11 @@ const exported: Operations = {
   ...mirrors,
   ...nodes,
   ...produce,
+  ...queues,
   ...quorum,
   ...quotas,
   ...replicas,
+  ...scheduling,
   ...schemaRegistry,
   ...stalls,
   ...tokens,

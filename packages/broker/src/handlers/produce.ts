@@ -12,6 +12,7 @@ import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Acks, AppendRequest, Durability, Partition } from "../partitions/partition.js";
 import type { Call } from "../requests/operation.js";
+import { checkEnvelopes } from "../scheduling/envelope-check.js";
 import { wireErrorOf } from "../wire-error.js";
 import { inAppendOrder } from "./append-order.js";
 import type { Answer, NativeOperation } from "./handler.js";
@@ -188,7 +189,9 @@ function appendAll(
   return request.partitions.map((target) => {
     const batch = records.subarray(position, position + target.recordsLength);
     position += target.recordsLength;
-    const forbidden = access.topicProblem(target.topicId);
+    // Delayed records are checked against their own topics instead.
+    const isDelayed = target.topicId === broker.schedulers.topicId;
+    const forbidden = isDelayed ? undefined : access.topicProblem(target.topicId);
     if (forbidden !== undefined) {
       const { error, message } = wireErrorOf(forbidden);
       broker.figures.refused("produce", error);
@@ -206,11 +209,13 @@ function appendAll(
         sender,
         writer,
         nowMs,
-        keyPrefixes: access.keyPrefixes(target.topicId),
+        keyPrefixes: isDelayed ? undefined : access.keyPrefixes(target.topicId),
       },
-      isNode: caller.isNode,
+      mayBeInternal: caller.isNode || isDelayed,
     };
-    return inAppendOrder(sender, appending, appendWhenReady);
+    return isDelayed
+      ? inAppendOrder(sender, appending, (delayed) => appendDelayed(delayed, access))
+      : inAppendOrder(sender, appending, appendWhenReady);
   });
 }
 
@@ -220,7 +225,22 @@ interface Appending {
   readonly target: Target;
   readonly logReady: ProduceCall["logReady"];
   readonly entry: AppendRequest & { readonly owner: string };
-  readonly isNode: boolean;
+  readonly mayBeInternal: boolean;
+}
+
+async function appendDelayed(
+  appending: Appending,
+  access: Call["access"],
+): Promise<Pending | Produced> {
+  const { broker, entry, target } = appending;
+  try {
+    await checkEnvelopes(broker, entry.batch, access);
+  } catch (reason) {
+    const { error, message } = wireErrorOf(reason);
+    broker.figures.refused("produce", error);
+    return refuse(target, error, message);
+  }
+  return await appendWhenReady(appending);
 }
 
 function appendWhenReady(appending: Appending): Started {
@@ -228,8 +248,8 @@ function appendWhenReady(appending: Appending): Started {
   return ready === undefined ? append(appending) : ready.then(append.bind(undefined, appending));
 }
 
-function append({ broker, entry, isNode, target }: Appending): Started {
-  const lookup = broker.partitions[isNode ? "find" : "findWritable"](
+function append({ broker, entry, mayBeInternal, target }: Appending): Started {
+  const lookup = broker.partitions[mayBeInternal ? "find" : "findWritable"](
     target.topicId,
     target.partition,
   );

@@ -1,12 +1,13 @@
 // AlterConfigs and IncrementalAlterConfigs. Each resource of a request succeeds or fails alone.
 
 import { topicConfig } from "@millrace/controller";
+import { groupConfig } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { settingsText, topicText } from "../requests/audit-texts.js";
+import { groupText, settingsText, topicText } from "../requests/audit-texts.js";
 import { configResource, resourceTypes } from "./config-entries.js";
-import { kafkaCode } from "./errors.js";
+import { kafkaCode, problemOf } from "./errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "./handler.js";
 import { ask } from "./native.js";
 
@@ -24,8 +25,9 @@ const invalid = (errorMessage: string): Problem => ({
 });
 
 /**
- * Returns why the resource is not altered. Only topics have keys that change while the broker runs.
- * Deleting a key of another resource succeeds, because none is set: tools clear throttles that way.
+ * Returns why the resource is not altered. Only topics and groups have keys that change while the
+ * broker runs. Deleting a key of another resource succeeds, because none is set: tools clear
+ * throttles that way.
  */
 function problemWith({ configs, resourceType }: Resource): Problem | undefined {
   if (!Object.values<number>(resourceTypes).includes(resourceType)) {
@@ -40,12 +42,31 @@ function problemWith({ configs, resourceType }: Resource): Problem | undefined {
   if (configs.some(({ configOperation, value }) => configOperation !== DELETE && value === null)) {
     return invalid("a value is null: delete the key instead");
   }
+  if (resourceType === resourceTypes.group) {
+    return configs.every(({ configOperation }) => configOperation <= DELETE)
+      ? undefined
+      : invalid("no key of a group is a list: set or delete it");
+  }
   const isDeletion = configs.every(({ configOperation }) => configOperation === DELETE);
   return resourceType === resourceTypes.topic || isDeletion
     ? undefined
     : invalid(
-        "only a topic's configuration can change while the broker runs: restart the broker with --set KEY=VALUE. Reassignments take no throttle",
+        "only the configuration of a topic or a group can change while the broker runs: restart the broker with --set KEY=VALUE. Reassignments take no throttle",
       );
+}
+
+async function alterGroup(
+  { controller }: BrokerServices,
+  { configs, resourceName: groupId }: Resource,
+  validateOnly: boolean,
+): Promise<Problem | undefined> {
+  const changes = configs.map(({ configOperation, name: key, value }) => ({
+    key,
+    value: configOperation === DELETE ? null : value,
+  }));
+  return await controller
+    .submit("alterGroupConfig", { groupId, changes, validateOnly })
+    .then(() => undefined, problemOf);
 }
 
 async function alter(
@@ -54,6 +75,11 @@ async function alter(
   call: KafkaCall,
 ) {
   const problems = resources.map(problemWith);
+  for (const [index, resource] of resources.entries()) {
+    if (resource.resourceType === resourceTypes.group) {
+      problems[index] ??= await alterGroup(broker, resource, validateOnly);
+    }
+  }
   const topics = resources.filter(
     ({ resourceType }, index) => resourceType === resourceTypes.topic && !problems[index],
   );
@@ -99,9 +125,15 @@ interface Configured {
   }[];
 }
 
+const brokerText = (name: string): string => `broker:${name}`;
+const resourceTexts = new Map<number, (name: string) => string>([
+  [resourceTypes.topic, topicText],
+  [resourceTypes.group, groupText],
+]);
+
 const changeText = ({ configs, resourceName, resourceType }: Configured): string =>
   settingsText(
-    resourceType === resourceTypes.topic ? topicText(resourceName) : `broker:${resourceName}`,
+    (resourceTexts.get(resourceType) ?? brokerText)(resourceName),
     configs.map(({ configOperation, name: key, value }) => ({
       key,
       value: configOperation === DELETE ? null : value,
@@ -111,6 +143,7 @@ const changeText = ({ configs, resourceName, resourceType }: Configured): string
 export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs"> = {
   authorize: {
     topic: "alterConfigs",
+    group: "alterConfigs",
     cluster: "alterConfigs",
     entries: [{ list: "resources", answers: "responses", resource: configResource }],
   },
@@ -125,8 +158,11 @@ function replacement(
   broker: BrokerServices,
   { configs, resourceName, resourceType }: RequestOf<"alterConfigs">["resources"][number],
 ): Resource {
-  const isTopic = resourceType === resourceTypes.topic;
-  const before = isTopic ? [...topicConfig(broker.controller.image, resourceName).keys()] : [];
+  const { image } = broker.controller;
+  const ofTopic =
+    resourceType === resourceTypes.topic ? topicConfig(image, resourceName) : undefined;
+  const own = resourceType === resourceTypes.group ? groupConfig(image, resourceName) : ofTopic;
+  const before = [...(own?.keys() ?? [])];
   const kept = new Set(configs.map(({ name }) => name));
   return {
     resourceType,
@@ -143,6 +179,7 @@ function replacement(
 export const alterConfigs: KafkaOperation<"alterConfigs"> = {
   authorize: {
     topic: "alterConfigs",
+    group: "alterConfigs",
     cluster: "alterConfigs",
     entries: [{ list: "resources", answers: "responses", resource: configResource }],
   },

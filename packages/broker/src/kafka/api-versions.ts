@@ -24,6 +24,8 @@ const LEVEL_ZERO_FROM = 4;
 const featureLevels = [
   // Level 1: the consumer group protocol (KIP-848).
   { name: "group.version", level: 1 },
+  // Level 1: share groups (KIP-932).
+  { name: "share.version", level: 1 },
   // Level 2: each transaction has its own epoch, and partitions join it implicitly (KIP-890).
   { name: "transaction.version", level: 2 },
 ];

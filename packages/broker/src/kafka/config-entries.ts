@@ -1,11 +1,16 @@
 // Configuration keys as Kafka's tools expect them: with Kafka's types, sources and synonyms.
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
+import {
+  type GroupConfigKeyName,
+  groupConfig,
+  groupConfigKeys,
+} from "@millrace/controller/internal";
 import { topicConfigKeys } from "@millrace/storage";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../broker-config.js";
 import type { BrokerServices } from "../broker-services.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
-import { clusterResource, topicResource } from "../requests/authorization.js";
+import { clusterResource, groupResource, topicResource } from "../requests/authorization.js";
 import type { Resource } from "../security/access.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../topic-default-keys.js";
 import { brokerAddresses } from "./addresses.js";
@@ -26,10 +31,14 @@ export const configResource = (entry: {
   readonly resourceType: number;
   readonly resourceName: string;
 }): Resource =>
-  entry.resourceType === resourceTypes.topic ? topicResource(entry.resourceName) : clusterResource;
+  entry.resourceType === resourceTypes.topic
+    ? topicResource(entry.resourceName)
+    : entry.resourceType === resourceTypes.group
+      ? groupResource(entry.resourceName)
+      : clusterResource;
 
 /** Kafka's `ConfigSource`. Its clients fail on a number that they do not know. */
-const sources = { topic: 1, broker: 4, default: 5 } as const;
+const sources = { topic: 1, broker: 4, default: 5, group: 8 } as const;
 /** Kafka's `ConfigType`. */
 const types = { boolean: 1, string: 2, int: 3, short: 4, long: 5, double: 6, list: 7 } as const;
 const INT32_MAX = 2 ** 31 - 1;
@@ -186,8 +195,8 @@ export function brokerConfigEntries(broker: BrokerServices, call: KafkaCall): Co
   return [...new Map(entries.map((entry) => [entry.name, entry])).values()];
 }
 
-/** Every group has the broker's settings. */
-export const groupConfigEntries = ({ config }: BrokerServices): ConfigEntry[] =>
+/** Every group has these settings of the broker. */
+const fixedGroupEntries = ({ config }: BrokerServices): ConfigEntry[] =>
   (["consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"] as const).map((name) => {
     const brokerKey = `group.${name}` as const;
     const { default: standard, documentation } = brokerConfigKeys[brokerKey];
@@ -196,3 +205,24 @@ export const groupConfigEntries = ({ config }: BrokerServices): ConfigEntry[] =>
       brokerSynonyms(brokerKey, config.entries[brokerKey], String(standard)),
     );
   });
+
+export function groupConfigEntries(broker: BrokerServices, groupId: string): ConfigEntry[] {
+  const own = groupConfig(broker.controller.image, groupId);
+  const inherited = (name: GroupConfigKeyName): Synonym[] => {
+    if (name === "share.auto.offset.reset" || name === "share.isolation.level") {
+      const standard = name === "share.isolation.level" ? "read_uncommitted" : "latest";
+      return [synonym(name, standard, sources.default)];
+    }
+    const key = `group.${name}` as const;
+    return brokerSynonyms(key, broker.config.entries[key], String(brokerConfigKeys[key].default));
+  };
+  const shareEntries = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).map((name) => {
+    const { documentation, isNumber } = groupConfigKeys[name];
+    const value = own?.get(name);
+    return entryOf(
+      { name, readOnly: false, configType: isNumber ? types.int : types.string, documentation },
+      [...(value === undefined ? [] : [synonym(name, value, sources.group)]), ...inherited(name)],
+    );
+  });
+  return [...fixedGroupEntries(broker), ...shareEntries];
+}

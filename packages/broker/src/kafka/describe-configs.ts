@@ -42,7 +42,7 @@ function entriesOf(
       // The empty name stands for defaults that were set while the cluster ran.
       return name === "" ? [] : brokerConfigEntries(broker, call);
     case resourceTypes.group:
-      return groupConfigEntries(broker);
+      return groupConfigEntries(broker, name);
     case resourceTypes.brokerLogger:
     case resourceTypes.clientMetrics:
       return [];
@@ -69,6 +69,7 @@ const nothing = ({ resourceName, resourceType }: Resource) => ({
 export const describeConfigs: KafkaOperation<"describeConfigs"> = {
   authorize: {
     topic: "describeConfigs",
+    group: "describeConfigs",
     cluster: "describeConfigs",
     entries: [{ list: "resources", answers: "results", resource: configResource }],
   },

@@ -33,7 +33,7 @@ const states: Readonly<Record<string, string>> = {
   assigning: "Assigning",
   reconciling: "Reconciling",
 };
-const stateOf = (state: string): string => states[state] ?? "Unknown";
+export const stateOf = (state: string): string => states[state] ?? "Unknown";
 
 /** Kafka shows a group that only ever had offsets as a classic one without a protocol. */
 const isSimple = ({ epoch, state, type }: Pick<Described, "epoch" | "state" | "type">): boolean =>
@@ -70,7 +70,7 @@ export const listGroups: KafkaOperation<"listGroups"> = {
 type Described = NativeResponseOf<"consumerGroupDescribe">["groups"][number];
 type DescribedMember = Described["members"][number];
 
-async function describeAll(
+export async function describeAll(
   broker: BrokerServices,
   groupIds: readonly string[],
   call: KafkaCall,
@@ -80,7 +80,7 @@ async function describeAll(
 }
 
 /** Partitions with the names of their topics; those of deleted topics are left out. */
-function named(broker: BrokerServices, entries: DescribedMember["partitions"]) {
+export function named(broker: BrokerServices, entries: DescribedMember["partitions"]) {
   return entries.flatMap(({ topicId, partitions }) => {
     const topicName = broker.controller.image.topicsById.get(topicId)?.name;
     return topicName === undefined ? [] : [{ topicId: topicId as TopicId, topicName, partitions }];
@@ -98,9 +98,10 @@ function describeOld(
   { access, version }: KafkaCall,
 ): OldGroup {
   const { groupId, members, state, type } = group;
-  if (group.errorCode !== 0) {
-    const isUnknown = group.errorCode === NOT_FOUND;
-    const code = isUnknown && version < UNKNOWN_IS_ERROR_FROM ? 0 : kafkaCode(group.errorCode);
+  if (group.errorCode !== 0 || type === "share") {
+    const problem = group.errorCode || NOT_FOUND;
+    const isUnknown = problem === NOT_FOUND;
+    const code = isUnknown && version < UNKNOWN_IS_ERROR_FROM ? 0 : kafkaCode(problem);
     const { errorMessage } = group;
     return { ...nothing(groupId, code), errorMessage, groupState: isUnknown ? "Dead" : "" };
   }
@@ -157,7 +158,8 @@ const classicOf = (group: Described): Classic | undefined =>
   (group as Described & { readonly classic?: Classic | undefined }).classic;
 
 /** As Kafka writes it. */
-const hostOf = (address: string | null): string => `/${(address ?? "").replace(/:\d+$/, "")}`;
+export const hostOf = (address: string | null): string =>
+  `/${(address ?? "").replace(/:\d+$/, "")}`;
 
 const nothing = (groupId: string, code: number): OldGroup => ({
   errorCode: code,
@@ -220,7 +222,7 @@ export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe"> = {
     return {
       groups: described.map((group) => {
         const { epoch, errorMessage, groupId, state, type } = group;
-        if (group.errorCode !== 0 || type === "classic" || isSimple(group)) {
+        if (group.errorCode !== 0 || type !== "consumer" || isSimple(group)) {
           // Clients then ask for it as a classic one.
           const code = group.errorCode === 0 ? NOT_FOUND : kafkaCode(group.errorCode);
           return { ...unknown(groupId), errorCode: code, errorMessage };
@@ -326,8 +328,8 @@ export const offsetDelete: KafkaOperation<"offsetDelete"> = {
   async handle(broker, { groupId, topics }, call) {
     for (;;) {
       const [group] = await describeAll(broker, [groupId], call);
-      if (group === undefined || group.errorCode !== 0) {
-        return { errorCode: kafkaCode(group?.errorCode ?? NOT_FOUND), topics: [] };
+      if (group === undefined || group.errorCode !== 0 || group.type === "share") {
+        return { errorCode: kafkaCode(group?.errorCode || NOT_FOUND), topics: [] };
       }
       const inUse = topicsInUse(broker, group);
       let isDone = true;

@@ -33,6 +33,13 @@ import {
   listPartitionReassignments,
 } from "./replicas.js";
 import { saslAuthenticate, saslHandshake } from "./sasl.js";
+import { shareAcknowledge, shareFetch } from "./share-fetch.js";
+import { shareGroupDescribe, shareGroupHeartbeat } from "./share-groups.js";
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+} from "./share-offsets.js";
 import { createPartitions, createTopics, deleteTopics } from "./topic-admin.js";
 import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from "./transactions.js";
 import { alterUserScramCredentials, describeUserScramCredentials } from "./users.js";
@@ -84,6 +91,13 @@ export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N> } = {
   listTransactions,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
+  shareGroupHeartbeat,
+  shareGroupDescribe,
+  shareFetch,
+  shareAcknowledge,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
   describeClientQuotas,
   alterClientQuotas,
   describeUserScramCredentials,

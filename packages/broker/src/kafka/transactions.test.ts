@@ -108,6 +108,7 @@ describe("a client that knows transaction.version 2", () => {
       });
       expect(finalizedFeatures).toMatchObject([
         { name: "group.version", maxVersionLevel: 1 },
+        { name: "share.version", maxVersionLevel: 1 },
         { name: "transaction.version", maxVersionLevel: 2 },
       ]);
       const first = await init();

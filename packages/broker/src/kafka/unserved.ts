@@ -34,15 +34,6 @@ const unservedApis: readonly {
   { names: { 74: "listConfigResources" }, remedy: "name the topic or broker" },
   { names: { 75: "describeTopicPartitions" }, remedy: "let the client use metadata" },
   {
-    names: {
-      76: "shareGroupHeartbeat",
-      77: "shareGroupDescribe",
-      78: "shareFetch",
-      79: "shareAcknowledge",
-    },
-    remedy: "use a consumer group",
-  },
-  {
     names: { 88: "streamsGroupHeartbeat", 89: "streamsGroupDescribe" },
     remedy: "set group.protocol=classic in Kafka Streams",
   },

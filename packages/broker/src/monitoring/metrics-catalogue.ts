@@ -91,6 +91,15 @@ export const metricsCatalogue = {
   ),
   millrace_group_lag_records: gauge("Records that a group has not processed yet."),
   millrace_group_lag_seconds: gauge("Age of the oldest record that a group has not processed."),
+  millrace_queue_records: gauge("Unfinished records of a queue: waiting, running or delayed."),
+  millrace_queue_oldest_seconds: gauge("Age of a queue's oldest unfinished record."),
+  millrace_queue_full_partitions: gauge(
+    "Partitions in which a queue hands out no new record, because too many are running or delayed.",
+  ),
+  millrace_queue_records_total: counter("Records of queues in partitions led here, by outcome."),
+  millrace_scheduled_records: gauge("Delayed records that wait on this broker, by topic."),
+  millrace_scheduled_overdue_seconds: gauge("How late the oldest undelivered delayed record is."),
+  millrace_scheduled_records_total: counter("Delayed records that ended here, by outcome."),
   millrace_commit_duration_seconds: histogram(
     "Write and sync of a log's batches: in its own file, or in the commit journal.",
   ),

@@ -47,6 +47,13 @@ test("every metric of the catalogue is there from the start, each with its help 
     ];
     // For each other broker.
     needMore.push("replica_lag_records");
+    // For each queue, and each topic with delayed records.
+    needMore.push(
+      "queue_records",
+      "queue_oldest_seconds",
+      "queue_full_partitions",
+      "scheduled_records",
+    );
     // For each mirror.
     needMore.push("mirror_problems", "mirror_lag_records", "mirror_lag_seconds");
     const expected = Object.entries(metricsCatalogue)

@@ -8,6 +8,7 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
+import { NODE_PRINCIPAL } from "../security/access.js";
 import {
   createInternalTopic,
   type InternalTopic,
@@ -79,14 +80,23 @@ export class InternalProducer {
    * @throws MillraceError the reason of this one attempt. After a timeout the batch may be stored.
    */
   async send(topic: InternalTopic, partition: number, batch: Uint8Array): Promise<void> {
-    const { controller, nodes } = this.#services;
-    const { isInternal, partitions, topicId } =
+    const { controller } = this.#services;
+    const { isInternal, topicId } =
       controller.image.topicsByName.get(topic.name) ??
       (await createInternalTopic(topic, this.#services));
     if (!isInternal) {
       throw takenByUser(topic.name);
     }
-    const leader = partitions[partition]?.leader ?? -1;
+    await this.sendTo({ topicId, partition }, batch);
+  }
+
+  /** Like `send`, for a partition of any existing topic. */
+  async sendTo(
+    { partition, topicId }: { readonly topicId: TopicId; readonly partition: number },
+    batch: Uint8Array,
+  ): Promise<void> {
+    const { controller, nodes } = this.#services;
+    const leader = controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
     if (leader === controller.nodeId) {
       await this.#sendHere(topicId, partition, batch);
       return;
@@ -116,7 +126,7 @@ export class InternalProducer {
       acks: ALL_REPLICAS,
       nowMs: runtime.clock.nowMs(),
       sender: new Sender(),
-      writer: "",
+      writer: NODE_PRINCIPAL,
     });
     if (!outcome.ok) {
       throw new MillraceError(outcome.error, outcome.message);

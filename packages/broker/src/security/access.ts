@@ -248,7 +248,9 @@ export interface Identity {
   };
 }
 
-const node: Subject = { principal: "a node of the cluster", permissions: undefined };
+export const NODE_PRINCIPAL = "a node of the cluster";
+
+const node: Subject = { principal: NODE_PRINCIPAL, permissions: undefined };
 
 /** Knows the permissions of each principal, as the committed metadata have them now. */
 export class Callers {

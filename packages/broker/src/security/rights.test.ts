@@ -81,6 +81,7 @@ type NodeApi =
   | "reportStalls"
   | "mirrorProgress"
   | "coordinateTxn"
+  | "queueState"
   | "writeTxnMarkers";
 
 /** An example of each request; one more API does not compile without its own. */
@@ -145,6 +146,30 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
       rebalanceTimeoutMs: 0,
     },
   }),
+  queueHeartbeat: (place) => ({
+    ...requests.consumerGroupHeartbeat(place),
+    startTimestamp: -2,
+    isolationLevel: 1,
+  }),
+  queueFetch: ({ topicId }) => ({
+    groupId: GROUP,
+    memberId: "m",
+    maxRecords: 1,
+    maxBytes: 1_000,
+    maxWaitMs: 0,
+    partitions: [{ topicId, partition: 0 }],
+  }),
+  queueAcknowledge: ({ topicId }) => ({
+    groupId: GROUP,
+    memberId: "m",
+    partitions: [{ topicId, partition: 0, records: [] }],
+    endsFetch: false,
+    isLeaving: false,
+  }),
+  describeQueue: ({ topicId }) => ({ groupId: GROUP, partitions: [{ topicId, partition: 0 }] }),
+  prepareSchedule: ({ topicId }) => ({ topicId }),
+  listScheduled: ({ topicId }) => ({ partition: 0, topicId, after: null, limit: 1 }),
+  cancelScheduled: () => ({ partition: 0, offset: 0 }),
   consumerGroupDescribe: () => ({ groupIds: [GROUP] }),
   deleteGroups: () => ({ groupIds: [GROUP] }),
   createTopics: () => ({
@@ -257,6 +282,10 @@ const partitioned = [{ name: TOPIC, partitions: [{ partitionIndex: 0 }] }];
 const resources = [
   { resourceType: 2, resourceName: TOPIC, configs: [] },
   { resourceType: 4, resourceName: "0", configs: [] },
+  { resourceType: 32, resourceName: GROUP, configs: [] },
+];
+const shareTopics = ({ topicId }: Place) => [
+  { topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] },
 ];
 
 const kafkaRequests: { readonly [N in KafkaGuarded]: (place: Place) => object } = {
@@ -310,6 +339,38 @@ const kafkaRequests: { readonly [N in KafkaGuarded]: (place: Place) => object } 
     subscribedTopicNames: [TOPIC],
     topicPartitions: [],
   }),
+  shareGroupHeartbeat: () => ({
+    groupId: GROUP,
+    memberId: "m",
+    memberEpoch: 0,
+    subscribedTopicNames: [TOPIC],
+  }),
+  shareGroupDescribe: () => ({ groupIds: [GROUP], includeAuthorizedOperations: false }),
+  shareFetch: (place) => ({
+    groupId: GROUP,
+    memberId: "m",
+    shareSessionEpoch: 0,
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxRecords: 1,
+    batchSize: 1,
+    topics: shareTopics(place),
+    forgottenTopicsData: [],
+  }),
+  shareAcknowledge: (place) => ({
+    groupId: GROUP,
+    memberId: "m",
+    shareSessionEpoch: 1,
+    topics: shareTopics(place),
+  }),
+  describeShareGroupOffsets: () => ({
+    groups: [{ groupId: GROUP, topics: [{ topicName: TOPIC, partitions: [0] }] }],
+  }),
+  alterShareGroupOffsets: () => ({
+    groupId: GROUP,
+    topics: [{ topicName: TOPIC, partitions: [] }],
+  }),
+  deleteShareGroupOffsets: () => ({ groupId: GROUP, topics: [{ topicName: TOPIC }] }),
   describeGroups: () => ({ groups: [GROUP] }),
   consumerGroupDescribe: () => ({ groupIds: [GROUP] }),
   listGroups: () => ({ statesFilter: [] }),
@@ -522,7 +583,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(12);
+      expect(forNodes).toHaveLength(13);
     }));
 });
 
@@ -563,7 +624,15 @@ async function withoutConnection(world: World, username: string) {
 }
 
 describe("a caller without a connection", () => {
-  const needConnection = ["fetch", "consumerGroupHeartbeat", "offsetCommit", "initProducerId"];
+  const needConnection = [
+    "fetch",
+    "consumerGroupHeartbeat",
+    "offsetCommit",
+    "initProducerId",
+    "queueHeartbeat",
+    "queueFetch",
+    "queueAcknowledge",
+  ];
 
   it("is refused every operation before its login", () =>
     run(async ({ world }) => {
@@ -612,7 +681,8 @@ describe("the declarations of the operations", () => {
         .filter(([, { authorize }]) => !authorize.callers && operationsOf(authorize).length === 0)
         .map(([name]) => name);
     // The request that `schemaRegistry` carries runs an operation with its own permission.
-    expect(unguarded(nativeOperations)).toEqual(["schemaRegistry"]);
+    // `cancelScheduled` checks the topic of the record that it finds; see scheduling.test.ts.
+    expect(unguarded(nativeOperations)).toEqual(["schemaRegistry", "cancelScheduled"]);
     expect(unguarded(kafkaOperations)).toEqual(["describeCluster"]);
   });
 

@@ -36,6 +36,10 @@ const STALLED_AFTER_MS = 60_000;
 const nameOf = ({ partition, topic }: Pick<GroupLag, "topic" | "partition">): string =>
   `${topic}-${partition}`;
 
+/** Running and delayed records of a queue wait for no worker. */
+const isWaiting = ({ lag, queue }: GroupLag): boolean =>
+  queue === undefined ? lag > 0 : queue.waiting > 0 && queue.oldestTimestamp !== null;
+
 interface Measured {
   readonly rows: readonly PartitionLag[];
   readonly firstRecords: ReadonlyMap<string, RecordFacts | null>;
@@ -57,7 +61,7 @@ async function measure(
 ): Promise<Measured> {
   const lags = await admin.groupLag(groupId, { signal, allowOffline: true });
   const waiting = lags
-    .filter(({ lag }) => lag > 0)
+    .filter(({ lag, queue }) => lag > 0 && queue === undefined)
     .map(({ endOffset: end, lag, partition, topic }) => ({
       topic,
       partition,
@@ -73,7 +77,7 @@ async function measure(
     throw error;
   });
   const rows = lags.map((row) => {
-    const timestamp = firstRecords.get(nameOf(row))?.timestamp ?? -1;
+    const timestamp = row.queue?.oldestTimestamp ?? firstRecords.get(nameOf(row))?.timestamp ?? -1;
     return { ...row, lagMs: timestamp < 0 ? null : Math.max(0, nowMs - timestamp) };
   });
   return { rows, firstRecords };
@@ -117,12 +121,13 @@ export class GroupCheck {
     this.#committed = new Map(commits.map((each) => [nameOf(each), each.offset]));
     const committedAt = new Map(commits.map((each) => [nameOf(each), each.committedAtMs]));
     // Transaction markers and rolled-back records count as lag, but they wait for no consumer.
-    const waiting = rows.filter((row) => row.lag > 0 && firstRecords.get(nameOf(row)) !== null);
+    const waiting = rows.filter((row) => isWaiting(row) && firstRecords.get(nameOf(row)) !== null);
     const waitingSince = new Map<string, number>();
     let longestWaitMs = 0;
     let mayHaveWaitedLong = false;
     for (const row of waiting) {
-      const place = `${nameOf(row)}@${row.committedOffset}`;
+      // A queue makes progress behind a slow record, so any commit counts there.
+      const place = `${nameOf(row)}@${row.queue ? committedAt.get(nameOf(row)) : row.committedOffset}`;
       const seenAtMs = this.#waitingSince.get(place) ?? nowMs;
       waitingSince.set(place, seenAtMs);
       // An old record proves no stall while the group still commits: the group is catching up.

@@ -18,12 +18,12 @@ import type { ClusterPort } from "../cluster-port.js";
 const CHANNEL = "heartbeat";
 
 export class CoordinatorLink {
-  readonly #client: ClusterPort;
+  readonly #client: Pick<ClusterPort, "request">;
   readonly #groupId: string;
   #nodeId: NodeId | undefined;
   #search: Promise<NodeId> | undefined;
 
-  constructor(client: ClusterPort, groupId: string) {
+  constructor(client: Pick<ClusterPort, "request">, groupId: string) {
     this.#client = client;
     this.#groupId = groupId;
   }

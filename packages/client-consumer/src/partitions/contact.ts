@@ -86,7 +86,7 @@ export class FetchHealth {
 
 /** How long to rest between attempts, as the consumer's options say. */
 export function retryBackoff(
-  client: ClusterPort,
+  client: Pick<ClusterPort, "runtime">,
   { retryBackoffMs, retryBackoffMaxMs }: RetryOptions,
 ): Backoff {
   const { random } = client.runtime;

@@ -3,10 +3,19 @@
 import type { Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import type { ConsumerRecord } from "../consumer-record.js";
 import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
+import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { type DeadLetterProducer, deadLetter } from "./dead-letters.js";
-import type { RunTask } from "./run-task.js";
+
+/** A record that failed, with the state of its partition or its lock. */
+interface FailedTask {
+  readonly record: ConsumerRecord;
+  readonly attempts: number;
+  readonly place: Pick<PartitionState, "deadLetters" | "isLeaving"> &
+    Partial<Pick<PartitionState, "heldBy">>;
+}
 
 /** The longest pause between two attempts. */
 const PAUSE_MS_MAX = 1_000;
@@ -18,7 +27,7 @@ const pauseMs = (backoff: Backoff, count: number): number =>
 
 export interface DeadLetterOfficeOptions {
   readonly runtime: Pick<ClientRuntime, "clock" | "logger">;
-  readonly delivery: Pick<Delivery, "checkSession">;
+  readonly delivery?: Pick<Delivery, "checkSession">;
   readonly outlet: Pick<DeadLetterProducer, "prepare" | "send">;
   readonly groupId: string | undefined;
   readonly backoff: Backoff;
@@ -70,7 +79,7 @@ export class DeadLetterWriter {
    */
   async bury(
     topic: string,
-    task: RunTask,
+    task: FailedTask,
     error: unknown,
   ): Promise<{ readonly sent: unknown } | undefined> {
     const { backoff, delivery, groupId: group, outlet, runtime, signal } = this.#options;
@@ -78,7 +87,7 @@ export class DeadLetterWriter {
     const { attempts, place, record } = task;
     const letter = deadLetter(topic, record, { error, attempts, group, nowMs: clock.nowMs() });
     for (let count = 0; !signal.aborted && !place.isLeaving; count++) {
-      delivery.checkSession();
+      delivery?.checkSession();
       // Otherwise another member may be at work on the record.
       if (place.heldBy === undefined) {
         try {

@@ -3,6 +3,7 @@
 
 import { describeCauses, describeError } from "@millrace/client-core/internal";
 import { MillraceError, type RecordHeader } from "@millrace/protocol";
+import { EXPIRY_HEADER } from "@millrace/protocol/internal";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 import { REPLAY_TARGET_HEADER } from "../replay-target.js";
@@ -58,9 +59,13 @@ export const deadLetterHeaders = {
   recordTimestamp: "__dlq.record.timestamp",
 } as const;
 
-const addedHeaders = new Set<string>([...Object.values(deadLetterHeaders), REPLAY_TARGET_HEADER]);
+const addedHeaders = new Set<string>([
+  ...Object.values(deadLetterHeaders),
+  REPLAY_TARGET_HEADER,
+  EXPIRY_HEADER,
+]);
 
-/** Returns the record's headers without those that dead-lettering and replaying add. */
+/** Returns the record's headers without those that dead-lettering, replaying and `ttlMs` add. */
 export function originalHeaders(record: ConsumerRecord): readonly RecordHeader[] {
   return record.headers.filter(({ key }) => !addedHeaders.has(key));
 }

@@ -1,6 +1,6 @@
 // The handler that `run` calls for each record, and its context.
 
-import { onAbort, type ProducerRecord } from "@millrace/client-core";
+import { onAbort, type ProducerRecord, rule } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import {
   type AbortControllerLike,
@@ -9,14 +9,13 @@ import {
   createAbortController,
 } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
-import type { RunTask } from "./run-task.js";
 
 /** The second argument of a handler. */
 export interface RecordContext {
   /**
    * Aborts when the record's partition is taken away, because it goes to another member of the
    * group: finish soon, or stop. If the handler then throws, the other member gets the record.
-   * Aborts, too, when `timeoutMs` of `run` or of `close()` is over.
+   * In a queue it aborts when the record's lock is lost. Aborts, too, when `timeoutMs` of `run` or of `close()` is over.
    */
   readonly signal: PlatformAbortSignal;
   /** 1 when the record is tried for the first time. */
@@ -69,17 +68,27 @@ const noTransaction = (): never => {
   });
 };
 
+export const handlerOption = rule<RecordHandler>(
+  "a function, as in run(async (record) => { ... })",
+  (value) => typeof value === "function",
+);
+
+/** A partition, or the lock of a queue's record. Its signal aborts when it is taken away. */
+type SignalOwner = { readonly signal: AbortSignalLike };
+
+type Task = { readonly record: ConsumerRecord };
+
 /** The context of one attempt. Its signal is made when the handler asks for it. */
 export class Attempt implements RecordTransaction {
   readonly attempt: number;
   readonly send: Send;
-  readonly #task: RunTask;
+  readonly #owner: SignalOwner;
   #own: AbortControllerLike | undefined;
   /** Stops listening to the partition; undefined once the attempt is over. */
   #unlink: (() => void) | undefined = () => undefined;
 
-  constructor(task: RunTask, attempt: number, send: Send = noTransaction) {
-    this.#task = task;
+  constructor(owner: SignalOwner, attempt: number, send: Send = noTransaction) {
+    this.#owner = owner;
     this.attempt = attempt;
     this.send = send;
   }
@@ -87,7 +96,7 @@ export class Attempt implements RecordTransaction {
   get signal(): PlatformAbortSignal {
     if (this.#own === undefined) {
       const own = createAbortController();
-      const leaving = this.#task.place.signal;
+      const leaving = this.#owner.signal;
       this.#own = own;
       if (leaving.aborted) {
         own.abort(leaving.reason);
@@ -122,7 +131,7 @@ export interface AttemptOptions {
 }
 
 /** `stackOf` knows the name. */
-export function callHandler(task: RunTask, attempt: Attempt, options: AttemptOptions): unknown {
+export function callHandler(task: Task, attempt: Attempt, options: AttemptOptions): unknown {
   const { around, group, handler, timeoutMs } = options;
   const { record } = task;
   const work = (): unknown =>
@@ -138,7 +147,7 @@ export function callHandler(task: RunTask, attempt: Attempt, options: AttemptOpt
  *   or not
  */
 async function callHandlerInTime(
-  task: RunTask,
+  task: Task,
   attempt: Attempt,
   { clock, handler, timeoutMs }: AttemptOptions & { readonly timeoutMs: number },
 ): Promise<void> {

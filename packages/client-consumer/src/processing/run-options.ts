@@ -9,6 +9,7 @@ import {
   oneOf,
   optional,
   readOptions,
+  refusal,
   rule,
   trueOrFalse,
   withDefault,
@@ -58,6 +59,8 @@ export interface RunOptions {
    * of this topic to the run.
    */
   readonly deadLetter?: string | undefined;
+  /** Sends expired records to the `deadLetter` topic instead of skipping them. Default false. */
+  readonly deadLetterExpired?: boolean | undefined;
   /**
    * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts and the
    * attempt fails. A handler that ignores the signal may overlap with the retry. Default: none.
@@ -100,6 +103,7 @@ export const runOptions = {
   deadLetter: optional(
     rule<string>("a topic's name", (value) => typeof value === "string" && value !== ""),
   ),
+  deadLetterExpired: withDefault(trueOrFalse, false),
   timeoutMs: optional(integerFrom(1, TIME_MAX)),
   transactional: withDefault(trueOrFalse, false),
   signal: signalOption,
@@ -117,5 +121,8 @@ export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
 export function readRunOptions(options: RunOptions, warn?: (message: string) => void): RunConfig {
   const config = readOptions(options, runOptions, runHabits, warn);
+  if (config.deadLetterExpired && config.deadLetter === undefined) {
+    throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');
+  }
   return { ...config, retry: readOptions(config.retry ?? { attempts: 1 }, retryTable) };
 }

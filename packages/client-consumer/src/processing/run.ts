@@ -2,11 +2,12 @@
 // what failed, and ends when told to, or with the first error that is final, but never before the
 // last handler has returned.
 
-import { AbortSource, Backoff, onAbort, refusal, rule } from "@millrace/client-core";
+import { AbortSource, type Backoff, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { RecordFailure } from "../consumer-events.js";
+import { type Expiry, expiredError } from "../expiry.js";
 import { matchesPattern } from "../group-options.js";
 import { type StalledPartition, stalled, type Work } from "../partitions/consumer-health.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
@@ -14,9 +15,16 @@ import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "../reading/batch-reader.js";
 import type { Delivery, LoopOwner } from "../reading/delivery.js";
 import { DeadLetterWriter } from "./dead-letter-writer.js";
-import { deadLetterHeaders, isHopeless, noOutlet, stackOf } from "./dead-letters.js";
+import { deadLetterHeaders, noOutlet } from "./dead-letters.js";
+import { attemptBackoff, isFinalFailure, reportFailure } from "./failures.js";
 import type { GroupJournal } from "./group-journal.js";
-import { Attempt, callHandler, type RecordHandler, type Send } from "./record-handler.js";
+import {
+  Attempt,
+  callHandler,
+  handlerOption,
+  type RecordHandler,
+  type Send,
+} from "./record-handler.js";
 import { type RunConfig, type RunOptions, readRunOptions } from "./run-options.js";
 import { markOf, progressOf } from "./run-progress.js";
 import { RunResults } from "./run-results.js";
@@ -29,6 +37,7 @@ export interface RunContext {
   readonly delivery: Delivery;
   readonly journal: GroupJournal | undefined;
   readonly config: ConsumerConfig;
+  readonly expiry?: Expiry | undefined;
   /** A handler threw, or took too long. */
   onFailed(failure: RecordFailure): void;
   /** The run rejects. */
@@ -36,11 +45,6 @@ export interface RunContext {
   /** Goes back to what is not processed: the next loop or run begins there. */
   rewind(state: PartitionState): void;
 }
-
-const handlerOption = rule<RecordHandler>(
-  "a function, as in run(async (record) => { ... })",
-  (value) => typeof value === "function",
-);
 
 /**
  * Records taken in for each handler. With more than one, a slow key does not hold up the others.
@@ -96,12 +100,7 @@ export class Run implements LoopOwner {
       schedule: this.#schedule,
       isCounting: this.countsAttempts,
     });
-    this.#backoff = new Backoff({
-      // The delay before an attempt is half of it at least.
-      initialMs: 2 * retry.backoffMs,
-      maxMs: Math.max(retry.backoffMs, retry.backoffMaxMs),
-      random: context.runtime.random,
-    });
+    this.#backoff = attemptBackoff(retry, context.runtime.random);
     this.#deadLetters = new DeadLetterWriter({
       runtime: context.runtime,
       delivery: context.delivery,
@@ -221,7 +220,7 @@ export class Run implements LoopOwner {
       state.isPaused ||
       state.isCrowded;
     const found = this.#context.journal?.found(state);
-    const records = batch[Symbol.iterator]();
+    const records = batch.withExpired();
     for (;;) {
       while (!isStale() && !this.#schedule.hasRoom) {
         await new Promise<void>((resolve) => {
@@ -257,8 +256,23 @@ export class Run implements LoopOwner {
       if (task === undefined) {
         return;
       }
-      void this.#handleRecord(task);
+      const isExpired = this.#context.expiry?.hasExpired(task.record) === true;
+      void (isExpired ? this.#expire(task) : this.#handleRecord(task));
     }
+  }
+
+  /** Never rejects. */
+  async #expire(task: RunTask): Promise<void> {
+    const { deadLetter: topic, deadLetterExpired } = this.#config;
+    // Thousands in a row must not nest.
+    await Promise.resolve();
+    this.#context.expiry?.report(task.record);
+    if (deadLetterExpired && topic !== undefined) {
+      await this.#bury(task, topic, expiredError(task.record));
+    } else {
+      this.#finish(task, NO_RESULT);
+    }
+    this.#afterTask();
   }
 
   /** Never rejects. `stackOf` knows the name. */
@@ -286,6 +300,10 @@ export class Run implements LoopOwner {
       task.attempts += isCareful || place.isLeaving ? 0 : 1;
       await this.#failed(task, error);
     }
+    this.#afterTask();
+  }
+
+  #afterTask(): void {
     this.#context.delivery.checkLeavers();
     this.#pump();
     this.#changed();
@@ -293,7 +311,7 @@ export class Run implements LoopOwner {
 
   async #call(task: RunTask, count: number, send: Send | undefined): Promise<void> {
     const { config, journal, runtime } = this.#context;
-    const attempt = new Attempt(task, count, send);
+    const attempt = new Attempt(task.place, count, send);
     try {
       await callHandler(task, attempt, {
         handler: this.#handler,
@@ -334,16 +352,11 @@ export class Run implements LoopOwner {
     const { place, generation } = task;
     const { deadLetter: topic, retry } = this.#config;
     const isElsewhere = place.generation !== generation || place.isLeaving;
-    const isFinal = task.attempts >= retry.attempts || isHopeless(error) || !this.#mayHelp(error);
+    const isFinal = isFinalFailure(retry, task.attempts, error);
     if (!isElsewhere) {
       const { attempts, record } = task;
-      const { offset, partition } = record;
-      const failure = { topic: record.topic, partition, offset, attempts, isFinal };
-      // Retries are daily business: a warning for the first failure, and one when it was the last
-      // attempt.
-      const level = attempts === 1 || isFinal ? "warn" : "debug";
-      this.#context.runtime.logger[level]({ ...failure, error: stackOf(error) }, "a record failed");
-      this.#context.onFailed({ ...failure, error });
+      const failure = { record, attempts, isFinal, error };
+      this.#context.onFailed(reportFailure(this.#context.runtime.logger, failure));
     }
     if (isElsewhere) {
       // Another member gets the record.
@@ -356,17 +369,21 @@ export class Run implements LoopOwner {
     } else if (this.#isBuriedElsewhere(task, topic)) {
       this.#finish(task, NO_RESULT);
     } else {
-      // The handler serves others meanwhile.
-      this.#schedule.setAside(task);
-      this.#pump();
-      const buried = await this.#deadLetters.bury(topic, task, error);
-      if (buried === undefined) {
-        return this.#schedule.fail(task);
-      }
-      this.#finish(task, buried.sent);
-      // At once: otherwise the record would fail again after a crash, and have two dead letters.
-      await this.#context.journal?.store(place);
+      await this.#bury(task, topic, error);
     }
+  }
+
+  async #bury(task: RunTask, topic: string, error: unknown): Promise<void> {
+    // The handler serves others meanwhile.
+    this.#schedule.setAside(task);
+    this.#pump();
+    const buried = await this.#deadLetters.bury(topic, task, error);
+    if (buried === undefined) {
+      return this.#schedule.fail(task);
+    }
+    this.#finish(task, buried.sent);
+    // At once: otherwise the record would fail again after a crash, and have two dead letters.
+    await this.#context.journal?.store(task.place);
   }
 
   /**
@@ -380,15 +397,6 @@ export class Run implements LoopOwner {
       !topics.includes(record.topic) &&
       record.header(deadLetterHeaders.topic) !== null
     );
-  }
-
-  /** Another attempt, in the eyes of the user. */
-  #mayHelp(error: unknown): boolean {
-    try {
-      return this.#config.retry.isRetriable(error);
-    } catch {
-      return true;
-    }
   }
 
   #tryAgain(task: RunTask): void {

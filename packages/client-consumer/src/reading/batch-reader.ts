@@ -12,20 +12,18 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
-import { ConsumerBatch, type CorruptRange } from "../consumer-batch.js";
+import { ConsumerBatch, type CorruptRange, type RecordFilter } from "../consumer-batch.js";
 import type { Gap } from "../consumer-events.js";
 import type { PrefetchBuffer, Turn } from "../fetching/prefetch-buffer.js";
 import { asMillraceError, errorAt } from "../partitions/partition-failure.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 
-export interface BatchReaderOptions {
+export interface BatchReaderOptions extends RecordFilter {
   readonly compute: Compute;
   readonly buffer: PrefetchBuffer;
   readonly checkCrcs: boolean;
   readonly maxDecompressedBytes: number;
   readonly onCorrupt: "fail" | "skip";
-  /** The consumer's group. Records that were replayed for another group are left out. */
-  readonly groupId?: string | undefined;
   /** A batch that cannot be read was skipped. */
   onGap(gap: Gap): void;
 }
@@ -155,7 +153,7 @@ export class BatchReader {
       state,
       batch,
       (range, cause) => this.#skipOrThrow(range, cause),
-      this.#options.groupId,
+      this.#options,
     );
   }
 

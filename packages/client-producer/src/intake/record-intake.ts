@@ -331,7 +331,7 @@ function tooLong(
   return deliveryError({ code, message, cause, definite: true, topic });
 }
 
-function asRefusal(topic: string, error: unknown): MillraceError {
+export function asRefusal(topic: string, error: unknown): MillraceError {
   if (isMillraceError(error) && error.details["definite"] === true) {
     return error;
   }

@@ -81,6 +81,17 @@ export class SingleCall implements SendCall {
   }
 }
 
+/** A delayed record. `DelayedSends` puts it into an envelope, which is a call of its own. */
+export class DelayedCall extends SingleCall {
+  readonly delayed = this.record as TakenRecord;
+  /** The call of its envelope. */
+  sent: SingleCall | undefined;
+
+  override giveUp(...how: Parameters<SendCall["giveUp"]>): void {
+    this.sent?.giveUp(...how);
+  }
+}
+
 interface ListPart {
   readonly records: TakenRecord[];
   /** Where each of them is in the list. */
@@ -132,9 +143,15 @@ export function listCalls(
   bulk: BulkSend,
 ): readonly SendCall[] {
   const parts = new Map<string, ListPart>();
+  const delayed: DelayedCall[] = [];
   for (const [index, input] of records.entries()) {
     try {
       const record = takeRecord(input, nowMs, index);
+      if (record.schedule !== undefined) {
+        const resolve = (metadata: RecordMetadata): void => bulk.acknowledge(index, metadata);
+        delayed.push(new DelayedCall(record, resolve, (error) => bulk.refuse(1, error)));
+        continue;
+      }
       let part = parts.get(record.topic);
       if (part === undefined) {
         part = { records: [], indexes: [] };
@@ -146,5 +163,5 @@ export function listCalls(
       bulk.refuse(1, error as MillraceError);
     }
   }
-  return [...parts].map(([topic, part]) => new ListCall(topic, part, bulk));
+  return [...Array.from(parts, ([topic, part]) => new ListCall(topic, part, bulk)), ...delayed];
 }

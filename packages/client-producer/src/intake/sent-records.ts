@@ -21,11 +21,17 @@ export class SentRecords implements Iterable<RecordMetadata> {
   readonly length: number;
   readonly #runs: readonly SettledRun[];
   readonly #timestamps: readonly number[];
+  readonly #delayed: ReadonlyMap<number, RecordMetadata> | undefined;
   /** The places, created on first access. */
   #places: Places | undefined;
 
   /** @internal */
-  constructor(runs: readonly SettledRun[], timestamps: readonly number[]) {
+  constructor(
+    runs: readonly SettledRun[],
+    timestamps: readonly number[],
+    delayed?: ReadonlyMap<number, RecordMetadata>,
+  ) {
+    this.#delayed = delayed;
     this.#runs = runs;
     this.#timestamps = timestamps;
     this.length = timestamps.length;
@@ -45,7 +51,7 @@ export class SentRecords implements Iterable<RecordMetadata> {
       delta === undefined ||
       timestamp === undefined
     ) {
-      return undefined;
+      return this.#delayed?.get(index);
     }
     const { baseOffset, logAppendTime, replicas, fsynced } = acknowledgement;
     return {
@@ -92,6 +98,7 @@ export class BulkSend implements BulkReceiver {
   readonly #runs: SettledRun[] = [];
   readonly #timestamps: number[] = [];
   readonly #total: number;
+  #delayed: Map<number, RecordMetadata> | undefined;
   #decided = 0;
   #failed = 0;
   #isDefinite = true;
@@ -123,6 +130,15 @@ export class BulkSend implements BulkReceiver {
     this.#finishIfDecided();
   }
 
+  /** The delayed record at `index` is stored. */
+  acknowledge(index: number, metadata: RecordMetadata): void {
+    this.#delayed ??= new Map();
+    this.#delayed.set(index, metadata);
+    this.#timestamps[index] = metadata.timestamp;
+    this.#decided += 1;
+    this.#finishIfDecided();
+  }
+
   /** `count` records could not be sent at all, or were late. */
   refuse(count: number, error: MillraceError): void {
     this.#countFailure(count, error);
@@ -150,7 +166,7 @@ export class BulkSend implements BulkReceiver {
       this.#reject(this.#summary(this.#firstError));
       return;
     }
-    this.#resolve(new SentRecords(this.#runs, this.#timestamps));
+    this.#resolve(new SentRecords(this.#runs, this.#timestamps, this.#delayed));
   }
 
   #summary(first: MillraceError): MillraceError {

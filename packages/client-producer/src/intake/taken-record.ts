@@ -4,8 +4,11 @@
 import { isBytes, kindOf } from "@millrace/client-core";
 import { nearMissOf } from "@millrace/client-core/internal";
 import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
+import { EXPIRY_HEADER } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
+import { Misfit } from "./misfit.js";
+import { type Schedule, timesOf } from "./record-times.js";
 
 /**
  * The caller may change its objects from now on; bytes are copied when the record gets into its
@@ -14,6 +17,8 @@ import type { ProducerRecord } from "../producer-record.js";
 export interface TakenRecord extends RecordInput {
   readonly topic: string;
   readonly partition: number | undefined;
+  /** Present for a delayed record. */
+  readonly schedule?: Schedule | undefined;
 }
 
 type Header = NonNullable<ProducerRecord["headers"]>[number];
@@ -48,14 +53,30 @@ export function takeRecord(input: ProducerRecord, nowMs: number, index?: number)
     }
     checkNames(input);
     const taken = headers === undefined ? undefined : takeHeaders(headers);
-    return { topic, key, value, partition, headers: taken, timestamp };
+    const record = { topic, key, value, partition, headers: taken, timestamp };
+    const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
+    return isTimed ? withTimes(record, input, nowMs) : record;
   } catch (error) {
     throw refusal(error, index);
   }
 }
 
+function withTimes(record: TakenRecord, input: ProducerRecord, nowMs: number): TakenRecord {
+  const { expiresAtMs, schedule } = timesOf(input, nowMs);
+  const expiry = expiresAtMs === undefined ? [] : [{ key: EXPIRY_HEADER, value: `${expiresAtMs}` }];
+  return { ...record, headers: [...(record.headers ?? []), ...expiry], schedule };
+}
+
 /** A misspelling of these optional fields would otherwise go unnoticed. */
-const optionalFields = ["key", "partition", "headers", "timestamp"] as const;
+const optionalFields = [
+  "key",
+  "partition",
+  "headers",
+  "timestamp",
+  "deliverAt",
+  "delayMs",
+  "ttlMs",
+] as const;
 
 /**
  * More than its fields is fine: a record that was read has an offset, too. But a misspelt key would
@@ -70,6 +91,9 @@ function checkNames(input: ProducerRecord): void {
       case "partition":
       case "headers":
       case "timestamp":
+      case "deliverAt":
+      case "delayMs":
+      case "ttlMs":
         continue;
     }
     const missing = optionalFields.filter((field) => input[field] === undefined);
@@ -104,16 +128,6 @@ function takeHeader(header: Header, index: number): Header {
     throw mismatch(`headers[${index}].value`, CONTENT, value);
   }
   return { key, value };
-}
-
-class Misfit extends Error {
-  /** Where in the record; "" for the record itself. */
-  readonly path: string;
-
-  constructor(path: string, problem: string) {
-    super(problem);
-    this.path = path;
-  }
 }
 
 /** Names the kind of what came, never the content: errors end up in logs. */

@@ -1,11 +1,17 @@
 // How the records of one transaction get stored and committed: each partition's leader gets its
 // batches, then the coordinator decides. Producer ids are used again and again.
 
-import { errorFromItem, type TopicMetadata, throwIfAborted } from "@millrace/client-core";
+import {
+  errorFromItem,
+  type TopicMetadata,
+  throwIfAborted,
+  underSignal,
+} from "@millrace/client-core";
 import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { withTopicName } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
+import { Envelopes } from "../intake/envelopes.js";
 import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
@@ -53,9 +59,12 @@ interface Identity {
  */
 const PRODUCERS_MAX = 100;
 
+const isDelayed = ({ schedule }: TakenRecord): boolean => schedule !== undefined;
+
 export class TransactionStore {
   readonly #client: ClusterPort;
   readonly #partitioner: Partitioner;
+  readonly #envelopes: Envelopes;
   /** The group whose offsets the transactions commit; null for none. */
   readonly #groupId: string | null;
   /**
@@ -68,6 +77,11 @@ export class TransactionStore {
     this.#client = client;
     this.#groupId = groupId;
     this.#partitioner = new StickyPartitioner(client.runtime.random);
+    this.#envelopes = new Envelopes({
+      client,
+      partitioner: this.#partitioner,
+      timeoutMs: TOPICS_TIMEOUT_MS,
+    });
   }
 
   /**
@@ -75,17 +89,21 @@ export class TransactionStore {
    * @throws MillraceError `isDefinite(error)` returns whether the transaction is surely rolled back
    */
   async store(
-    records: readonly TakenRecord[],
+    given: readonly TakenRecord[],
     options: StoreOptions,
   ): Promise<readonly StoredPartition[]> {
+    const records = given.some(isDelayed) ? await this.#enclose(given, options) : given;
     const topics = await this.#topicsOf(records, options);
     for (let left = PRODUCERS_MAX; ; left--) {
       const batches = batchesOf(records, topics, this.#partitioner);
       const producer =
-        this.#takeKnown(options) ?? (await this.#newIdentity(options, records[0]?.topic));
+        this.#takeKnown(options) ?? (await this.#newIdentity(options, given[0]?.topic));
       try {
         return await this.#storeAs(producer, batches, options);
       } catch (error) {
+        for (const { topic } of given.filter(isDelayed)) {
+          this.#envelopes.doubt(topic);
+        }
         if (left === 1 || !isForgotten(error)) {
           throw error;
         }
@@ -97,8 +115,26 @@ export class TransactionStore {
    * @throws MillraceError why the records can never be stored: no such topic, no such partition,
    *   too large
    */
-  async check(records: readonly TakenRecord[], options: StoreOptions): Promise<void> {
+  async check(given: readonly TakenRecord[], options: StoreOptions): Promise<void> {
+    const records = given.some(isDelayed) ? await this.#enclose(given, options) : given;
     batchesOf(records, await this.#topicsOf(records, options), this.#partitioner);
+  }
+
+  /** Returns the records, with envelopes in place of the delayed ones. */
+  async #enclose(
+    records: readonly TakenRecord[],
+    { signal }: StoreOptions,
+  ): Promise<readonly TakenRecord[]> {
+    const enclosed = records.map(async (record) =>
+      record.schedule === undefined
+        ? record
+        : (await this.#envelopes.enclose(record, record.schedule)).envelope,
+    );
+    try {
+      return await underSignal(Promise.all(enclosed), signal);
+    } catch (error) {
+      throw nothingCommitted(error);
+    }
   }
 
   async #storeAs(

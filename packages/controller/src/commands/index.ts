@@ -26,6 +26,7 @@ import {
   growInternalTopics,
 } from "./reassign-partitions.js";
 import { registerBroker } from "./register-broker.js";
+import { alterGroupConfig, enableQueues } from "./share-groups.js";
 import { createToken, revokeToken } from "./tokens.js";
 import { unregisterBroker } from "./unregister-broker.js";
 
@@ -50,6 +51,8 @@ export const commands = {
   deleteTopics,
   createPartitions,
   alterConfigs,
+  alterGroupConfig,
+  enableQueues,
   alterUsers,
   createToken,
   revokeToken,

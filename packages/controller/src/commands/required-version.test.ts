@@ -12,7 +12,7 @@ import { TestCluster } from "../test-support/cluster.js";
 import { withRequiredVersion } from "./required-version.js";
 
 const { policy } = new TestCluster({ defaultReplicationFactor: 1 });
-const registration = (nodeId: number, maxMetadataVersion = 5) => ({
+const registration = (nodeId: number, maxMetadataVersion = 7) => ({
   nodeId,
   incarnationId: `00000000-0000-4000-8000-00000000001${nodeId}`,
   directoryId: `00000000-0000-4000-8000-00000000002${nodeId}`,
@@ -53,6 +53,7 @@ describe("metadata.version rises with data that an older release would misread",
     [4, { config: { "cleanup.policy": "" } }],
     [1, { name: "_schemas" }],
     [5, { name: "__millrace_schemas", isInternal: true }],
+    [7, { name: "__millrace_scheduled", isInternal: true }],
   ])("to %i for the topic %j", (version, topic) =>
     withController(async (controller) => {
       expect(await create(controller, topic)).toMatchObject([{ error: "NONE" }]);

@@ -2,6 +2,8 @@
 // transactions. The first such record raises `metadata.version`, so that this release refuses the
 // data directory instead.
 
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { GROUP_RESOURCE_PREFIX, QUEUES_RESOURCE } from "../image/group-config.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
@@ -15,6 +17,7 @@ const SECURITY_AND_TRANSACTIONS = 2;
 const KAFKA_TOPIC_SETTINGS = 4;
 const SCHEMA_REGISTRY = 5;
 const MIRRORS = 6;
+const QUEUES = 7;
 
 const any = (): boolean => true;
 
@@ -54,6 +57,14 @@ const namesSubject = (record: MetadataRecord): boolean =>
   storedAclType(record) === "subject" ||
   storedTokenRights(record).some(({ resourceType }) => resourceType === "subject");
 
+function needsQueues({ kind, body }: MetadataRecord): boolean {
+  if (kind === "config" && body.resourceType === "cluster") {
+    const { resourceName: name } = body;
+    return name === QUEUES_RESOURCE || name.startsWith(GROUP_RESOURCE_PREFIX);
+  }
+  return kind === "topic" && body.isInternal && body.name === SCHEDULED_TOPIC;
+}
+
 function requirementOf(record: MetadataRecord): Requirement | undefined {
   const { kind, body } = record;
   if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
@@ -61,6 +72,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (isMirrorRecord(record)) {
     return { level: MIRRORS, subject: "a mirror" };
+  }
+  if (needsQueues(record)) {
+    return { level: QUEUES, subject: "a queue (share group) or a delayed record" };
   }
   if (namesSubject(record)) {
     return { level: SCHEMA_REGISTRY, subject: "a right on a subject" };

@@ -18,10 +18,11 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * on the metadata log, and any of them may decide. 4: topics may have every setting of Kafka 4.
  * 5: the schema registry has a topic, and ACLs and tokens may name subjects.
  * 6: mirrors, whose topics are read-only.
+ * 7: share groups, group configurations and delayed records.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 6;
+export const NEWEST_KNOWN = 7;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

@@ -5,6 +5,13 @@
 
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
+export {
+  areQueuesEnabled,
+  type GroupConfigKeyName,
+  groupConfig,
+  groupConfigKeys,
+  resetDurationMs,
+} from "../image/group-config.js";
 export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 export {
   type Mirror,

@@ -21,6 +21,7 @@ const DeadLettersView = later(
 );
 const GroupView = later(async () => (await import("./views/group.js")).GroupView);
 const GroupsView = later(async () => (await import("./views/groups.js")).GroupsView);
+const QueuesView = later(async () => (await import("./views/queues.js")).QueuesView);
 const Login = later(async () => (await import("./views/login.js")).Login);
 const MirrorsView = later(async () => (await import("./views/mirrors.js")).MirrorsView);
 const SubjectsView = later(async () => (await import("./schemas/subjects.js")).SubjectsView);
@@ -34,6 +35,7 @@ const places = [
   ["Overview", [], "g o"],
   ["Topics", ["topics"], "g t"],
   ["Groups", ["groups"], "g g"],
+  ["Queues", ["queues"], "g q"],
   ["Dead letters", ["dead-letters"], "g d"],
   ["Schemas", ["schemas"], "g s"],
   ["Mirrors", ["mirrors"], "g m"],
@@ -54,6 +56,8 @@ function View(): JSX.Element {
       );
     case "groups":
       return name === undefined ? <GroupsView /> : <GroupView key={name} groupId={name} />;
+    case "queues":
+      return <QueuesView />;
     case "dead-letters":
       return <DeadLettersView key={name} topic={name} />;
     case "schemas":

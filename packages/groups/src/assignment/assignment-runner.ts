@@ -100,6 +100,10 @@ function* assignmentOf(
   group: Group,
   topics: readonly GroupTopic[],
 ): Generator<void, Assignment, void> {
+  if (group.share !== undefined) {
+    // See `shareAssignment`.
+    return new Map();
+  }
   const assignor = assignors.get(chosenAssignor(group)) as Assignor;
   return yield* assignor(yield* assignorInput(group, topics));
 }

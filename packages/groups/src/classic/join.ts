@@ -3,6 +3,7 @@
 import type { Moment } from "@millrace/coordinator";
 import type { ClassicJoin, ClassicJoined } from "../classic-requests.js";
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
+import { kindProblem } from "../members/membership.js";
 import type { StateRecord } from "../state/apply.js";
 import type { ClassicMember, Group, GroupState } from "../state/group-state.js";
 import { freeBytes, GROUP_BYTES, sizeOfClassicMember } from "../state/size.js";
@@ -33,7 +34,8 @@ export function joinClassic(state: GroupState, command: Join, at: Moment): Joini
     return joinAgain(state, { membership, request }, at);
   }
   const former = withInstance(group, instanceId);
-  const problem = joinProblem(state, { request, isNew, former });
+  const problem =
+    kindProblem(state, request.groupId, false) ?? joinProblem(state, { request, isNew, former });
   if (problem !== undefined) {
     return problem;
   }

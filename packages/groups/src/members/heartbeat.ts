@@ -10,6 +10,7 @@ import { rebalanceTimer, settleTimer } from "../timers.js";
 import { join } from "./join.js";
 import {
   connectionProblem,
+  kindProblem,
   type Membership,
   membershipOf,
   patienceWith,
@@ -25,6 +26,10 @@ export function heartbeat(
 ): GroupDecision<"heartbeat"> {
   const { request, client } = command;
   const { groupId, memberId, memberEpoch, settings } = request;
+  const wrongKind = kindProblem(state, groupId, request.share !== undefined);
+  if (wrongKind !== undefined) {
+    return wrongKind;
+  }
   const membership = membershipOf(state, request);
   if (membership === undefined && memberEpoch === 0) {
     return join(state, command, at);

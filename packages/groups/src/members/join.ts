@@ -43,7 +43,7 @@ export function join(
   const { volatile, timers = [] } = newSession(state, { ...name, member }, client, at);
   const records: StateRecord[] = [
     ...(group === undefined || group.classic !== undefined
-      ? [groupRecord(groupId, group?.epoch ?? 0)]
+      ? [groupRecord(groupId, group?.epoch ?? 0, request.share)]
       : []),
     ...forgotten.records,
     { kind: "member", ...name, body: member },

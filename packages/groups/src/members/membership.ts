@@ -30,6 +30,26 @@ export function membershipOf(
     : { groupId, memberId, group, member, holding };
 }
 
+/**
+ * Refuses one name for a share group and a consumer group, even while the group is empty: their
+ * offsets mean different things.
+ */
+export function kindProblem(
+  { groups }: GroupState,
+  groupId: string,
+  wantsShare: boolean,
+): { readonly error: "INCONSISTENT_GROUP_PROTOCOL"; readonly message: string } | undefined {
+  const group = groups.get(groupId);
+  if (group === undefined || wantsShare === (group.share !== undefined)) {
+    return undefined;
+  }
+  const [is, wanted] = wantsShare ? ["consumer group", "queue"] : ["queue", "consumer group"];
+  return {
+    error: "INCONSISTENT_GROUP_PROTOCOL",
+    message: `${groupId} is a ${is} and cannot be used as a ${wanted}; name another group, or delete this one`,
+  };
+}
+
 export function memberWithInstance(group: Group, instanceId: string | null): string | undefined {
   const members = instanceId === null ? [] : [...group.members];
   return members.find(([, { settings }]) => settings.instanceId === instanceId)?.[0];

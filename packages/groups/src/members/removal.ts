@@ -32,7 +32,7 @@ export function remove(
 ): MemberEffects {
   const { records, timers } = forget(groupId, members.memberIds);
   return {
-    records: [...records, groupRecord(groupId, members.group.epoch + 1)],
+    records: [...records, groupRecord(groupId, members.group.epoch + 1, members.group.share)],
     timers: [...timers, settleTimer(groupId, monotonicMs)],
   };
 }

@@ -4,8 +4,9 @@
 import { errorCode, errorName } from "@millrace/protocol";
 import { classicCommitProblem } from "../classic/requests.js";
 import { type AnswerOf, type CommandOf, type GroupDecision, refused } from "../command.js";
-import { connectionProblem, membershipOf } from "../members/membership.js";
+import { connectionProblem, kindProblem, membershipOf } from "../members/membership.js";
 import { PartitionMap } from "../partitions.js";
+import { queueStart } from "../queues/queue-state.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import {
   type ClientInfo,
@@ -56,6 +57,12 @@ export function decideCommit(
 ): Outcome | Refusal {
   const { groupId, memberId } = request;
   const group = state.groups.get(groupId);
+  // A native commit from outside the group resets a queue. All other commits are consumers'.
+  const mayReset = memberId === null && client !== undefined && client.keepsSessions !== true;
+  const wrongKind = mayReset ? undefined : kindProblem(state, groupId, false);
+  if (wrongKind !== undefined) {
+    return wrongKind;
+  }
   if (memberId === null) {
     if (groupId === "") {
       return refused("INVALID_GROUP_ID", "a group id has at least one character");
@@ -129,11 +136,12 @@ function committed(
     const problem = ownerProblemOf(entry) ?? metadataProblem(state, entry) ?? room(entry);
     return { entry, problem };
   });
+  const isQueue = state.groups.get(groupId)?.share !== undefined;
   const records = results
     .filter(({ problem }) => problem === undefined)
     .map(
       ({ entry: { topicId, partition, offset, leaderEpoch, metadata, progress } }): StateRecord => {
-        const body = { offset, leaderEpoch, metadata, progress };
+        const body = isQueue ? queueStart(offset) : { offset, leaderEpoch, metadata, progress };
         return { kind: "offset", groupId, topicId, partition, body };
       },
     );

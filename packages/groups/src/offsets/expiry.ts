@@ -49,7 +49,9 @@ function expired(groupId: string, group: Group, beforeMs: number): readonly Stat
     return [];
   }
   const offsetCount = [...group.offsets.values()].reduce((sum, { size }) => sum + size, 0);
-  if (offsetCount > 0 && groupId.startsWith(DEAD_LETTER_MARKS_PREFIX)) {
+  // A queue's offsets stay too: without them, finished jobs would return or waiting ones be skipped.
+  const isKept = group.share !== undefined || groupId.startsWith(DEAD_LETTER_MARKS_PREFIX);
+  if (offsetCount > 0 && isKept) {
     return [];
   }
   const records = [...deletions(groupId, group, ({ committedAtMs }) => committedAtMs <= beforeMs)];

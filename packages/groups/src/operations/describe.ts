@@ -39,7 +39,10 @@ export interface GroupOverview {
   readonly memberCount: number;
   /** Counts the changes of members and of who has which partition. */
   readonly epoch: number;
-  readonly offsets: ReadonlyMap<TopicId, ReadonlyMap<number, { readonly offset: Offset }>>;
+  readonly offsets: ReadonlyMap<
+    TopicId,
+    ReadonlyMap<number, { readonly offset: Offset; readonly progress?: Uint8Array | null }>
+  >;
 }
 
 /** All groups, without asking the log: for figures, not for decisions. */
@@ -49,7 +52,7 @@ export function* overview(state: GroupState): Generator<GroupOverview, void, voi
     yield {
       groupId,
       type: typeOf(group),
-      protocolType: group.classic?.protocolType ?? "consumer",
+      protocolType: group.classic?.protocolType ?? typeOf(group),
       state: stateOf(state, groupId, group),
       memberCount: memberCountOf(group),
       epoch,
@@ -71,7 +74,9 @@ export function describe(
           type: typeOf(group),
           state: stateOf(state, groupId, group),
           epoch: group.epoch,
-          assignor: shortName(group.classic?.protocol ?? chosenAssignor(group)),
+          assignor: group.share
+            ? "simple"
+            : shortName(group.classic?.protocol ?? chosenAssignor(group)),
           members: [
             ...sorted(group.members).map((entry) => describeMember(group, ...entry)),
             ...sorted(group.classicMembers).map((entry) => describeClassicMember(group, ...entry)),
@@ -105,7 +110,8 @@ function describeMember(group: Group, memberId: string, { settings }: Member): M
 const sorted = <Entry>(entries: ReadonlyMap<string, Entry>): readonly [string, Entry][] =>
   [...entries].sort(([a], [b]) => (a < b ? -1 : 1));
 
-const typeOf = ({ classic }: Group): string => (classic === undefined ? "consumer" : "classic");
+const typeOf = ({ classic, share }: Group): string =>
+  share !== undefined ? "share" : classic === undefined ? "consumer" : "classic";
 
 /** Only the clients understand the assignment from its leader. */
 function describeClassicMember(
@@ -149,6 +155,9 @@ function stateOf({ unassigned }: GroupState, groupId: string, group: Group): str
   }
   if (group.members.size === 0) {
     return "empty";
+  }
+  if (group.share !== undefined) {
+    return "stable";
   }
   if (unassigned.has(groupId)) {
     return "assigning";

@@ -11,6 +11,7 @@ import {
   type Group,
   type GroupState,
   NEWS,
+  type QueueDefaults,
   type Session,
   type WallClock,
 } from "./group-state.js";
@@ -66,8 +67,9 @@ export type VolatileRecord =
 export type StateRecord = GroupRecord | VolatileRecord;
 
 /** Keeps the group, and its epoch when its members are gone. */
-export function groupRecord(groupId: string, epoch: number): StateRecord {
-  return { kind: "group", groupId, body: { type: "consumer", epoch, classic: null } };
+export function groupRecord(groupId: string, epoch: number, share?: QueueDefaults): StateRecord {
+  const body = { type: "consumer", epoch, classic: null };
+  return { kind: "group", groupId, body: share ? { ...body, type: "share", share } : body };
 }
 
 /**
@@ -103,7 +105,8 @@ const appliers: Appliers = {
     const group = groupOf(state, groupId);
     const epoch = Math.max(group.epoch, body.epoch);
     const classic = classicRoundOf(group, body);
-    state.groups.set(groupId, { ...group, epoch, classic, changedAtMs: timestampMs });
+    const { share } = body;
+    state.groups.set(groupId, { ...group, epoch, classic, share, changedAtMs: timestampMs });
     setClassicMembers(state, groupId, body.classic);
   },
 

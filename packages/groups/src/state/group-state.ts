@@ -13,6 +13,7 @@ import type { GroupsConfig } from "../groups-config.js";
 import type { OwnedPartitions, TopicPartitions } from "../partitions.js";
 
 export type Member = GroupRecordBody<"member">;
+export type QueueDefaults = NonNullable<GroupRecordBody<"group">["share"]>;
 export type CommittedOffset = GroupRecordBody<"offset"> & { readonly committedAtMs: TimestampMs };
 
 /** A member's current assignment. */
@@ -106,6 +107,8 @@ export interface Group {
   /** Undefined: the members speak Millrace's own protocol. `epoch` is the generation. */
   readonly classic: ClassicRound | undefined;
   readonly classicMembers: StoreMap<string, ClassicMember>;
+  /** The settings of a share group; undefined for other kinds. */
+  readonly share?: QueueDefaults | undefined;
 }
 
 /** Counts the members of both kinds; a group has only one kind. */

@@ -70,12 +70,16 @@ describe("lists of numbers, texts and bytes, as keys of compacted topics are", (
   });
 });
 
-it("only produce and fetch bypass cbor-x", () => {
+it("only the requests on the path of a record bypass cbor-x", () => {
   expect(schemas.filter(([, schema]) => schema.isDirect).map(([name]) => name)).toEqual([
     "produce request",
     "produce response",
     "fetch request",
     "fetch response",
+    "queueFetch request",
+    "queueFetch response",
+    "queueAcknowledge request",
+    "queueAcknowledge response",
   ]);
 });
 

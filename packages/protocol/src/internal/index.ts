@@ -9,5 +9,21 @@ export { joined } from "../joined.js";
 export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
+export { queueActions, queueProgress } from "../messages/queues.js";
+export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
+export { tokenRight } from "../messages/tokens.js";
+export { cutBatch } from "../record-batch/compacted-batch.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
+export {
+  DELAY_MS_MAX,
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
+  type Envelope,
+  EXPIRY_HEADER,
+  encodeEnvelope,
+  parseScheduleId,
+  SCHEDULED_TOPIC,
+  scheduleIdOf,
+} from "../scheduled-record.js";
 export { usualLengths, variant } from "../schema.js";

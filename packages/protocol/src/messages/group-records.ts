@@ -25,6 +25,7 @@ import {
   ownedPartitions,
   topicPartitions,
 } from "./groups.js";
+import { queueDefaults } from "./queues.js";
 
 /** The committed offset of a partition. */
 export const offsetRecordKey = tuple({
@@ -81,8 +82,8 @@ export const classicMemberEntry = tuple({
 
 /** A group exists as long as this record does. */
 export const groupRecordKey = tuple({ type: integer(3, 3), groupId });
-export const groupRecord = map({
-  /** "consumer": its members speak this protocol; "classic": they speak Kafka's JoinGroup. */
+const groupFields = {
+  /** "consumer": its members speak this protocol; "classic": they speak Kafka's JoinGroup; "share": a queue. */
   type: text(64),
   /** For a classic group, its generation. */
   epoch: groupEpoch,
@@ -99,7 +100,15 @@ export const groupRecord = map({
     ),
     null,
   ),
-});
+};
+type QueueDefaults = Infer<typeof queueDefaults> | undefined;
+export const groupRecord = map({
+  ...groupFields,
+  /** The settings of a share group. */
+  share: sparse<QueueDefaults>(queueDefaults, undefined),
+}) as Schema<
+  Infer<ReturnType<typeof map<typeof groupFields>>> & { readonly share?: QueueDefaults }
+>;
 
 /** A regular expression in RE2's syntax, and the topics that the member names beside it. */
 export const memberRegex = map({ source: clientText, named: array(clientText) });

@@ -107,3 +107,23 @@ export function emptiedBatch(batch: Uint8Array, compute: Checksum): Uint8Array {
   writeInt32(whole, CRC_AT, computeBatchCrc(whole, 0, compute));
   return whole;
 }
+
+/** Returns the batch with only these records, uncompressed. `parts` are cuts of its plain payload. */
+export function cutBatch(
+  batch: Uint8Array,
+  { parts, recordCount }: { readonly parts: readonly Uint8Array[]; readonly recordCount: number },
+  compute: Checksum,
+): Uint8Array {
+  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, RECORDS_AT));
+  whole.set(batch.subarray(0, RECORDS_AT));
+  let at = RECORDS_AT;
+  for (const part of parts) {
+    whole.set(part, at);
+    at += part.length;
+  }
+  writeInt32(whole, BATCH_LENGTH_AT, whole.length - LOG_OVERHEAD_BYTES);
+  writeInt16(whole, ATTRIBUTES_AT, readInt16(batch, ATTRIBUTES_AT) & ~CODEC_MASK);
+  writeInt32(whole, RECORD_COUNT_AT, recordCount);
+  writeInt32(whole, CRC_AT, computeBatchCrc(whole, 0, compute));
+  return whole;
+}

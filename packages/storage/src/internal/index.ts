@@ -4,4 +4,5 @@
  */
 export { canonicalTopicConfigValue } from "../log-config.js";
 export { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.js";
+export { LASTING_PRODUCER_EPOCH } from "../state/producer-state.js";
 export { listItems } from "../topic-config-value.js";

@@ -60,6 +60,12 @@ export interface ProducerUndo {
   readonly transactions?: TransactionsUndo | undefined;
 }
 
+/**
+ * A producer that writes records under this epoch never expires by time. The broker delivers delayed
+ * records with it, so that neither a long outage nor a jumping clock hides a repeated batch.
+ */
+export const LASTING_PRODUCER_EPOCH = 32_767;
+
 const SEQUENCE_MODULUS = 2 ** 31;
 const inOrder: SequenceVerdict = { kind: "in order" };
 
@@ -199,7 +205,8 @@ export class ProducerState {
   /** Forgets producers that wrote last before `beforeMs`; none whose transaction is open. */
   expire(beforeMs: number): void {
     for (const [producerId, entry] of this.#entries) {
-      if (entry.lastWriteMs < beforeMs && !this.transactions.open.has(producerId)) {
+      const isLasting = entry.producerEpoch === LASTING_PRODUCER_EPOCH && entry.batches.length > 0;
+      if (entry.lastWriteMs < beforeMs && !isLasting && !this.transactions.open.has(producerId)) {
         this.#forget(producerId);
       }
     }

@@ -6,6 +6,7 @@ import { clusterScenarios } from "./cluster.js";
 import { consumerGroupScenarios } from "./consumer-groups.js";
 import { recordScenarios } from "./records.js";
 import { securityScenarios } from "./security.js";
+import { shareGroupScenarios } from "./share-groups.js";
 import { topicScenarios } from "./topics.js";
 import { transactionScenarios } from "./transactions.js";
 
@@ -16,5 +17,6 @@ export const scenarios: readonly Scenario[] = [
   ...transactionScenarios,
   ...classicGroupScenarios,
   ...consumerGroupScenarios,
+  ...shareGroupScenarios,
   ...securityScenarios,
 ];

@@ -26,6 +26,7 @@ import {
   type RecordFormat,
   templateHelp,
 } from "../../terminal/record-template.js";
+import { readQueue } from "./read-queue.js";
 import { type ReadOptions, readRecords } from "./read-records.js";
 import { createRecordFiles, type RecordFiles } from "./record-files.js";
 import { createPrinter } from "./record-printer.js";
@@ -95,7 +96,13 @@ async function consume(
   };
   try {
     await withClient(context, options, (client, waiting) =>
-      readRecords(context, client, { topic, options: { ...options, raw }, sink, waiting, onBatch }),
+      (options.queue ? readQueue : readRecords)(context, client, {
+        topic,
+        options: { ...options, raw },
+        sink,
+        waiting,
+        onBatch,
+      }),
     );
   } finally {
     progress.stop();
@@ -126,6 +133,14 @@ export function consumeCommand(context: CommandContext): Command {
         .default("latest" as StartPosition, "latest"),
     )
     .option("-g, --group <name>", "consume as a member of this group, from its committed offsets")
+    .addOption(
+      new Option(
+        "--queue",
+        "take and accept records as a worker of the queue --group; implies --from earliest",
+      )
+        .implies({ from: "earliest" })
+        .conflicts("skipCorrupt"),
+    )
     .option("-p, --partition <list>", "only these partitions: 0 or 0,2,5-7", parsePartitions)
     .addOption(
       new Option("--isolation <level>", "uncommitted: also records of open transactions")
@@ -152,6 +167,7 @@ export function consumeCommand(context: CommandContext): Command {
     "millrace consume orders --from earliest --until-end",
     "millrace consume orders --from 10m --partition 0,2",
     "millrace consume orders --group billing --from earliest",
+    "millrace consume emails --queue --group mailers",
     "millrace consume orders --from last:10 --format '%p@%o %k=%v\\n'",
     "millrace consume orders --from earliest --until-end --out ./orders --json",
     "millrace consume orders --json | jq .value",

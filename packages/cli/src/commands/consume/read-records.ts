@@ -13,6 +13,7 @@ import type { RecordSink } from "./record-printer.js";
 export interface ReadOptions {
   readonly from: StartPosition;
   readonly group?: string;
+  readonly queue?: boolean;
   readonly partition?: readonly number[];
   readonly isolation?: "committed" | "uncommitted";
   readonly max?: number;
@@ -58,7 +59,7 @@ class RecordQuota {
 }
 
 /** Returns the reason why partitions cannot be read; most often they share one. */
-function obstacleOf(consumer: Consumer): Obstacle | undefined {
+export function obstacleOf(consumer: Pick<Consumer, "health">): Obstacle | undefined {
   const { partitions, stalledMs } = consumer.health();
   const stalled = partitions.filter((entry) => entry.state === "stalled");
   const reasons = new Set(stalled.map(({ reason }) => reason));
@@ -145,7 +146,17 @@ export async function readRecords(
       ? { topics: topic }
       : { partitions: chosen.map((partition) => ({ topic, partition })) };
   const onCorrupt = skipCorrupt ? "skip" : "fail";
-  await using consumer = new Consumer({ client, ...what, from, isolation, onCorrupt, group });
+  // Without a group the command inspects the topic, and shows all that it holds.
+  const onExpired = group === undefined ? "deliver" : "skip";
+  await using consumer = new Consumer({
+    client,
+    ...what,
+    from,
+    isolation,
+    onCorrupt,
+    onExpired,
+    group,
+  });
   consumer.on("gap", ({ message }) => terminal.note(terminal.noteColors.yellow(message)));
   waiting.watch(() => obstacleOf(consumer));
   // Looking up where to begin and to end waits for the leaders, without end.

@@ -57,7 +57,13 @@ export class RecordLines {
 
   async #follow(topic: string, from: "earliest" | "latest"): Promise<void> {
     const { client, signal } = this.#options;
-    const consumer = new Consumer({ client, topics: topic, from, onCorrupt: "skip" });
+    const consumer = new Consumer({
+      client,
+      topics: topic,
+      from,
+      onCorrupt: "skip",
+      onExpired: "deliver",
+    });
     try {
       for await (const record of consumer.records({ signal })) {
         this.#tell(record);

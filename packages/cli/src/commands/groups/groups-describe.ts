@@ -57,6 +57,32 @@ function lagColumns(
   ];
 }
 
+const queueFigure = (
+  title: string,
+  state: "waiting" | "running" | "delayed",
+): Column<PartitionLag> => ({
+  title,
+  value: ({ queue }) => (queue === undefined ? "-" : formatCount(queue[state])),
+  align: "right",
+});
+
+const queueColumns: readonly Column<PartitionLag>[] = [
+  { title: "Topic", value: (row) => row.topic, isFlexible: true },
+  { title: "Partition", value: (row) => String(row.partition), align: "right" },
+  { title: "StartOffset", value: ({ queue }) => String(queue?.startOffset ?? "-"), align: "right" },
+  queueFigure("Waiting", "waiting"),
+  queueFigure("Running", "running"),
+  queueFigure("Delayed", "delayed"),
+  {
+    title: "Oldest",
+    value: ({ lagMs }) => (lagMs === null ? "-" : formatMs(lagMs)),
+    align: "right",
+  },
+];
+
+const FULL =
+  "Some partitions hand out no new records, because too many are running or wait for a retry.";
+
 const partitionCount = ({ partitions }: GroupMember): number =>
   partitions.reduce((sum, list) => sum + list.partitions.length, 0);
 
@@ -84,15 +110,20 @@ function print(
   const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);
   const behind = ages.length === 0 ? "" : `, up to ${formatMs(Math.max(...ages))} behind`;
   const bound = rows.some(({ isOffline }) => isOffline) ? "at least " : "";
+  const isQueue = group.type === "share";
   const head = [
-    cell("Group", escapeControls(group.groupId)),
+    cell(isQueue ? "Queue" : "Group", escapeControls(group.groupId)),
     cell("State", escapeControls(group.state)),
     cell("Members", String(group.members.length)),
     cell("Lag", `${bound}${counted(total, "record")}${behind}`),
   ];
   terminal.out(head.join("  "));
   if (rows.length > 0) {
-    terminal.out(renderTable(rows, lagColumns(rows, colors), { colors, width, indent: 2 }));
+    const columns = isQueue ? queueColumns : lagColumns(rows, colors);
+    terminal.out(renderTable(rows, columns, { colors, width, indent: 2 }));
+  }
+  if (rows.some(({ queue }) => queue?.isFull)) {
+    terminal.note(FULL);
   }
   if (group.members.length > 0) {
     terminal.out("");

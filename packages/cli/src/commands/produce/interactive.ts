@@ -7,7 +7,9 @@ import type { CommandContext } from "../../context.js";
 import { describeError } from "../../describe-error.js";
 
 export const placeOf = (metadata: RecordMetadata): string =>
-  metadata.offset < 0 ? `${metadata.partition}` : `${metadata.partition}@${metadata.offset}`;
+  metadata.offset < 0
+    ? `${metadata.partition}${metadata.id ? `, delayed as ${metadata.id}` : ""}`
+    : `${metadata.partition}@${metadata.offset}`;
 
 /**
  * Ends with `exit`, Ctrl-D or Ctrl-C, with exit code 0: all of them are how one leaves a

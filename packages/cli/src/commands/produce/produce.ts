@@ -4,7 +4,7 @@
 import { type FileHandle, open } from "node:fs/promises";
 import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core/internal";
-import { Producer } from "@millrace/client-producer";
+import type { Producer } from "@millrace/client-producer";
 import type { CompressionCodec } from "@millrace/runtime";
 import { Argument, Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
@@ -46,12 +46,14 @@ import {
   type EncodingOptions,
   encodeAll,
 } from "./record-encoding.js";
+import { addTimeOptions, createProducer, type TimeOptions } from "./record-times.js";
 import { type ProduceResult, printSummary } from "./summary.js";
 
 interface ProduceOptions
   extends ClientOptions,
     OutputOptions,
     EncodingOptions,
+    TimeOptions,
     Omit<InputOptions, "topic"> {
   readonly acks: Acks;
   readonly compression: CompressionCodec;
@@ -213,7 +215,7 @@ async function produceFrom(
     ? undefined
     : await createEncoder(client, { topic, signal: context.signal }, options);
   const { acks, compression } = options;
-  await using producer = new Producer({ client, acks, compression });
+  await using producer = createProducer({ client, acks, compression }, options);
   waiting.watch(watchDelivery(producer));
   // Records in flight are awaited, so that the count matches the stored records. The wait is
   // bounded, because a disk may stay full.
@@ -274,13 +276,14 @@ export function produceCommand(context: CommandContext): Command {
         .default(1_000, "1s"),
     )
     .action((topic: string, options: ProduceOptions) => produce(context, topic, options));
-  addEncodingOptions(addFormatOptions(addLineOptions(command)));
+  addEncodingOptions(addFormatOptions(addTimeOptions(addLineOptions(command))));
   addClientOptions(command, context);
   return addExamples(command, [
     "echo 'hello' | millrace produce greetings",
     "echo '42:paid' | millrace produce orders -k : --compression gzip",
     "millrace produce orders --file orders.csv -i csv --key-column id",
     "millrace consume orders --json | millrace produce copy -i records",
+    "echo 'remind me' | millrace produce emails --delay 2h",
     "millrace produce greetings      # type lines; exit ends",
     "millrace produce greetings --stream --interval 1s",
   ]);

@@ -1,15 +1,17 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is
 // half of the client.
 
-import { Consumer, readDeadLetters } from "@millrace/client-consumer";
+import { Consumer, type ConsumerOptions, readDeadLetters } from "@millrace/client-consumer";
 import { type Millrace, Producer } from "millrace";
 import { cluster } from "./cluster.js";
 
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();
 
-export const client: Pick<Millrace, "consumer" | "deadLetters"> = {
-  consumer: (options) => new Consumer({ ...options, client: cluster() }),
+export const client: Pick<Millrace, "deadLetters"> & {
+  consumer(options: ConsumerOptions): Consumer;
+} = {
+  consumer: (options) => new Consumer({ ...options, onExpired: "deliver", client: cluster() }),
   deadLetters: (topic) => readDeadLetters(cluster(), topic),
 };
 

@@ -1,0 +1,100 @@
+// A worker of a queue on one typed topic.
+
+import type {
+  IterationOptions,
+  QueueConsumer,
+  QueueConsumerOptions,
+  QueueRecord,
+  QueueRunOptions,
+  RecordContext,
+} from "@millrace/client-consumer";
+import { type Decoding, type OnInvalid, readTyped } from "./typed-consumer.js";
+import type { TypedRecord } from "./typed-record.js";
+
+/** The options of a queue's worker, for the one topic, and what becomes of records that do not fit. */
+export interface TypedQueueOptions extends Omit<QueueConsumerOptions, "topics"> {
+  /** Default `"fail"`. */
+  readonly onInvalid?: OnInvalid | undefined;
+}
+
+/** A typed record of a queue, which can be settled by hand. */
+export interface TypedQueueRecord<Key, Value>
+  extends TypedRecord<Key, Value>,
+    Pick<QueueRecord, "accept" | "attempt" | "reject" | "release"> {}
+
+/** Any `mode` chooses a queue, whose option check then refuses a misspelt one. */
+export const isQueue = (options: object): options is QueueConsumerOptions =>
+  "mode" in options && options.mode !== undefined;
+
+/** Takes a queue's records as the topic's types. Events and health are `untyped`'s. */
+export class TypedQueueConsumer<Key, Value>
+  implements AsyncIterable<TypedQueueRecord<Key, Value>>, AsyncDisposable
+{
+  /** The underlying worker. */
+  readonly untyped: QueueConsumer;
+  readonly #how: Decoding<Key, Value>;
+
+  /** @internal */
+  constructor(serdes: Decoding<Key, Value>["serdes"], worker: QueueConsumer, onInvalid: OnInvalid) {
+    this.untyped = worker;
+    this.#how = { serdes, onInvalid };
+  }
+
+  [Symbol.asyncIterator](): AsyncGenerator<TypedQueueRecord<Key, Value>, void, undefined> {
+    return this.records();
+  }
+
+  /** As `QueueConsumer.records`. @throws MillraceError `INVALID_RECORD` with `onInvalid: "fail"` */
+  async *records(
+    options: IterationOptions = {},
+  ): AsyncGenerator<TypedQueueRecord<Key, Value>, void, undefined> {
+    for await (const record of this.untyped.records(options)) {
+      const typed = await this.#read(record);
+      if (typed !== undefined) {
+        yield typed;
+      }
+    }
+  }
+
+  /** As `QueueConsumer.run`. A record that does not fit fails, or is accepted, by `onInvalid`. */
+  run(
+    handler: (record: TypedQueueRecord<Key, Value>, context: RecordContext) => unknown,
+    options?: QueueRunOptions,
+  ): Promise<void> {
+    const work = async (record: QueueRecord, context: RecordContext): Promise<void> => {
+      const typed = await this.#read(record);
+      if (typed !== undefined) {
+        await handler(typed, context);
+      }
+    };
+    // `untyped` refuses a handler that is no function.
+    return this.untyped.run(typeof handler === "function" ? work : handler, options);
+  }
+
+  /** As `QueueConsumer.ready`. */
+  ready(): Promise<void> {
+    return this.untyped.ready();
+  }
+
+  /** As `QueueConsumer.close`. */
+  close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    return this.untyped.close(options);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #read(record: QueueRecord): Promise<TypedQueueRecord<Key, Value> | undefined> {
+    const typed = await readTyped(record, this.#how);
+    return (
+      typed &&
+      Object.assign(typed, {
+        attempt: record.attempt,
+        accept: record.accept.bind(record),
+        release: record.release.bind(record),
+        reject: record.reject.bind(record),
+      })
+    );
+  }
+}

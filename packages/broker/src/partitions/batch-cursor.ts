@@ -1,0 +1,171 @@
+// Reads single records of a partition by offset. The cursor keeps the batches of its last read, and
+// the last one of them unpacked, so that many small requests read and decompress a batch once.
+
+import {
+  type BatchHeader,
+  batchHeaders,
+  type DecodedRecord,
+  decodeRecords,
+  MillraceError,
+  type Offset,
+  type RecordBatch,
+  RecordWalker,
+  readBatch,
+} from "@millrace/protocol";
+import type { Compute } from "@millrace/runtime";
+import { firstIndexWhere } from "../first-index.js";
+import { DECOMPRESSED_BYTES_MAX } from "./compressed-contents.js";
+import type { Isolation, Partition } from "./partition.js";
+
+interface StoredBatch {
+  readonly header: BatchHeader;
+  readonly bytes: Uint8Array;
+}
+
+/** A batch with the places of its records. */
+export class OpenBatch implements StoredBatch {
+  readonly header: BatchHeader;
+  /** The batch as the log stores it. */
+  readonly bytes: Uint8Array;
+  /** The offsets of its records. Compaction may have left gaps. */
+  readonly offsets: Offset[] = [];
+  readonly #payload: Uint8Array;
+  /** The start of each record in the payload. */
+  readonly #starts: number[] = [];
+
+  constructor(bytes: Uint8Array, { header, payload }: RecordBatch) {
+    this.header = header;
+    this.bytes = bytes;
+    this.#payload = payload;
+    for (const walker = new RecordWalker(header, payload); walker.next(); ) {
+      this.offsets.push(walker.offset);
+      this.#starts.push(walker.start);
+    }
+  }
+
+  /** Returns the index of the first record at or behind the offset. */
+  indexOf(offset: Offset): number {
+    return firstIndexWhere(this.offsets.length, (at) => (this.offsets[at] as Offset) >= offset);
+  }
+
+  /** Returns the encoded records from index `from` up to, and without, index `to`. */
+  cut(from: number, to: number): Uint8Array {
+    return this.#payload.subarray(this.#starts[from], this.#starts[to]);
+  }
+
+  /** Decodes the record at this offset; undefined if the batch has none there. */
+  record(offset: Offset): DecodedRecord | undefined {
+    const index = this.indexOf(offset);
+    if (this.offsets[index] !== offset) {
+      return undefined;
+    }
+    const [record] = decodeRecords({ ...this.header, recordCount: 1 }, this.cut(index, index + 1));
+    return record;
+  }
+}
+
+export class BatchCursor {
+  readonly #partition: Partition;
+  readonly #compute: Compute;
+  readonly #readBytes: number;
+  #isolation: Isolation | undefined;
+  #batches: readonly StoredBatch[] = [];
+  #open: OpenBatch | undefined;
+  #loading: Promise<void> | undefined;
+
+  constructor(partition: Partition, compute: Compute, readBytes: number) {
+    this.#partition = partition;
+    this.#compute = compute;
+    this.#readBytes = readBytes;
+  }
+
+  /**
+   * Returns the batch that covers a readable offset, or a promise after which to ask again.
+   * @throws MillraceError (also as a rejection) if the log or the batch cannot be read
+   */
+  at(offset: Offset, isolation: Isolation): OpenBatch | Promise<void> {
+    if (this.#loading !== undefined) {
+      return this.#loading;
+    }
+    if (isolation !== this.#isolation) {
+      this.#isolation = isolation;
+      this.dropBefore(Number.POSITIVE_INFINITY);
+    }
+    if (this.#open !== undefined && covers(this.#open, offset)) {
+      return this.#open;
+    }
+    const stored = this.#find(offset);
+    if (stored === undefined) {
+      return this.#load(this.#read(offset, isolation));
+    }
+    const options = { compute: this.#compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+    const batch = readBatch(stored.bytes, 0, options);
+    const open = (unpacked: RecordBatch): OpenBatch => {
+      this.#open = new OpenBatch(stored.bytes, unpacked);
+      return this.#open;
+    };
+    return batch instanceof Promise ? this.#load(batch.then(open)) : open(batch);
+  }
+
+  /** Like `at`, and waits until the batch is there. */
+  async get(offset: Offset, isolation: Isolation): Promise<OpenBatch> {
+    for (;;) {
+      const batch = this.at(offset, isolation);
+      if (!(batch instanceof Promise)) {
+        return batch;
+      }
+      await batch;
+    }
+  }
+
+  /** Frees the memory if all of it lies before the offset. */
+  dropBefore(offset: Offset): void {
+    if ((this.#batches.at(-1)?.header.lastOffset ?? -1) < offset) {
+      this.#batches = [];
+      this.#open = undefined;
+    }
+  }
+
+  #find(offset: Offset): StoredBatch | undefined {
+    const batches = this.#batches;
+    const isBehind = (at: number): boolean =>
+      (batches[at] as StoredBatch).header.lastOffset >= offset;
+    const batch = batches[firstIndexWhere(batches.length, isBehind)];
+    return batch !== undefined && covers(batch, offset) ? batch : undefined;
+  }
+
+  #load(work: Promise<unknown>): Promise<void> {
+    this.#loading = work
+      .then(() => undefined)
+      .finally(() => {
+        this.#loading = undefined;
+      });
+    return this.#loading;
+  }
+
+  async #read(offset: Offset, isolation: Isolation): Promise<void> {
+    const partition = this.#partition;
+    const range = { offset, maxBytes: this.#readBytes, minOneBatch: true, isolation };
+    const slice = await partition.read(range);
+    // The chunks are lent, so they are copied.
+    this.#batches = slice.chunks
+      .map((chunk) => new Uint8Array(chunk))
+      .flatMap((chunk) =>
+        Array.from(batchHeaders(chunk), ({ header, position }) => ({
+          header,
+          bytes: chunk.subarray(position, position + header.sizeBytes),
+        })),
+      );
+    slice.release?.();
+    if (this.#find(offset) === undefined) {
+      const { damage } = partition.log;
+      const message = `offset ${offset} of ${partition.topic}-${partition.partition} cannot be read`;
+      throw damage === undefined
+        ? new MillraceError("OFFSET_NOT_AVAILABLE", message)
+        : new MillraceError("PARTITION_QUARANTINED", `${message}: ${damage}`);
+    }
+  }
+}
+
+const covers = ({ header }: StoredBatch, offset: Offset): boolean =>
+  header.baseOffset <= offset && offset <= header.lastOffset;

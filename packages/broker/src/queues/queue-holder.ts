@@ -1,0 +1,42 @@
+// A member of a share group on one connection: the owner of locks.
+
+/** The part of a queue that its holders need. */
+export interface HeldQueue {
+  /** Releases the holder's locks. */
+  detach(holder: QueueHolder): void;
+}
+
+export class QueueHolder {
+  readonly groupId: string;
+  /** Kafka's clients write no dead letters: a record that they release too often is dropped. */
+  readonly dropsAtLimit: boolean;
+  /** The queues that it has used, each with the time of the first use, by the monotonic clock. */
+  readonly queues = new Map<HeldQueue, number>();
+  /** Counts its fetches. A fetch that is not the newest stops waiting. */
+  fetchCount = 0;
+  /** Ends the wait of its parked fetch. */
+  endWait: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(groupId: string, dropsAtLimit: boolean) {
+    this.groupId = groupId;
+    this.dropsAtLimit = dropsAtLimit;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  endFetch(): void {
+    this.fetchCount += 1;
+    this.endWait?.();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.endFetch();
+    for (const queue of [...this.queues.keys()]) {
+      queue.detach(this);
+    }
+  }
+}

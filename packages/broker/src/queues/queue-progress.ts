@@ -1,0 +1,69 @@
+// Converts a queue's window to its stored form and back. Locks are not stored: a record that was
+// locked is available to the next leader, with its attempt counted.
+
+import { checkedItem, encodeCbor, MillraceError, type RequestOf } from "@millrace/protocol";
+import { queueProgress } from "@millrace/protocol/internal";
+import type { Clock } from "@millrace/runtime";
+import { lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
+
+export type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
+
+type Times = Pick<Clock, "monotonicMs" | "nowMs">;
+
+export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePosition {
+  const { next, ranges, start } = window;
+  if (ranges.length === 0) {
+    return { offset: start, progress: null };
+  }
+  const monotonicMs = clock.monotonicMs();
+  const done: { open: number; done: number }[] = [];
+  const tried: { length: number; attempts: number; delayMs: number }[] = [];
+  let open = 0;
+  for (const [index, range] of ranges.entries()) {
+    const { attempts, holder, last, untilMs } = range;
+    const delayMs = holder === undefined ? Math.max(0, Math.ceil(untilMs - monotonicMs)) : 0;
+    tried.push({ length: lengthOf(range), attempts, delayMs });
+    open += lengthOf(range);
+    const gap = (ranges[index + 1]?.first ?? next) - last - 1;
+    if (gap > 0) {
+      done.push({ open, done: gap });
+      open = 0;
+    }
+  }
+  const progress = encodeCbor({ done, tried, atMs: Math.floor(clock.nowMs()) }, queueProgress);
+  return { offset: start, progress };
+}
+
+/** @throws MillraceError `CORRUPT_MESSAGE`, `INVALID_REQUEST` if the bytes hold something else */
+export function windowOf<Holder>(
+  { offset: start, progress }: QueuePosition,
+  clock: Times,
+): QueueWindow<Holder> {
+  if (progress === null) {
+    return new QueueWindow(start);
+  }
+  const { atMs, done, tried } = checkedItem(progress).as(queueProgress, "the queue's progress");
+  // A wall clock that went back must not lengthen a delay.
+  const storedMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - atMs);
+  const ranges: QueueRange<Holder>[] = [];
+  let first = start;
+  let pair = 0;
+  let open = 0;
+  for (const { attempts, delayMs, length } of tried) {
+    const last = first + length - 1;
+    ranges.push({ first, last, attempts, holder: undefined, untilMs: storedMs + delayMs });
+    first += length;
+    open += length;
+    if (open === done[pair]?.open) {
+      first += done[pair++]?.done ?? 0;
+      open = 0;
+    }
+  }
+  if (pair < done.length || tried.some(({ length }) => length === 0)) {
+    throw new MillraceError(
+      "CORRUPT_MESSAGE",
+      "the queue's progress is inconsistent; reset the group",
+    );
+  }
+  return new QueueWindow(first, ranges);
+}

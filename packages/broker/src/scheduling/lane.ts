@@ -1,0 +1,211 @@
+// Delivers the due records of one target partition, one batch at a time and exactly once. The lane
+// announces each batch in the schedule before it sends it as an idempotent producer. A new leader
+// repeats an announced batch that has no tombstones, and the target recognizes the repetition.
+
+import { readBarrier } from "@millrace/controller/internal";
+import {
+  type DecodedRecord,
+  isMillraceError,
+  type Offset,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  type RecordInput,
+} from "@millrace/protocol";
+import { decodeEnvelope } from "@millrace/protocol/internal";
+import { parseLogConfig } from "@millrace/storage";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { InternalProducer } from "../partitions/internal-producer.js";
+import type { InternalTopicServices } from "../partitions/internal-topic.js";
+import type { ProducerIds } from "../partitions/producer-ids.js";
+import { within } from "../within.js";
+import type { Delivery, ScheduleLog, Target } from "./schedule-log.js";
+import type { WaitingRecords } from "./waiting-records.js";
+
+export interface SchedulerServices extends InternalTopicServices {
+  readonly producerIds: ProducerIds;
+}
+
+/** The outcomes of delayed records, as the broker's metrics count them. */
+export type ScheduleCounts = Record<"delivered" | "cancelled" | "dropped", number>;
+
+export interface LaneContext {
+  readonly services: SchedulerServices;
+  readonly log: ScheduleLog;
+  readonly waiting: WaitingRecords;
+  readonly counts: ScheduleCounts;
+}
+
+const BATCH_RECORDS_MAX = 2_000;
+const BATCH_BYTES_MAX = 1024 * 1024;
+const SEQUENCE_MODULUS = 2 ** 31;
+const SEND_TIMEOUT_MS = 20_000;
+
+/** Returns the record in an envelope, with copies of its bytes: a view would keep a whole batch. */
+export function openEnvelope(envelope: DecodedRecord) {
+  const { key, value } = decodeEnvelope(new Uint8Array(envelope.value as Uint8Array));
+  const headers = envelope.headers.map((each) => ({
+    key: each.key,
+    value: each.value && new Uint8Array(each.value),
+  }));
+  return { envelopeKey: new Uint8Array(envelope.key as Uint8Array), key, value, headers };
+}
+
+export class Lane implements Target {
+  readonly topicId: string;
+  readonly partition: number;
+  /** The number of its records in the index. */
+  waitingCount = 0;
+  /** The newest announced batch. It is unfinished while its records are in the index. */
+  last: Delivery | undefined;
+  readonly #context: LaneContext;
+  /** The offsets of due records, in the order of delivery; those before `#dueFrom` are taken. */
+  #due: Offset[] = [];
+  #dueFrom = 0;
+
+  constructor({ partition, topicId }: Target, context: LaneContext) {
+    this.topicId = topicId;
+    this.partition = partition;
+    this.#context = context;
+  }
+
+  get hasWork(): boolean {
+    return this.#dueFrom < this.#due.length || this.#unfinished() !== undefined;
+  }
+
+  /** The time of the oldest record that is due and not delivered; undefined for none. */
+  get overdueSinceMs(): number | undefined {
+    const offset = this.#unfinished()?.offsets[0] ?? this.#due[this.#dueFrom];
+    return this.#context.waiting.get(offset ?? -1)?.dueAtMs;
+  }
+
+  addDue(offset: Offset): void {
+    this.#due.push(offset);
+  }
+
+  /** Whether the record may have reached its topic already. */
+  isDelivering(offset: Offset): boolean {
+    return this.last?.offsets.includes(offset) === true;
+  }
+
+  /** Takes a record out of the index. */
+  remove(offset: Offset): void {
+    this.waitingCount -= this.#context.waiting.remove(offset) === undefined ? 0 : 1;
+  }
+
+  /**
+   * Delivers one batch, or drops it if its topic was deleted.
+   * @throws MillraceError why it is not finished; the next call goes on with the same batch
+   */
+  async deliver(): Promise<void> {
+    const { counts, log, services } = this.#context;
+    const topic = await this.#topicName();
+    const delivery = this.#unfinished() ?? (await this.#announceNext(topic));
+    const offsets = delivery?.offsets ?? [];
+    const records = await log.read(offsets, openEnvelope);
+    if (topic !== undefined && delivery !== undefined) {
+      const inOrder = offsets.flatMap((offset) => records.get(offset) ?? []);
+      await this.#send(delivery, inOrder);
+    }
+    await log.finish(records);
+    for (const offset of offsets) {
+      this.remove(offset);
+    }
+    counts[topic === undefined ? "dropped" : "delivered"] += records.size;
+    if (topic === undefined && records.size > 0) {
+      const fields = { topicId: this.topicId, records: records.size };
+      services.runtime.logger.warn(fields, "delayed records are dropped: their topic was deleted");
+    }
+    if (topic === undefined && this.last !== undefined) {
+      await log.announce(this, null);
+      this.last = undefined;
+    }
+  }
+
+  #unfinished(): Delivery | undefined {
+    const { last } = this;
+    return this.#context.waiting.get(last?.offsets[0] ?? -1) === undefined ? undefined : last;
+  }
+
+  /** Returns undefined only if the topic is certainly deleted. */
+  async #topicName(): Promise<string | undefined> {
+    const { controller } = this.#context.services;
+    if (!controller.image.topicsById.has(this.topicId)) {
+      await readBarrier(controller);
+    }
+    return controller.image.topicsById.get(this.topicId)?.name;
+  }
+
+  async #announceNext(topic: string | undefined): Promise<Delivery | undefined> {
+    const { partitions, producerIds } = this.#context.services;
+    const { last } = this;
+    const producerId = last?.producerId ?? (await producerIds.allocate());
+    const { maxMessageBytes } = parseLogConfig(partitions.configEntries(topic ?? ""));
+    const offsets = this.#takeDue(Math.min(maxMessageBytes, BATCH_BYTES_MAX));
+    const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
+    return offsets.length === 0
+      ? undefined
+      : await this.#announce({ producerId, baseSequence, offsets });
+  }
+
+  async #announce(delivery: Delivery): Promise<Delivery> {
+    // From here on the records cannot be cancelled. The write fails only with the leadership.
+    this.last = delivery;
+    await this.#context.log.announce(this, delivery);
+    return delivery;
+  }
+
+  #takeDue(maxBytes: number): Offset[] {
+    const offsets: Offset[] = [];
+    let bytes = RECORD_BATCH_HEADER_BYTES;
+    for (
+      ;
+      this.#dueFrom < this.#due.length && offsets.length < BATCH_RECORDS_MAX;
+      this.#dueFrom++
+    ) {
+      // It is missing if it was cancelled, or was part of a batch that a former leader announced.
+      const record = this.#context.waiting.get(this.#due[this.#dueFrom] as Offset);
+      bytes += record?.sizeBytes ?? 0;
+      if (bytes > maxBytes && offsets.length > 0) {
+        break;
+      }
+      if (record !== undefined) {
+        offsets.push(record.offset);
+      }
+    }
+    if (this.#dueFrom >= this.#due.length / 2) {
+      this.#due = this.#due.slice(this.#dueFrom);
+      this.#dueFrom = 0;
+    }
+    return offsets;
+  }
+
+  async #send(
+    delivery: Delivery,
+    records: readonly Omit<RecordInput, "timestamp">[],
+  ): Promise<void> {
+    if (records.length === 0) {
+      return;
+    }
+    const { services } = this.#context;
+    const { clock, compute } = services.runtime;
+    const builder = new RecordBatchBuilder();
+    const timestamp = clock.nowMs();
+    for (const { headers, key, value } of records) {
+      builder.append({ key, value, headers, timestamp });
+    }
+    const { baseSequence, producerId } = delivery;
+    const producerEpoch = LASTING_PRODUCER_EPOCH;
+    const batch = builder.build({ producerId, producerEpoch, baseSequence, compute });
+    try {
+      await within(clock, SEND_TIMEOUT_MS, new InternalProducer(services).sendTo(this, batch));
+    } catch (error) {
+      // The target has lost earlier batches, so it lacks this one too. A former leader gets the same
+      // error for an old batch, but cannot announce another.
+      if (isMillraceError(error) && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER") {
+        const fresh = { producerId: await services.producerIds.allocate(), baseSequence: 0 };
+        await this.#announce({ ...delivery, ...fresh });
+      }
+      throw error;
+    }
+  }
+}

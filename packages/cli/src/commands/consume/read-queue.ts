@@ -1,0 +1,75 @@
+// `millrace consume --queue`: takes records as a worker of a queue, and accepts each once it is written.
+
+import { Admin } from "@millrace/client-admin";
+import { QueueConsumer } from "@millrace/client-consumer";
+import type { ClusterClient } from "@millrace/client-core";
+import { usageError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import { obstacleOf, type ReadRequest } from "./read-records.js";
+import { RecordDecoding } from "./record-decoding.js";
+
+const DRAINED_CHECK_MS = 200;
+
+export async function readQueue(
+  context: CommandContext,
+  client: ClusterClient,
+  { onBatch, options, sink, topic, waiting }: ReadRequest,
+): Promise<void> {
+  const { from, group, isolation, max = Number.POSITIVE_INFINITY } = options;
+  if (group === undefined) {
+    throw usageError("--queue needs --group NAME, the name of the queue.");
+  }
+  if (typeof from === "object" && !("timestamp" in from)) {
+    throw usageError("--from: a queue starts at earliest, latest or a time.");
+  }
+  await using worker = new QueueConsumer({
+    client,
+    mode: "queue",
+    group,
+    topics: topic,
+    from,
+    isolation,
+  });
+  waiting.watch(() => obstacleOf(worker));
+  const done = new AbortController();
+  const signal = AbortSignal.any([context.signal, done.signal]);
+  const watching = options.untilEnd
+    ? untilDrained(client, { group, topic, worker }, signal).finally(() => done.abort())
+    : undefined;
+  // Its failure is reported below, unless the loop ends for a reason of its own.
+  watching?.catch(() => undefined);
+  const decoding = options.raw ? undefined : new RecordDecoding(context, client);
+  let count = 0;
+  try {
+    for await (const record of worker.records({ signal })) {
+      await sink.write((await decoding?.decode([record])) ?? [record]);
+      onBatch();
+      if (++count >= max) {
+        await record.accept();
+        return;
+      }
+    }
+    context.signal.throwIfAborted();
+    await watching;
+  } finally {
+    done.abort();
+  }
+}
+
+/** Resolves when no record of the topic waits for a worker. */
+async function untilDrained(
+  client: ClusterClient,
+  { group, topic, worker }: { group: string; topic: string; worker: QueueConsumer },
+  signal: AbortSignal,
+): Promise<void> {
+  const admin = new Admin({ client });
+  await worker.ready();
+  for (;;) {
+    const partitions = await admin.describeQueue(group, { signal });
+    // A record that is locked may be on its way to this worker, so it is waited for too.
+    if (partitions.every((each) => each.topic !== topic || each.waiting + each.running === 0)) {
+      return;
+    }
+    await client.runtime.clock.sleep(DRAINED_CHECK_MS, signal);
+  }
+}

@@ -1,0 +1,49 @@
+// The state of a queue (share group), partition by partition.
+
+import { errorFromItem } from "@millrace/client-core";
+import type { Offset, TimestampMs } from "@millrace/protocol";
+import { atCoordinator } from "./groups.js";
+import type { AdminContext, CallOptions } from "./item-outcomes.js";
+
+/** The unfinished records of a queue in one partition. */
+export interface QueuePartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** All records before it are finished. */
+  readonly startOffset: Offset;
+  /** Records that a worker could take. Gaps and transaction markers count until a worker passes them. */
+  readonly waiting: number;
+  /** Records that workers hold. */
+  readonly running: number;
+  /** Records that were released with a delay that is not over. */
+  readonly delayed: number;
+  /** The timestamp of the oldest unfinished record; null for none. */
+  readonly oldestTimestamp: TimestampMs | null;
+  /** So many records are running or delayed that the partition hands out no new one. */
+  readonly isFull: boolean;
+}
+
+/** With `allowOffline`, partitions whose leader does not respond are left out. */
+export function describeQueue(
+  context: AdminContext,
+  groupId: string,
+  options: CallOptions & { readonly allowOffline?: boolean | undefined },
+): Promise<readonly QueuePartition[]> {
+  return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
+    const request = { groupId, partitions: null };
+    const { body } = await context.client.request({ nodeId }, "describeQueue", request, attempt);
+    const failed = body.partitions.find(({ errorCode }) => errorCode !== 0);
+    if (failed !== undefined && options.allowOffline !== true) {
+      throw errorFromItem(failed, { groupId });
+    }
+    return body.partitions
+      .filter(({ errorCode }) => errorCode === 0)
+      .map(({ errorCode: _code, errorMessage: _message, topicId: _id, ...figures }) => ({
+        ...figures,
+        oldestTimestamp: figures.oldestTimestamp < 0 ? null : figures.oldestTimestamp,
+      }))
+      .sort((a, b) =>
+        a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
+      );
+  });
+}

@@ -1,0 +1,80 @@
+// Records with a `ttlMs` carry their expiry in a header. Consumers compare it with their own clock.
+
+import {
+  type Offset,
+  readRecordHeaders,
+  type TimestampMs,
+  type TopicPartition,
+} from "@millrace/protocol";
+import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { type Clock, createTextDecoder } from "@millrace/runtime";
+import { mayHaveOwnHeader } from "./replay-target.js";
+
+/** A record that the consumer skipped, or sent to its dead-letter topic, because it had expired. */
+export interface ExpiredRecord extends TopicPartition {
+  readonly offset: Offset;
+  /** Milliseconds since 1970. */
+  readonly expiredAt: TimestampMs;
+}
+
+const decoder = createTextDecoder();
+
+/**
+ * Returns the expiry among the encoded headers from `start` to `end`; undefined if they have none.
+ * @throws ProtocolError `CORRUPT_MESSAGE`
+ */
+export function expiryIn(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  offset: Offset,
+): TimestampMs | undefined {
+  if (!mayHaveOwnHeader(bytes, start, end)) {
+    return undefined;
+  }
+  const headers = readRecordHeaders({ bytes, start, end, offset });
+  const value = headers.findLast(({ key }) => key === EXPIRY_HEADER)?.value;
+  const text = value ? decoder.decode(value) : "";
+  return /^\d{1,16}$/.test(text) ? Number(text) : undefined;
+}
+
+interface Expiring extends TopicPartition {
+  readonly offset: Offset;
+  readonly expiresAt: TimestampMs | undefined;
+}
+
+/** Finds and counts the expired records of one consumer. */
+export class Expiry {
+  count = 0;
+  readonly #reportedTo = new Map<string, Offset>();
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #onExpired: (record: ExpiredRecord) => void;
+
+  constructor(clock: Pick<Clock, "nowMs">, onExpired: (record: ExpiredRecord) => void) {
+    this.#clock = clock;
+    this.#onExpired = onExpired;
+  }
+
+  hasExpired({ expiresAt }: Expiring): boolean {
+    return expiresAt !== undefined && expiresAt <= this.#clock.nowMs();
+  }
+
+  /** Counts a record that is not handed out. */
+  report({ expiresAt = -1, offset, partition, topic }: Expiring): void {
+    this.count += 1;
+    this.#onExpired({ topic, partition, offset, expiredAt: expiresAt });
+  }
+
+  /** Like `report`, for records in the order of their offsets, which a reader may pass repeatedly. */
+  reportOnce(record: Expiring): void {
+    const key = `${record.topic}-${record.partition}`;
+    if (record.offset > (this.#reportedTo.get(key) ?? -1)) {
+      this.#reportedTo.set(key, record.offset);
+      this.report(record);
+    }
+  }
+}
+
+/** Returns the cause that the dead letter of an expired record names. */
+export const expiredError = ({ expiresAt = 0 }: Expiring): Error =>
+  new Error(`the record expired at ${new Date(expiresAt).toISOString()}`);

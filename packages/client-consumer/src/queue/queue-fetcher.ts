@@ -1,0 +1,305 @@
+// Takes as many records from the leaders as the worker can begin. A leader with a backlog is asked
+// in turn with the others, for free capacity that is reserved for it. An idle leader gets a long poll
+// without a reservation, and what it then brings in excess is returned at once.
+
+import { type Answer, errorFromItem } from "@millrace/client-core";
+import {
+  batchHeaders,
+  isBatchCrcValid,
+  MillraceError,
+  type NodeId,
+  RecordWalker,
+  type ResponseOf,
+  readBatch,
+} from "@millrace/protocol";
+import { queueActions } from "@millrace/protocol/internal";
+import type { Timer } from "@millrace/runtime";
+import { FetchHealth } from "../partitions/contact.js";
+import { asMillraceError } from "../partitions/partition-failure.js";
+import { isForOtherGroup } from "../replay-target.js";
+import { groupBy, type QueueLink } from "./queue-link.js";
+import type { QueueLocks } from "./queue-locks.js";
+import { Job, type QueuePlace } from "./queue-record.js";
+
+/** A run or a loop. */
+export interface JobSink {
+  /** The number of jobs that it can begin now. */
+  readonly free: number;
+  begin(job: Job): void;
+  fail(error: unknown): void;
+}
+
+interface Leader {
+  isFetching: boolean;
+  /** Its last response was full. */
+  hasBacklog: boolean;
+  /** The number of its last fetch among all fetches. */
+  turn: number;
+}
+
+interface Trouble {
+  readonly health: FetchHealth;
+  restsUntilMs: number;
+}
+
+type Fetched = ResponseOf<"queueFetch">["partitions"][number];
+
+const MAX_WAIT_MS = 500;
+/** Errors that new metadata or a heartbeat resolves, although a repetition alone would not. */
+const passing = new Set([
+  "UNKNOWN_TOPIC_ID",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "GROUP_ID_NOT_FOUND",
+  "PARTITION_QUARANTINED",
+]);
+
+export class QueueFetcher {
+  places: readonly QueuePlace[] = [];
+  /** The partitions whose last fetch failed. */
+  readonly troubles = new Map<QueuePlace, Trouble>();
+  readonly #link: QueueLink;
+  readonly #locks: QueueLocks;
+  readonly #leaders = new Map<NodeId, Leader>();
+  readonly #fetches = new Set<Promise<void>>();
+  #sink: JobSink | undefined;
+  #reserved = 0;
+  #turn = 0;
+  #isPumpDue = false;
+  #retry: Timer | undefined;
+
+  constructor(link: QueueLink, locks: QueueLocks) {
+    this.#link = link;
+    this.#locks = locks;
+  }
+
+  /** The leaders that have been asked. */
+  get nodeIds(): readonly NodeId[] {
+    return [...this.#leaders.keys()];
+  }
+
+  get sink(): JobSink | undefined {
+    return this.#sink;
+  }
+
+  start(sink: JobSink): void {
+    this.#sink = sink;
+    this.wake();
+  }
+
+  /** Ends the waiting fetches. Resolves when their records, if any, are on their way back. */
+  async stop(): Promise<void> {
+    this.#sink = undefined;
+    this.#retry?.cancel();
+    const waiting = [...this.#leaders].filter(([, { isFetching }]) => isFetching);
+    await Promise.all(waiting.map(([nodeId]) => this.#locks.tell(nodeId, { isLeaving: false })));
+    await settledWithin(this.#link, Promise.all(this.#fetches));
+  }
+
+  /** Fetches soon, if there is capacity. Jobs that end in one turn of the event loop share a fetch. */
+  wake(): void {
+    if (!this.#isPumpDue) {
+      this.#isPumpDue = true;
+      this.#link.client.runtime.clock.defer(() => this.#pump());
+    }
+  }
+
+  /** Makes one attempt to fix the start of every partition. @throws MillraceError */
+  async open(): Promise<void> {
+    const byLeader = groupBy(this.places, (place) => this.#link.leaderOf(place));
+    const asked = [...byLeader].map(([nodeId, places]) => this.#request(nodeId, places, 0, 0));
+    const [failed] = (await Promise.all(asked)).flatMap(({ body }) => body.partitions);
+    if (failed !== undefined) {
+      throw errorFromItem(failed);
+    }
+  }
+
+  #leader(nodeId: NodeId): Leader {
+    const leader = this.#leaders.get(nodeId) ?? { isFetching: false, hasBacklog: true, turn: 0 };
+    if (nodeId >= 0) {
+      this.#leaders.set(nodeId, leader);
+    }
+    return leader;
+  }
+
+  #pump(): void {
+    this.#isPumpDue = false;
+    const link = this.#link;
+    const free = this.#sink?.free ?? 0;
+    if (free <= 0) {
+      return;
+    }
+    const { nowMs } = link;
+    const restsUntilMs = (place: QueuePlace): number => this.troubles.get(place)?.restsUntilMs ?? 0;
+    const usable = this.places.filter(
+      (place) => !this.troubles.has(place) || restsUntilMs(place) <= nowMs,
+    );
+    const byLeader = groupBy(usable, (place) => link.leaderOf(place));
+    const share = Math.ceil(free / byLeader.size);
+    const inTurn = [...byLeader].sort(([a], [b]) => this.#leader(a).turn - this.#leader(b).turn);
+    for (const [nodeId, places] of inTurn) {
+      const leader = this.#leader(nodeId);
+      const count = leader.hasBacklog ? Math.min(share, free - this.#reserved) : share;
+      if (!leader.isFetching && count > 0) {
+        const fetch = this.#fetch(nodeId, places, count).finally(() => this.#fetches.delete(fetch));
+        this.#fetches.add(fetch);
+      }
+    }
+    if (usable.length < this.places.length) {
+      this.#retry?.cancel();
+      const nextMs = Math.min(...this.places.map(restsUntilMs).filter((atMs) => atMs > nowMs));
+      const { clock } = link.client.runtime;
+      this.#retry = clock.setTimer(nextMs - nowMs + 1, () => this.wake(), { keepsAlive: true });
+    }
+  }
+
+  /** Never rejects. */
+  async #fetch(nodeId: NodeId, places: readonly QueuePlace[], count: number): Promise<void> {
+    const leader = this.#leader(nodeId);
+    // A single leader cannot starve another, so it needs no reservation.
+    const reserved = leader.hasBacklog && this.#leaders.size > 1 ? count : 0;
+    leader.isFetching = true;
+    leader.turn = ++this.#turn;
+    this.#reserved += reserved;
+    const reservation = this.#reserve(reserved);
+    try {
+      const response = await this.#request(nodeId, places, count, reserved > 0 ? 0 : MAX_WAIT_MS);
+      leader.hasBacklog = (await this.#receive(response, places)) === count;
+    } catch (error) {
+      leader.hasBacklog = false;
+      await this.#failed(places, error);
+      // A broken connection has ended the locks.
+      this.#locks.renew();
+    }
+    reservation();
+    leader.isFetching = false;
+    this.wake();
+  }
+
+  /** Returns the function that ends a reservation. It also ends if its leader is slow to respond. */
+  #reserve(count: number): () => void {
+    let isOver = count === 0;
+    const end = (): void => {
+      this.#reserved -= isOver ? 0 : count;
+      isOver = true;
+      timer?.cancel();
+      this.wake();
+    };
+    const timer = isOver ? undefined : this.#link.client.runtime.clock.setTimer(MAX_WAIT_MS, end);
+    return end;
+  }
+
+  async #request(
+    nodeId: NodeId,
+    partitions: readonly QueuePlace[],
+    maxRecords: number,
+    maxWaitMs: number,
+  ): Promise<Answer<"queueFetch">> {
+    const { channel, client, config, name } = this.#link;
+    if (nodeId < 0) {
+      throw new MillraceError("LEADER_NOT_AVAILABLE");
+    }
+    this.#leader(nodeId);
+    const request = { ...name, maxRecords, maxBytes: config.maxBytes, maxWaitMs, partitions };
+    const options = { channel, timeoutMs: maxWaitMs + config.requestTimeoutMs };
+    return await client.request({ nodeId }, "queueFetch", request, options);
+  }
+
+  /** Hands out the records of a response. Returns their number. */
+  async #receive(
+    { body, records }: Answer<"queueFetch">,
+    places: readonly QueuePlace[],
+  ): Promise<number> {
+    const link = this.#link;
+    link.lockMs = body.lockMs;
+    link.deliveryLimit = body.deliveryLimit;
+    const failed = new Set<QueuePlace>();
+    let count = 0;
+    let at = 0;
+    for (const fetched of body.partitions) {
+      const place = places.find(
+        ({ partition, topicId }) => partition === fetched.partition && topicId === fetched.topicId,
+      ) as QueuePlace;
+      const bytes = records.subarray(at, at + fetched.recordsLength);
+      at += fetched.recordsLength;
+      try {
+        if (fetched.errorCode !== 0) {
+          throw errorFromItem(fetched, { topic: place.topic, partition: place.partition });
+        }
+        count += await this.#handOut(place, fetched, bytes);
+      } catch (error) {
+        failed.add(place);
+        void this.#failed([place], error);
+      }
+    }
+    for (const place of this.troubles.size === 0 ? [] : places) {
+      if (!failed.has(place)) {
+        this.troubles.delete(place);
+      }
+    }
+    return count;
+  }
+
+  async #handOut(place: QueuePlace, { acquired }: Fetched, bytes: Uint8Array): Promise<number> {
+    const { client, config, lockMs, nowMs } = this.#link;
+    const { compute } = client.runtime;
+    const { settle } = this.#locks;
+    const lockedUntilMs = nowMs + lockMs;
+    let count = 0;
+    let range = 0;
+    for (const { position } of batchHeaders(bytes)) {
+      if (!isBatchCrcValid(bytes, position, compute)) {
+        throw new MillraceError("CORRUPT_RECORD", `a batch of ${place.topic} has a wrong CRC`);
+      }
+      const { maxDecompressedBytes } = config;
+      const read = readBatch(bytes, position, { compute, maxDecompressedBytes });
+      const { header, payload } = read instanceof Promise ? await read : read;
+      for (const walker = new RecordWalker(header, payload); walker.next(); count++) {
+        while ((acquired[range]?.last ?? walker.offset) < walker.offset) {
+          range += 1;
+        }
+        const attempt = acquired[range]?.attempt ?? 1;
+        const job = new Job(walker, { place, attempt, lockedUntilMs, settle });
+        if (isForOtherGroup(walker, place.topic, config.groupId)) {
+          job.settle(queueActions.accept);
+        } else if (this.#sink === undefined || this.#sink.free <= 0) {
+          job.settle(queueActions.return);
+        } else {
+          this.#locks.hold(job);
+          this.#sink.begin(job);
+        }
+      }
+    }
+    return count;
+  }
+
+  async #failed(places: readonly QueuePlace[], cause: unknown): Promise<void> {
+    const link = this.#link;
+    const error = asMillraceError(cause);
+    if (!error.retriable && !passing.has(error.code)) {
+      this.#sink?.fail(error);
+    }
+    for (const place of places) {
+      const trouble = this.troubles.get(place) ?? { health: new FetchHealth(), restsUntilMs: 0 };
+      const work = {
+        operation: "fetching from a queue",
+        topic: place.topic,
+        group: link.name.groupId,
+      };
+      const failureCount = trouble.health.retrying(error, link.client.runtime, work);
+      trouble.restsUntilMs = link.nowMs + link.backoff.delayMs(failureCount);
+      this.troubles.set(place, trouble);
+    }
+    await link.refresh(places);
+  }
+}
+
+/** Waits for work, but not for a leader that does not respond: its locks end by themselves. */
+function settledWithin({ client }: QueueLink, work: Promise<unknown>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = client.runtime.clock.setTimer(2 * MAX_WAIT_MS, resolve, { keepsAlive: true });
+    void work.then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
+}

@@ -1,0 +1,75 @@
+// What the parts of a queue's worker share: its name, its connection, and the leaders.
+
+import type { Backoff } from "@millrace/client-core";
+import type { NodeId } from "@millrace/protocol";
+import { randomUuid } from "@millrace/runtime";
+import { retryBackoff } from "../partitions/contact.js";
+import type { QueueClient, QueueConfig } from "./queue-options.js";
+import type { QueuePlace } from "./queue-record.js";
+
+/** The channels in use, by client. A closed worker's channel is used again, so none is leaked. */
+const channelsOf = new WeakMap<QueueClient, Set<string>>();
+
+export class QueueLink {
+  readonly client: QueueClient;
+  readonly config: QueueConfig;
+  readonly name: { readonly groupId: string; readonly memberId: string };
+  /** Locks belong to a connection, so fetches and acknowledgements share one to each leader. */
+  readonly channel: string;
+  readonly backoff: Backoff;
+  /** The group's settings, as the last fetch reported them. */
+  lockMs = 30_000;
+  deliveryLimit = 5;
+
+  constructor(client: QueueClient, config: QueueConfig) {
+    const used = channelsOf.get(client) ?? new Set();
+    let number = 0;
+    while (used.has(`queue-${number}`)) {
+      number += 1;
+    }
+    this.client = client;
+    this.config = config;
+    this.name = { groupId: config.groupId, memberId: randomUuid(client.runtime.random) };
+    this.channel = `queue-${number}`;
+    this.backoff = retryBackoff(client, config);
+    channelsOf.set(client, used.add(this.channel));
+  }
+
+  get nowMs(): number {
+    return this.client.runtime.clock.monotonicMs();
+  }
+
+  /** Returns the partition's leader as far as it is known; -1 for none. */
+  leaderOf({ partition, topic, topicId }: QueuePlace): NodeId {
+    const known = this.client.metadata.cachedTopic(topic);
+    return (known?.topicId === topicId ? known.partitions[partition]?.leaderId : undefined) ?? -1;
+  }
+
+  /** Asks for the current leaders. A failure shows in the next request. */
+  async refresh(places: Iterable<QueuePlace>): Promise<void> {
+    const topics = [...new Set(Array.from(places, ({ topic }) => topic))];
+    await this.client.metadata.refresh(topics).catch(() => undefined);
+  }
+
+  close(): void {
+    channelsOf.get(this.client)?.delete(this.channel);
+  }
+}
+
+/** Groups items by a key, in the order of first appearance. */
+export function groupBy<Key, Item>(
+  items: Iterable<Item>,
+  keyOf: (item: Item) => Key,
+): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) {
+      groups.set(key, [item]);
+    } else {
+      group.push(item);
+    }
+  }
+  return groups;
+}

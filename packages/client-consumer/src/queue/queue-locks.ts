@@ -1,0 +1,219 @@
+// The locks that a worker holds: renews them while their records are at work, and sends the outcomes.
+// Each leader gets one request of outcomes at a time, so those that arrive meanwhile share the next.
+
+import { errorFromItem } from "@millrace/client-core";
+import { MillraceError, type NodeId } from "@millrace/protocol";
+import { queueActions } from "@millrace/protocol/internal";
+import type { Timer } from "@millrace/runtime";
+import { asMillraceError } from "../partitions/partition-failure.js";
+import { groupBy, type QueueLink } from "./queue-link.js";
+import { type Job, lockLost, type Settle } from "./queue-record.js";
+
+interface Outcome {
+  readonly job: Job;
+  readonly action: number;
+  readonly delayMs: number;
+  readonly done?: Parameters<Settle>[2];
+  /** An outcome that is still unsent at this time is given up. */
+  readonly giveUpAtMs: number;
+}
+
+/** A lock is renewed this often within its duration. */
+const RENEWALS_PER_LOCK = 3;
+/** The time that a leaving worker waits for a leader. Its connection's end has the same effect. */
+const LEAVE_TIMEOUT_MS = 2_000;
+
+export class QueueLocks {
+  readonly #link: QueueLink;
+  /** The jobs that have no outcome yet. */
+  readonly #held = new Set<Job>();
+  /** The leaders with a request of outcomes in flight. */
+  readonly #busy = new Set<NodeId>();
+  readonly #whenIdle: (() => void)[] = [];
+  #unsent: Outcome[] = [];
+  #isSendDue = false;
+  #renewal: Timer | undefined;
+  #isClosed = false;
+
+  constructor(link: QueueLink) {
+    this.#link = link;
+  }
+
+  get held(): ReadonlySet<Job> {
+    return this.#held;
+  }
+
+  hold(job: Job): void {
+    this.#held.add(job);
+    this.#renewLater();
+  }
+
+  readonly settle: Settle = (job, { action, delayMs }, done) => {
+    const { client, config, nowMs } = this.#link;
+    this.#held.delete(job);
+    if (this.#isClosed) {
+      done?.(new MillraceError("CLOSED", "the consumer closed before the record was settled"));
+      return;
+    }
+    this.#unsent.push({ job, action, delayMs, done, giveUpAtMs: nowMs + config.requestTimeoutMs });
+    if (!this.#isSendDue) {
+      this.#isSendDue = true;
+      client.runtime.clock.defer(() => this.#send());
+    }
+  };
+
+  /** Resolves when all outcomes so far are stored or given up. */
+  whenSent(): Promise<void> {
+    return this.#unsent.length + this.#busy.size === 0
+      ? Promise.resolve()
+      : new Promise((resolve) => this.#whenIdle.push(resolve));
+  }
+
+  /** Renews all locks now. A lock that has ended, or that the leader denies, aborts its job. */
+  renew(): void {
+    const link = this.#link;
+    const askedAtMs = link.nowMs;
+    for (const job of this.#held) {
+      if (job.lockedUntilMs <= askedAtMs) {
+        job.lose();
+      }
+    }
+    const renewals = [...this.#held]
+      .filter(({ isLost }) => !isLost)
+      .map((job) => ({ job, action: queueActions.renew, delayMs: 0, giveUpAtMs: 0 }));
+    for (const [nodeId, some] of groupBy(renewals, ({ job }) => link.leaderOf(job.place))) {
+      void this.#ask(nodeId, some).then((errors) => {
+        const failed = some.filter((each) => errors.has(each));
+        for (const renewal of some) {
+          const error = errors.get(renewal);
+          if (error === undefined) {
+            renewal.job.lockedUntilMs = askedAtMs + link.lockMs;
+          } else if (!error.retriable && this.#held.has(renewal.job)) {
+            renewal.job.lose();
+          }
+        }
+        return failed.length === 0 ? undefined : link.refresh(failed.map(({ job }) => job.place));
+      });
+    }
+  }
+
+  /** Ends the member's waiting fetch at a leader, or also releases its locks there. */
+  async tell(nodeId: NodeId, { isLeaving }: { readonly isLeaving: boolean }): Promise<void> {
+    const { channel, client, name } = this.#link;
+    const request = { ...name, partitions: [], endsFetch: true, isLeaving };
+    await client
+      .request({ nodeId }, "queueAcknowledge", request, { channel, timeoutMs: LEAVE_TIMEOUT_MS })
+      .catch(() => undefined);
+  }
+
+  /** Aborts the jobs that are still held, and gives up unsent outcomes. */
+  close(): void {
+    this.#isClosed = true;
+    this.#renewal?.cancel();
+    for (const job of this.#held) {
+      job.lose();
+    }
+    for (const outcome of this.#unsent.splice(0)) {
+      this.#finish(outcome, new MillraceError("CLOSED"));
+    }
+    this.#send();
+  }
+
+  #renewLater(): void {
+    const { client, lockMs } = this.#link;
+    this.#renewal ??= client.runtime.clock.setTimer(lockMs / RENEWALS_PER_LOCK, () => {
+      this.#renewal = undefined;
+      if (this.#held.size > 0) {
+        this.renew();
+        this.#renewLater();
+      }
+    });
+  }
+
+  #send(): void {
+    const byLeader = groupBy(this.#unsent, ({ job }) => this.#link.leaderOf(job.place));
+    this.#isSendDue = false;
+    this.#unsent = [...byLeader].flatMap(([nodeId, some]) => (this.#busy.has(nodeId) ? some : []));
+    for (const [nodeId, outcomes] of byLeader) {
+      if (!this.#busy.has(nodeId)) {
+        this.#busy.add(nodeId);
+        void this.#sendTo(nodeId, outcomes);
+      }
+    }
+    for (const resolve of this.#busy.size === 0 ? this.#whenIdle.splice(0) : []) {
+      resolve();
+    }
+  }
+
+  async #sendTo(nodeId: NodeId, outcomes: readonly Outcome[]): Promise<void> {
+    const link = this.#link;
+    const errors = await this.#ask(nodeId, outcomes);
+    const { nowMs } = link;
+    const again: Outcome[] = [];
+    for (const outcome of outcomes) {
+      const error = errors.get(outcome);
+      if (error?.retriable === true && nowMs < outcome.giveUpAtMs && !this.#isClosed) {
+        again.push(outcome);
+      } else {
+        this.#finish(outcome, error);
+      }
+    }
+    if (again.length > 0) {
+      await new Promise<void>((resolve) =>
+        link.client.runtime.clock.setTimer(link.backoff.delayMs(0), resolve, { keepsAlive: true }),
+      );
+      await link.refresh(again.map(({ job }) => job.place));
+      this.#unsent = [...again, ...this.#unsent];
+    }
+    this.#busy.delete(nodeId);
+    this.#send();
+  }
+
+  #finish({ action, done, job }: Outcome, error: MillraceError | undefined): void {
+    if (error !== undefined && (action === queueActions.accept || action === queueActions.reject)) {
+      const { offset, partition, topic } = job.record;
+      this.#link.client.runtime.logger.warn(
+        { topic, partition, offset, code: error.code },
+        "a finished record could not be settled, and may be delivered again",
+      );
+    }
+    done?.(error);
+  }
+
+  /** Makes one attempt. Returns the errors of the outcomes that did not take effect. */
+  async #ask(nodeId: NodeId, outcomes: readonly Outcome[]): Promise<Map<Outcome, MillraceError>> {
+    const { channel, client, config, name } = this.#link;
+    const lists = [...groupBy(outcomes, ({ job }) => job.place)];
+    const partitions = lists.map(([{ partition, topicId }, some]) => ({
+      topicId,
+      partition,
+      records: some.map(({ action, delayMs, job: { record } }) => ({
+        offset: record.offset,
+        attempt: record.attempt,
+        action,
+        delayMs,
+      })),
+    }));
+    try {
+      if (nodeId < 0) {
+        throw new MillraceError("LEADER_NOT_AVAILABLE");
+      }
+      const request = { ...name, partitions, endsFetch: false, isLeaving: false };
+      const options = { channel, timeoutMs: config.requestTimeoutMs };
+      const { body } = await client.request({ nodeId }, "queueAcknowledge", request, options);
+      const errors = new Map<Outcome, MillraceError>();
+      for (const [index, [, some]] of lists.entries()) {
+        const result = body.partitions[index] ?? { errorCode: -1, errorMessage: null, lost: [] };
+        const error = result.errorCode === 0 ? undefined : errorFromItem(result);
+        const lost = new Set(result.lost);
+        for (const outcome of some.filter(({ job }) => error ?? lost.has(job.record.offset))) {
+          errors.set(outcome, error ?? lockLost());
+        }
+      }
+      return errors;
+    } catch (cause) {
+      const error = asMillraceError(cause);
+      return new Map(outcomes.map((outcome) => [outcome, error]));
+    }
+  }
+}

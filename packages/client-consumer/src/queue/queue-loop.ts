@@ -1,0 +1,73 @@
+// A `for await` loop over a queue. It holds one record at a time, and accepts it when the next one
+// is requested.
+
+import { onAbort } from "@millrace/client-core";
+import { queueActions } from "@millrace/protocol/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { JobSink } from "./queue-fetcher.js";
+import type { Job, QueueRecord } from "./queue-record.js";
+import type { QueueContext } from "./queue-run.js";
+
+export class QueueLoop implements JobSink {
+  readonly #context: QueueContext;
+  /** Ends the wait for a job; defined while the loop waits. */
+  #receive: ((job: Job | undefined) => void) | undefined;
+  #failure: { readonly error: unknown } | undefined;
+  #isOver = false;
+
+  constructor(context: QueueContext) {
+    this.#context = context;
+  }
+
+  get free(): number {
+    return this.#receive === undefined ? 0 : 1;
+  }
+
+  begin(job: Job | undefined): void {
+    const receive = this.#receive;
+    this.#receive = undefined;
+    receive?.(job);
+  }
+
+  fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.end();
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.begin(undefined);
+  }
+
+  async *records(
+    signal: AbortSignalLike | undefined,
+  ): AsyncGenerator<QueueRecord, void, undefined> {
+    const { expiry, fetcher } = this.#context;
+    const stopListening = onAbort(signal, () => this.end());
+    let job: Job | undefined;
+    try {
+      fetcher.start(this);
+      while (!this.#isOver && signal?.aborted !== true) {
+        job = await new Promise<Job | undefined>((resolve) => {
+          this.#receive = resolve;
+          fetcher.wake();
+        });
+        if (job !== undefined && expiry?.hasExpired(job.record) === true) {
+          expiry.report(job.record);
+          job.settle(queueActions.reject);
+        } else if (job !== undefined) {
+          yield job.record;
+          job.settle(queueActions.accept);
+        }
+      }
+    } finally {
+      // A loop that is left by `break` or by an error has not finished its record.
+      job?.settle(queueActions.release);
+      stopListening();
+      await fetcher.stop();
+    }
+    if (this.#failure !== undefined) {
+      throw this.#failure.error;
+    }
+  }
+}

@@ -1,0 +1,114 @@
+// A worker's membership in its share group. Nothing is ever revoked: heartbeats only keep the member
+// listed, and bring the partitions of its topics.
+
+import { AbortSource } from "@millrace/client-core";
+import type { MillraceError, ResponseOf } from "@millrace/protocol";
+import { isolationLevels } from "../consumer-config.js";
+import { CoordinatorLink } from "../groups/coordinator-link.js";
+import { FetchHealth } from "../partitions/contact.js";
+import { asMillraceError } from "../partitions/partition-failure.js";
+import type { QueueLink } from "./queue-link.js";
+import type { QueuePlace } from "./queue-record.js";
+
+/** A new topic or partition reaches the worker within this time. */
+const HEARTBEAT_MS = 2_000;
+
+export interface MemberListener {
+  onPlaces(places: readonly QueuePlace[]): void;
+  onFatal(error: MillraceError): void;
+}
+
+export class QueueMember {
+  readonly health = new FetchHealth();
+  readonly #link: QueueLink;
+  readonly #coordinator: CoordinatorLink;
+  readonly #listener: MemberListener;
+  readonly #stop = new AbortSource();
+  /** One object per partition, because the other parts use them as keys. */
+  readonly #places = new Map<string, QueuePlace>();
+  #epoch = 0;
+
+  constructor(link: QueueLink, listener: MemberListener) {
+    this.#link = link;
+    this.#coordinator = new CoordinatorLink(link.client, link.name.groupId);
+    this.#listener = listener;
+  }
+
+  /** Sends heartbeats until `leave` or a fatal error. Never rejects. */
+  async run(): Promise<void> {
+    const { backoff, client, name } = this.#link;
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      try {
+        await this.#heartbeat();
+        this.health.succeeded();
+      } catch (cause) {
+        const error = asMillraceError(cause);
+        if (signal.aborted) {
+          return;
+        }
+        if (error.code === "UNKNOWN_MEMBER_ID") {
+          this.#epoch = 0;
+        } else if (error.retriable) {
+          const work = { operation: "joining a queue", group: name.groupId };
+          const delayMs = backoff.delayMs(this.health.retrying(error, client.runtime, work));
+          await client.runtime.clock.sleep(delayMs, signal).catch(() => undefined);
+        } else {
+          this.#listener.onFatal(error);
+          return;
+        }
+      }
+    }
+  }
+
+  async leave(): Promise<void> {
+    const { groupId, memberId } = this.#link.name;
+    this.#stop.abort("the consumer is closed");
+    if (this.#epoch > 0) {
+      const request = { groupId, members: [{ memberId, instanceId: null }], isRestarting: false };
+      // Without this request the member goes when its connection or its session ends.
+      await this.#coordinator
+        .request("leaveGroup", request, { timeoutMs: HEARTBEAT_MS })
+        .catch(() => undefined);
+    }
+  }
+
+  async #heartbeat(): Promise<void> {
+    const { client, config, name } = this.#link;
+    const { pattern, sessionTimeoutMs, startTimestamp, topics } = config;
+    const { signal } = this.#stop;
+    const isJoining = this.#epoch === 0;
+    if (this.#places.size === 0) {
+      // A misspelt topic fails at once.
+      await Promise.all(topics.map((topic) => client.metadata.topic(topic, { signal })));
+    }
+    const unused = { instanceId: null, assignor: null, rebalanceTimeoutMs: 0 };
+    const request = {
+      ...name,
+      memberEpoch: this.#epoch,
+      maxWaitMs: isJoining ? 0 : HEARTBEAT_MS,
+      settings: isJoining ? { topics, pattern, sessionTimeoutMs, ...unused } : null,
+      startTimestamp,
+      isolationLevel: isolationLevels[config.isolation],
+    };
+    const options = { signal, timeoutMs: HEARTBEAT_MS + config.requestTimeoutMs };
+    const response = await this.#coordinator.request("queueHeartbeat", request, options);
+    this.#epoch = response.memberEpoch;
+    const places = response.topics.flatMap((topic) => this.#placesOf(topic));
+    const unknown = places.filter((place) => this.#link.leaderOf(place) < 0);
+    if (unknown.length > 0) {
+      await this.#link.refresh(unknown);
+    }
+    this.#listener.onPlaces(places);
+  }
+
+  #placesOf(assigned: ResponseOf<"queueHeartbeat">["topics"][number]): QueuePlace[] {
+    const { name: topic, partitions, topicId } = assigned;
+    return partitions.map((partition) => {
+      const key = `${topicId}/${partition}`;
+      const place = this.#places.get(key) ?? { topic, topicId, partition };
+      this.#places.set(key, place);
+      return place;
+    });
+  }
+}

@@ -1,0 +1,82 @@
+// The calls of `send` with a delayed record. Each waits for its envelope, which then takes the way of
+// any record.
+
+import type { MillraceError } from "@millrace/protocol";
+import { scheduleIdOf } from "@millrace/protocol/internal";
+import { argumentError } from "../batches/delivery-errors.js";
+import type { RecordMetadata } from "../producer-record.js";
+import type { Envelopes } from "./envelopes.js";
+import { asRefusal, type RecordIntake } from "./record-intake.js";
+import type { Schedule } from "./record-times.js";
+import { type DelayedCall, refuseAll, SingleCall } from "./send-calls.js";
+
+export class DelayedSends {
+  readonly #envelopes: Envelopes;
+  readonly #intake: RecordIntake;
+  readonly #isDurable: boolean;
+  readonly #enclosing = new Map<DelayedCall, Promise<void>>();
+
+  /** `isDurable`: the producer waits for all replicas. */
+  constructor(envelopes: Envelopes, intake: RecordIntake, isDurable: boolean) {
+    this.#envelopes = envelopes;
+    this.#intake = intake;
+    this.#isDurable = isDurable;
+  }
+
+  get isIdle(): boolean {
+    return this.#enclosing.size === 0;
+  }
+
+  submit(call: DelayedCall): void {
+    if (this.#isDurable) {
+      this.#enclosing.set(call, this.#enclose(call));
+    } else {
+      refuseAll(call, argumentError('a delayed record needs a producer with acks: "all"'));
+    }
+  }
+
+  /** Takes a call back, with its envelope. Returns false if that is in a batch already. */
+  withdraw(call: DelayedCall): boolean {
+    return (
+      this.#enclosing.delete(call) || (call.sent !== undefined && this.#intake.withdraw(call.sent))
+    );
+  }
+
+  /** Resolves when the calls so far have passed their envelopes to the intake, or are refused. */
+  async whenEnclosed(): Promise<void> {
+    await Promise.all(this.#enclosing.values());
+  }
+
+  close(error: (topic: string) => MillraceError): void {
+    for (const call of this.#enclosing.keys()) {
+      refuseAll(call, error(call.topic));
+    }
+    this.#enclosing.clear();
+  }
+
+  async #enclose(call: DelayedCall): Promise<void> {
+    const { delayed: record, topic } = call;
+    const schedule = record.schedule as Schedule;
+    try {
+      const { envelope, partition } = await this.#envelopes.enclose(record, schedule);
+      const resolve = (stored: RecordMetadata): void => {
+        const { isDelay, timeMs } = schedule;
+        const timestamp = isDelay ? stored.timestamp + timeMs : timeMs;
+        const id = stored.offset < 0 ? undefined : scheduleIdOf(stored.partition, stored.offset);
+        call.resolve({ ...stored, topic, partition, offset: -1, timestamp, id });
+      };
+      const reject = (error: MillraceError): void => {
+        this.#envelopes.doubt(topic);
+        call.reject(error);
+      };
+      if (this.#enclosing.delete(call)) {
+        call.sent = new SingleCall(envelope, resolve, reject);
+        this.#intake.submit(call.sent);
+      }
+    } catch (error) {
+      if (this.#enclosing.delete(call)) {
+        refuseAll(call, asRefusal(topic, error));
+      }
+    }
+  }
+}

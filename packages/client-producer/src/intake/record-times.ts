@@ -1,0 +1,72 @@
+// A record's `deliverAt`, `delayMs` and `ttlMs`: their checks, and what they become.
+
+import { kindOf } from "@millrace/client-core";
+import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol/internal";
+import type { ProducerRecord } from "../producer-record.js";
+import { Misfit } from "./misfit.js";
+
+/** The time at which a delayed record is due. */
+export type Schedule = Pick<Envelope, "isDelay" | "timeMs">;
+
+/** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
+const MILLISECONDS_FROM = 1e11;
+
+function durationOf(name: string, value: unknown, min: number): number {
+  if (typeof value !== "number" || !Number.isFinite(value) || value < min) {
+    const got = typeof value === "number" ? value : kindOf(value);
+    const least = Number.isFinite(min) ? `, at least ${min}` : "";
+    throw new Misfit(name, `expected a number of milliseconds${least}, got ${got}`);
+  }
+  return Math.ceil(value);
+}
+
+function checkLimit(name: string, delayMs: number): void {
+  if (delayMs > DELAY_MS_MAX) {
+    const days = Math.ceil(delayMs / 86_400_000);
+    throw new Misfit(name, `the record would wait ${days} days, and the limit is 366`);
+  }
+}
+
+/** Returns undefined for a record that is not delayed. @throws Misfit */
+function scheduleOf(record: ProducerRecord, nowMs: number): Schedule | undefined {
+  const { delayMs, deliverAt } = record;
+  if (deliverAt === undefined && delayMs === undefined) {
+    return undefined;
+  }
+  if (record.timestamp !== undefined) {
+    throw new Misfit("timestamp", "a delayed record gets the time of its delivery; leave it out");
+  }
+  if (deliverAt === undefined) {
+    const timeMs = Math.max(0, durationOf("delayMs", delayMs, Number.NEGATIVE_INFINITY));
+    checkLimit("delayMs", timeMs);
+    return { isDelay: true, timeMs };
+  }
+  if (delayMs !== undefined) {
+    throw new Misfit("deliverAt", "expected either deliverAt or delayMs, got both");
+  }
+  const isDate = Object.prototype.toString.call(deliverAt) === "[object Date]";
+  const timeMs = durationOf("deliverAt", isDate ? Number(deliverAt) : deliverAt, 0);
+  if (timeMs < MILLISECONDS_FROM) {
+    throw new Misfit(
+      "deliverAt",
+      `expected milliseconds since 1970, got ${timeMs}; multiply seconds by 1000, or write delayMs for a duration`,
+    );
+  }
+  checkLimit("deliverAt", timeMs - nowMs);
+  return { isDelay: false, timeMs };
+}
+
+/** Returns a record's schedule and its expiry, which counts from its delivery. @throws Misfit */
+export function timesOf(
+  record: ProducerRecord,
+  nowMs: number,
+): { readonly schedule: Schedule | undefined; readonly expiresAtMs: number | undefined } {
+  const schedule = scheduleOf(record, nowMs);
+  if (record.ttlMs === undefined) {
+    return { schedule, expiresAtMs: undefined };
+  }
+  const { isDelay = true, timeMs = 0 } = schedule ?? {};
+  const dueAtMs = isDelay ? nowMs + timeMs : Math.max(nowMs, timeMs);
+  const expiresAtMs = Math.ceil(dueAtMs + durationOf("ttlMs", record.ttlMs, 1));
+  return { schedule, expiresAtMs: Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER) };
+}

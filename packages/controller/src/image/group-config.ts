@@ -1,0 +1,63 @@
+// The configurations of groups. They are entries of the cluster's own configuration, like ACLs, and
+// exist independently of their groups, as in Kafka.
+
+import { configResourceKey, type MetadataImage } from "./metadata-image.js";
+
+export const GROUP_RESOURCE_PREFIX = "group:";
+/** The resource whose only entry records that the cluster has had a share group. */
+export const QUEUES_RESOURCE = "queues";
+
+export interface GroupConfigKey {
+  /** The accepted values, for an error message. */
+  readonly expected: string;
+  readonly isNumber: boolean;
+  readonly documentation: string;
+  accepts(value: string): boolean;
+}
+
+const numberKey = (min: number, max: number, documentation: string): GroupConfigKey => ({
+  expected: `a whole number from ${min} to ${max}`,
+  isNumber: true,
+  documentation,
+  accepts: (value) => /^\d{1,10}$/.test(value) && Number(value) >= min && Number(value) <= max,
+});
+
+/** Returns the milliseconds of `by_duration:PnDTnHnMn.nS`; undefined for any other text. */
+export function resetDurationMs(value: string): number | undefined {
+  const form =
+    /^by_duration:P(?=.)(?:(\d+)D)?(?:T(?=.)(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i;
+  const units = [86_400_000, 3_600_000, 60_000, 1_000];
+  const parts = value.length > 64 ? undefined : form.exec(value)?.slice(1);
+  return parts?.reduce((sum, part = "0", index) => sum + Number(part) * (units[index] ?? 0), 0);
+}
+
+export const groupConfigKeys = {
+  "share.auto.offset.reset": {
+    expected: "earliest, latest or by_duration:PnDTnHnMn.nS",
+    isNumber: false,
+    documentation: "Where the share group starts in a partition that it has not read yet.",
+    accepts: (value) =>
+      value === "earliest" || value === "latest" || resetDurationMs(value) !== undefined,
+  },
+  "share.delivery.count.limit": numberKey(2, 1_000, "The most deliveries of one record."),
+  "share.isolation.level": {
+    expected: "read_committed or read_uncommitted",
+    isNumber: false,
+    documentation: "Whether the share group gets records of open and aborted transactions.",
+    accepts: (value) => value === "read_committed" || value === "read_uncommitted",
+  },
+  "share.partition.max.record.locks": numberKey(100, 3_500, "The most locks in one partition."),
+  "share.record.lock.duration.ms": numberKey(1_000, 3_600_000, "How long a lock lasts."),
+} as const satisfies Readonly<Record<string, GroupConfigKey>>;
+
+export type GroupConfigKeyName = keyof typeof groupConfigKeys;
+
+/** Returns a group's own entries; undefined if it has none. */
+export const groupConfig = (
+  image: MetadataImage,
+  groupId: string,
+): ReadonlyMap<string, string> | undefined =>
+  image.configs.get(configResourceKey("cluster", GROUP_RESOURCE_PREFIX + groupId));
+
+export const areQueuesEnabled = (image: MetadataImage): boolean =>
+  image.configs.has(configResourceKey("cluster", QUEUES_RESOURCE));

@@ -1,0 +1,109 @@
+// The durable state of a share group in one partition. The partition's leader owns it, and the
+// coordinator stores it in the `offset` record. The record's metadata holds the state epoch and the
+// sequence number of the last write, which keep out former leaders and late requests.
+
+import type { Moment } from "@millrace/coordinator";
+import type { GroupRecordBody } from "@millrace/protocol";
+import { type CommandOf, type GroupDecision, refused } from "../command.js";
+import { groupRecord, type StateRecord } from "../state/apply.js";
+import { type CommittedOffset, type GroupState, memberCountOf } from "../state/group-state.js";
+import { freeBytes, sizeOfOffset } from "../state/size.js";
+
+const READ = 0;
+const CLAIM = 1;
+
+/** A reset stores no metadata, so no leader's state epoch fits afterwards. */
+function claimOf(stored: CommittedOffset | undefined): { stateEpoch: number; sequence: number } {
+  const [stateEpoch = -1, sequence = 0] = stored?.metadata?.split(".").map(Number) ?? [];
+  return { stateEpoch, sequence };
+}
+
+/** Returns the state after a reset to `offset`. */
+export const queueStart = (offset: number): GroupRecordBody<"offset"> => ({
+  offset,
+  leaderEpoch: -1,
+  metadata: null,
+  progress: null,
+});
+
+const noShareGroup = (groupId: string): ReturnType<typeof refused> =>
+  refused("GROUP_ID_NOT_FOUND", `there is no share group (queue) ${groupId}`);
+
+export function queueState(
+  state: GroupState,
+  { request }: CommandOf<"queueState">,
+  at: Moment,
+): GroupDecision<"queueState"> {
+  const { groupId, leaderEpoch, partition, step, topicId } = request;
+  const group = state.groups.get(groupId);
+  if (group?.share === undefined) {
+    return noShareGroup(groupId);
+  }
+  const stored = group.offsets.get(topicId)?.get(partition);
+  const known = { defaults: group.share, formerLeaderEpoch: stored?.leaderEpoch ?? -1 };
+  const { sequence, stateEpoch } = claimOf(stored);
+  const position = step === CLAIM ? (stored ?? request.position) : request.position;
+  if (step === READ || position === null) {
+    return { answer: { ...known, stateEpoch, position: stored ?? null } };
+  }
+  const recordOf = (metadata: string): StateRecord => {
+    const body = { offset: position.offset, leaderEpoch, metadata, progress: position.progress };
+    return { kind: "offset", groupId, topicId, partition, body };
+  };
+  if (step === CLAIM) {
+    if (leaderEpoch < known.formerLeaderEpoch) {
+      return refused("FENCED_LEADER_EPOCH", "a newer leader of the partition holds the queue");
+    }
+    if (sizeOfOffset({ ...position, leaderEpoch, metadata: null }) > freeBytes(state) && !stored) {
+      return refused(
+        "THROTTLING_QUOTA_EXCEEDED",
+        "the groups of this coordinator fill the memory that they may take; delete some",
+      );
+    }
+    // The record's offset is an epoch that no earlier claim had, even in a deleted group.
+    return {
+      answer: { ...known, stateEpoch: at.offset, position },
+      records: [recordOf(`${at.offset}.0`)],
+    };
+  }
+  if (request.stateEpoch !== stateEpoch) {
+    return refused("FENCED_STATE_EPOCH", "the queue was reset, or another leader has claimed it");
+  }
+  return {
+    answer: { ...known, stateEpoch, position: null },
+    records: request.sequence > sequence ? [recordOf(`${stateEpoch}.${request.sequence}`)] : [],
+  };
+}
+
+export function queuePartitions(
+  { groups }: GroupState,
+  { groupId }: CommandOf<"queuePartitions">,
+): GroupDecision<"queuePartitions"> {
+  const group = groups.get(groupId);
+  if (group?.share === undefined) {
+    return noShareGroup(groupId);
+  }
+  const answer = [...group.offsets].flatMap(([topicId, offsets]) =>
+    Array.from(offsets.keys(), (partition) => ({ topicId, partition })),
+  );
+  return { answer };
+}
+
+/** Sets start offsets of a share group without members, and forgets all attempts and delays. */
+export function resetQueue(
+  { groups }: GroupState,
+  { defaults, groupId, partitions }: CommandOf<"resetQueue">,
+): GroupDecision<"resetQueue"> {
+  const group = groups.get(groupId);
+  if (group !== undefined && group.share === undefined) {
+    return noShareGroup(groupId);
+  }
+  if (group !== undefined && memberCountOf(group) > 0) {
+    return refused("NON_EMPTY_GROUP", `${groupId} has members; stop them first`);
+  }
+  const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
+  const records = partitions.map(({ offset, partition, topicId }): StateRecord => {
+    return { kind: "offset", groupId, topicId, partition, body: queueStart(offset) };
+  });
+  return { answer: undefined, records: [...created, ...records], isDivisible: true };
+}

@@ -1,0 +1,189 @@
+// Queues (share groups): any number of workers take single records of a partition, and settle each.
+
+import { array, boolean, bytes, integer, map, nullable, optional, tuple } from "../schema.js";
+import {
+  count,
+  errorMessage,
+  errorNumber,
+  int32,
+  milliseconds,
+  safeInteger,
+  topicId,
+  topicIdPartition,
+  topicName,
+} from "./fields.js";
+import { groupEpoch, groupId, memberId, memberSettings } from "./groups.js";
+
+const offset = integer(0);
+
+/** The ways to settle a record. `return` gives back one that no handler has begun. */
+export const queueActions = { accept: 1, release: 2, reject: 3, renew: 4, return: 5 } as const;
+
+/** The settings that a share group takes from its first member. Group configurations override them. */
+export const queueDefaults = map({
+  /** Where a partition starts: -2 at its first record, -1 at its end, or else at this time. */
+  startTimestamp: integer(-2),
+  /** 1 for committed records only, 0 for all. */
+  isolationLevel: integer(0, 1),
+  /** `[topicId, partitions]`: the start holds for these, and newer ones start at their first record. null: it holds for all. */
+  startOnlyFor: optional(nullable(array(tuple({ topicId, partitions: count }))), null),
+});
+
+export const queueHeartbeatRequest = map({
+  groupId,
+  memberId,
+  /** 0 to join, then that of the last response. */
+  memberEpoch: groupEpoch,
+  /** How long the response may wait. */
+  maxWaitMs: milliseconds,
+  /** Needed to join; later null. */
+  settings: optional(nullable(memberSettings), null),
+  /** Where a new group starts: -2 at the first record, -1 at the end, or else at this time. */
+  startTimestamp: optional(integer(-2), -2),
+  /** For a new group: 1 for committed records only, 0 for all. */
+  isolationLevel: optional(integer(0, 1), 1),
+});
+
+export const queueHeartbeatResponse = map({
+  memberEpoch: groupEpoch,
+  /** The partitions from which the member takes records. */
+  topics: array(map({ name: topicName, topicId, partitions: array(count) })),
+});
+
+export const queueFetchRequest = map({
+  groupId,
+  memberId,
+  /** The most records to lock, of all partitions. 0 only fixes the start of new partitions. */
+  maxRecords: count,
+  /** No further batch is added beyond this size. */
+  maxBytes: count,
+  /** How long the response may wait for a record. */
+  maxWaitMs: milliseconds,
+  partitions: array(topicIdPartition),
+});
+
+export const queueFetchResponse = map({
+  /** A lock ends this long after it was taken or renewed. */
+  lockMs: milliseconds,
+  /** The group's `share.delivery.count.limit`. */
+  deliveryLimit: count,
+  /** The partitions with records or an error, in the order of their batches. */
+  partitions: array(
+    tuple({
+      topicId,
+      partition: count,
+      errorCode: errorNumber,
+      /** The bytes of its batches, which hold exactly the locked records. */
+      recordsLength: count,
+      /** `[first, last, attempt]`: the locked offsets, and their delivery count with this delivery. */
+      acquired: array(tuple({ first: offset, last: offset, attempt: count })),
+      errorMessage,
+    }),
+  ),
+});
+
+export const queueAcknowledgeRequest = map({
+  groupId,
+  memberId,
+  partitions: array(
+    tuple({
+      topicId,
+      partition: count,
+      /** `action`: 1 accept, 2 release after `delayMs`, 3 reject, 4 renew, 5 return without counting the attempt. */
+      records: array(
+        tuple({ offset, attempt: count, action: integer(1, 5), delayMs: milliseconds }),
+      ),
+    }),
+  ),
+  /** Ends the member's waiting fetch. */
+  endsFetch: optional(boolean, false),
+  /** Also releases all other locks of the member. */
+  isLeaving: optional(boolean, false),
+});
+
+export const queueAcknowledgeResponse = map({
+  partitions: array(
+    tuple({
+      topicId,
+      partition: count,
+      errorCode: errorNumber,
+      /** The offsets whose locks the member has lost. The other records are settled durably. */
+      lost: array(offset),
+      errorMessage,
+    }),
+  ),
+});
+
+export const describeQueueRequest = map({
+  groupId,
+  /** null, to the group's coordinator: all that the group has started. Else partitions that this node leads. */
+  partitions: optional(nullable(array(topicIdPartition)), null),
+});
+
+export const describeQueueResponse = map({
+  partitions: array(
+    map({
+      topic: topicName,
+      topicId,
+      partition: count,
+      errorCode: errorNumber,
+      errorMessage,
+      /** All records before it are finished; -1 if the group has not started here. */
+      startOffset: safeInteger,
+      /** Records that a worker could take. Gaps and transaction markers count until a worker passes them. */
+      waiting: offset,
+      /** Records that workers have locked. */
+      running: count,
+      /** Released records whose delay is not over. */
+      delayed: count,
+      /** The timestamp of the oldest unfinished record; -1 for none. */
+      oldestTimestamp: safeInteger,
+      /** Whether so many records are running or released that no new one is handed out. */
+      isFull: boolean,
+    }),
+  ),
+});
+
+/** The unfinished records of a queue's partition, beyond its start offset. It extends `offset-progress`. */
+export const queueProgress = map({
+  /** As in `offset-progress`. */
+  done: array(tuple({ open: count, done: offset })),
+  /**
+   * `[length, attempts, delayMs]`, for all open records in order: the next `length` of them were
+   * delivered `attempts` times, and are due `delayMs` after `atMs`.
+   */
+  tried: optional(array(tuple({ length: count, attempts: count, delayMs: milliseconds })), []),
+  atMs: optional(safeInteger, 0),
+});
+
+const queuePosition = map({
+  offset,
+  /** One `queue-progress` as CBOR. */
+  progress: nullable(bytes(65536)),
+});
+
+/** A partition's leader reads or writes a queue's durable state at the group's coordinator. */
+export const queueStateRequest = map({
+  groupId,
+  topicId,
+  partition: count,
+  /** 0 reads. 1 claims the state under a new state epoch. 2 writes it. */
+  step: integer(0, 2),
+  leaderEpoch: int32,
+  /** For a write: that of the claim. */
+  stateEpoch: safeInteger,
+  /** For a write: a number that rises with each write of a state epoch. */
+  sequence: offset,
+  /** The state to write. A claim uses it if the partition has none yet. */
+  position: nullable(queuePosition),
+});
+
+export const queueStateResponse = map({
+  defaults: queueDefaults,
+  /** -1 while no leader has claimed the state. */
+  stateEpoch: safeInteger,
+  /** The epoch of the leader that had the state before this request; -1 for none. */
+  formerLeaderEpoch: int32,
+  /** null: the group has not started here, or this was a write. */
+  position: nullable(queuePosition),
+});

@@ -1,0 +1,55 @@
+// Delayed records. They travel by `produce`, in envelopes; these requests are about them.
+
+import { array, boolean, bytes, integer, map, nullable, optional, tuple } from "../schema.js";
+import { count, safeInteger, topicId, topicName } from "./fields.js";
+
+/** The most records in one response of `listScheduled`. */
+export const LISTED_SCHEDULED_MAX = 1_000;
+
+/** Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing. */
+export const prepareScheduleRequest = map({ topicId });
+
+export const prepareScheduleResponse = map({
+  /** The topic is compacted, so each record needs a key. */
+  requiresKey: boolean,
+});
+
+export const listScheduledRequest = map({
+  /** A partition of `__millrace_scheduled` that this node leads. */
+  partition: count,
+  /** null: all topics that the caller may read. */
+  topicId: optional(nullable(topicId), null),
+  /** `[deliverAt, offset]`: list only what follows this place in the order of delivery. */
+  after: optional(nullable(tuple({ deliverAt: safeInteger, offset: safeInteger })), null),
+  limit: integer(0, LISTED_SCHEDULED_MAX),
+});
+
+export const listScheduledResponse = map({
+  /** The number of waiting records, by topic. */
+  topics: array(tuple({ topic: topicName, records: count })),
+  /** In the order of delivery. */
+  records: array(
+    map({
+      /** The envelope's offset. */
+      offset: integer(0),
+      topic: topicName,
+      partition: count,
+      deliverAt: safeInteger,
+      /** The first 256 bytes of the key and of the value. */
+      key: nullable(bytes()),
+      value: nullable(bytes()),
+      valueBytes: count,
+    }),
+  ),
+});
+
+export const cancelScheduledRequest = map({
+  /** The envelope's place in `__millrace_scheduled`. */
+  partition: count,
+  offset: integer(0),
+});
+
+export const cancelScheduledResponse = map({
+  /** False: no such record waits, because its delivery has begun or it was cancelled before. */
+  isCancelled: boolean,
+});
