@@ -1,0 +1,125 @@
+// npm run bench:peers -- --queues [--rounds 3] [--jobs 50000] [--concurrency 100] [--only NAME] [--json]
+//
+// A job queue beside BullMQ. Both servers sync every write. One process holds the producer and the
+// workers, as in an application, and its CPU time is counted beside the server's.
+
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { Medians } from "./medians.js";
+import { cpuSeconds } from "./proc.js";
+import { type JobQueue, jobQueues } from "./queue-drivers.js";
+import { startServer } from "./servers/start.js";
+import { percentile } from "./statistics.js";
+
+const { values } = parseArgs({
+  options: {
+    queues: { type: "boolean" },
+    rounds: { type: "string", default: "3" },
+    jobs: { type: "string", default: "50000" },
+    concurrency: { type: "string", default: "100" },
+    "data-dir": { type: "string", default: tmpdir() },
+    only: { type: "string" },
+    json: { type: "boolean", default: false },
+  },
+});
+
+const PAYLOAD = "x".repeat(100);
+/** The sends that are in flight at once, each of one job. */
+const SENDERS = 200;
+const LATENCY_SAMPLES = 400;
+const LATENCY_PAUSE_MS = 5;
+const SLOW_JOB_MS = 100;
+
+/** Sends jobs one by one, and resolves when the server has stored the completion of all. */
+async function runJobs(queue: JobQueue, count: number): Promise<void> {
+  let left = count;
+  const sender = async (): Promise<void> => {
+    while (left-- > 0) {
+      await queue.send(PAYLOAD);
+    }
+  };
+  await Promise.all(Array.from({ length: SENDERS }, sender));
+  await queue.drained();
+}
+
+async function throughput(queue: JobQueue, pids: readonly number[]) {
+  const jobs = Number(values.jobs);
+  const stop = await queue.work(() => undefined, Number(values.concurrency));
+  await runJobs(queue, jobs / 5);
+  const all = [...pids, process.pid];
+  const [startedAt, cpuBefore] = [performance.now(), cpuSeconds(all)];
+  await runJobs(queue, jobs);
+  const seconds = (performance.now() - startedAt) / 1000;
+  const cpu = cpuSeconds(all) - cpuBefore;
+  await stop();
+  return { "jobs/s": Math.round(jobs / seconds), "CPU µs/job": (cpu * 1e6) / jobs };
+}
+
+/** Measures from the call of `send` to the call of the handler, with one job at a time. */
+async function latency(queue: JobQueue) {
+  const samples: number[] = [];
+  let arrived = (): void => {};
+  const stop = await queue.work(() => arrived(), Number(values.concurrency));
+  while (samples.length < LATENCY_SAMPLES) {
+    await sleep(LATENCY_PAUSE_MS);
+    const sentAt = performance.now();
+    const handled = new Promise<void>((resolve) => {
+      arrived = () => resolve(void samples.push(performance.now() - sentAt));
+    });
+    await Promise.all([queue.send(PAYLOAD), handled]);
+  }
+  await stop();
+  samples.sort((a, b) => a - b);
+  return { "p50 ms": percentile(samples, 0.5), "p99 ms": percentile(samples, 0.99) };
+}
+
+/** Returns the jobs per second of workers that run one slow job at a time. */
+async function slowRate(queue: JobQueue, workers: number): Promise<number> {
+  const work = () => queue.work(() => sleep(SLOW_JOB_MS), 1);
+  const stops = await Promise.all(Array.from({ length: workers }, work));
+  const jobs = 20 * workers;
+  const startedAt = performance.now();
+  await runJobs(queue, jobs);
+  const seconds = (performance.now() - startedAt) / 1000;
+  await Promise.all(stops.map((stop) => stop()));
+  return jobs / seconds;
+}
+
+async function measure({ connect, durability, kind }: (typeof jobQueues)[number]) {
+  const directory = mkdtempSync(join(values["data-dir"], "millrace-queues-"));
+  const data = join(directory, "server");
+  mkdirSync(data);
+  try {
+    const server = await startServer({
+      kind,
+      durability,
+      directory: data,
+      logFile: join(directory, "server.log"),
+    });
+    try {
+      await using queue = await connect(server.address);
+      return {
+        ...(await throughput(queue, server.pids)),
+        ...(await latency(queue)),
+        "20 workers / 1": (await slowRate(queue, 20)) / (await slowRate(queue, 1)),
+      };
+    } finally {
+      await server.stop();
+    }
+  } finally {
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  }
+}
+
+const medians = new Medians();
+for (let round = 1; round <= Number(values.rounds); round++) {
+  for (const contender of jobQueues.filter(({ title }) => title.includes(values.only ?? ""))) {
+    const measured = await measure(contender);
+    process.stderr.write(`round ${round}: ${contender.title}: ${JSON.stringify(measured)}\n`);
+    medians.add(contender.title, measured);
+  }
+}
+medians.print(values);
