@@ -128,40 +128,40 @@ async function measure(
 }
 
 const directory = mkdtempSync(join(tmpdir(), "millrace-streams-"));
+process.once("exit", () => rmSync(directory, { recursive: true, force: true, maxRetries: 3 }));
+for (const signal of ["SIGINT", "SIGTERM"]) {
+  // The servers end with the event "exit".
+  process.on(signal, () => process.exit(130));
+}
 const medians = new Medians();
-try {
-  for (const kind of new Set(contenders.map((contender) => contender.kind))) {
-    const kafkaClient = clients.find(({ server }) => server === "kafka");
-    if (kind === "kafka" && kafkaClient !== undefined) {
-      prepare(kafkaClient, say);
-    }
-    const place = { directory: join(directory, kind), logFile: join(directory, `${kind}.log`) };
-    mkdirSync(place.directory);
-    const server = await startServer({
-      kind,
-      durability: kind === "kafka" ? "default" : "sync",
-      ...place,
-    });
-    try {
-      const kafka = new Kafka({
-        brokers: [server.address.replace("ws://", "")],
-        logLevel: logLevel.NOTHING,
-      });
-      await fill(kafka);
-      for (let round = 1; round <= Number(values.rounds); round++) {
-        for (const [index, contender] of contenders
-          .filter((each) => each.kind === kind)
-          .entries()) {
-          const measured = await measure(contender, { kafka, server }, `${kind}-${round}-${index}`);
-          say(`round ${round}: ${contender.title}: ${JSON.stringify(measured)}`);
-          medians.add(contender.title, measured);
-        }
-      }
-    } finally {
-      await server.stop();
-    }
+
+for (const kind of new Set(contenders.map((contender) => contender.kind))) {
+  const kafkaClient = clients.find(({ server }) => server === "kafka");
+  if (kind === "kafka" && kafkaClient !== undefined) {
+    prepare(kafkaClient, say);
   }
-} finally {
-  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  const place = { directory: join(directory, kind), logFile: join(directory, `${kind}.log`) };
+  mkdirSync(place.directory);
+  const server = await startServer({
+    kind,
+    durability: kind === "kafka" ? "default" : "sync",
+    ...place,
+  });
+  try {
+    const kafka = new Kafka({
+      brokers: [server.address.replace("ws://", "")],
+      logLevel: logLevel.NOTHING,
+    });
+    await fill(kafka);
+    for (let round = 1; round <= Number(values.rounds); round++) {
+      for (const [index, contender] of contenders.filter((each) => each.kind === kind).entries()) {
+        const measured = await measure(contender, { kafka, server }, `${kind}-${round}-${index}`);
+        say(`round ${round}: ${contender.title}: ${JSON.stringify(measured)}`);
+        medians.add(contender.title, measured);
+      }
+    }
+  } finally {
+    await server.stop();
+  }
 }
 medians.print(values);
