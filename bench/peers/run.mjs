@@ -39,9 +39,15 @@ install();
 run(process.execPath, [join(root, "node_modules", "typescript", "bin", "tsc"), "-p", here]);
 const parameters = process.argv.slice(2);
 /** Comparisons with a program of their own. */
-const own = ["replicated", "consume-produce", "streams", "codecs", "queues", "delayed"].find(
-  (name) => parameters.includes(`--${name}`),
-);
+const own = [
+  "replicated",
+  "consume-produce",
+  "streams",
+  "codecs",
+  "queues",
+  "delayed",
+  "mirrors",
+].find((name) => parameters.includes(`--${name}`));
 const program = `${own ?? "main"}.js`;
 const harness = spawn(process.execPath, [join(here, "dist", program), ...parameters], {
   stdio: "inherit",

@@ -56,7 +56,48 @@ export function kafkaClassPath(): string {
 const dependency = (group: string, artifact: string, version: string): string =>
   `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`;
 
-function fetchKafka(say: Say): void {
+/** Fetches artifacts of Apache Kafka unless they are there. Returns the folder with the jars. */
+function fetchJars(directory: string, artifacts: readonly string[], say: Say): string {
+  const lib = join(directory, "lib");
+  if (existsSync(lib) && readdirSync(lib).includes(`${artifacts[0]}-${KAFKA_VERSION}.jar`)) {
+    return lib;
+  }
+  if (findProgram("mvn") === undefined) {
+    throw new MissingPrerequisite("Maven is needed to fetch Kafka's jars: apt-get install maven");
+  }
+  say(`fetching ${artifacts.join(", ")} ${KAFKA_VERSION} from Maven Central`);
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(
+    join(directory, "pom.xml"),
+    `<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
+<groupId>local</groupId><artifactId>kafka-peer</artifactId><version>1</version><dependencies>
+${artifacts.map((artifact) => dependency("org.apache.kafka", artifact, KAFKA_VERSION)).join("\n")}
+${dependency("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J_VERSION)}
+</dependencies></project>
+`,
+  );
+  const fetched = run(
+    ["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=lib"],
+    {
+      cwd: directory,
+    },
+  );
+  if (!fetched.ok) {
+    rmSync(lib, { recursive: true, force: true });
+    throw new MissingPrerequisite(
+      `Kafka's jars could not be fetched:\n${lastLines(fetched.output)}`,
+    );
+  }
+  return lib;
+}
+
+/** Fetches MirrorMaker 2 apart from the brokers' jars, and returns its class path. */
+export function fetchMirrorMaker(say: Say): string {
+  const directory = join(cacheDirectory, `mirror-maker-${KAFKA_VERSION}`);
+  return join(fetchJars(directory, ["connect-mirror"], say), "*");
+}
+
+export function fetchKafka(say: Say): void {
   for (const program of ["java", "javac"]) {
     if (findProgram(program) === undefined) {
       throw new MissingPrerequisite(
@@ -64,37 +105,7 @@ function fetchKafka(say: Say): void {
       );
     }
   }
-  const lib = join(kafkaDirectory, "lib");
-  if (!existsSync(lib) || !readdirSync(lib).includes(`kafka-streams-${KAFKA_VERSION}.jar`)) {
-    if (findProgram("mvn") === undefined) {
-      throw new MissingPrerequisite("Maven is needed to fetch Kafka's jars: apt-get install maven");
-    }
-    say(`fetching Apache Kafka ${KAFKA_VERSION} from Maven Central`);
-    mkdirSync(kafkaDirectory, { recursive: true });
-    writeFileSync(
-      join(kafkaDirectory, "pom.xml"),
-      `<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
-<groupId>local</groupId><artifactId>kafka-peer</artifactId><version>1</version><dependencies>
-${dependency("org.apache.kafka", "kafka_2.13", KAFKA_VERSION)}
-${dependency("org.apache.kafka", "kafka-tools", KAFKA_VERSION)}
-${dependency("org.apache.kafka", "kafka-streams", KAFKA_VERSION)}
-${dependency("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J_VERSION)}
-</dependencies></project>
-`,
-    );
-    const fetched = run(
-      ["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=lib"],
-      {
-        cwd: kafkaDirectory,
-      },
-    );
-    if (!fetched.ok) {
-      rmSync(lib, { recursive: true, force: true });
-      throw new MissingPrerequisite(
-        `Kafka's jars could not be fetched:\n${lastLines(fetched.output)}`,
-      );
-    }
-  }
+  const lib = fetchJars(kafkaDirectory, ["kafka-streams", "kafka_2.13", "kafka-tools"], say);
   const compiled = run([
     "javac",
     "-d",

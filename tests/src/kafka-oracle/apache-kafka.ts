@@ -24,7 +24,7 @@ const dependency = (group: string, artifact: string, version: string): string =>
   `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`;
 
 /** Returns the class path. The first call fetches the jars. */
-function fetchJars(): string {
+export function fetchJars(): string {
   if (!existsSync(join(cache, "lib"))) {
     console.log(`fetching Apache Kafka ${KAFKA_VERSION} from Maven Central`);
     mkdirSync(cache, { recursive: true });
