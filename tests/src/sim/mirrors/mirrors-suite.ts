@@ -50,13 +50,10 @@ class World {
     const committed = await this.#commitEnds();
     const restore = isPlanned ? undefined : cutLink(simulation, eu, us);
     await this.#storm(() => us.admin.mirrors.promote(TOPIC, { now: !isPlanned, ...WAIT }));
-    const ends = (await us.admin.describeTopic(TOPIC)).partitions;
+    const ends = await us.endOffsets(TOPIC);
     const copied = await us.admin.listGroupOffsets(GROUP).catch(() => []);
     for (const { offset, partition } of copied) {
-      demand(
-        offset <= (ends[partition]?.highWatermark ?? offset),
-        "a group is beyond the copied records",
-      );
+      demand(offset <= (ends[partition] ?? 0), "a group is beyond the copied records");
     }
     const offsets = copied.map(({ offset }) => offset).join();
     demand(!isPlanned || offsets === committed.join(), `the group is at ${offsets}`);
@@ -109,12 +106,12 @@ class World {
     await this.#stop(writers);
     const original = await eu.read(TOPIC);
     await us.caughtUp();
-    const [end] = (await us.admin.describeTopic(TOPIC)).partitions;
+    const [end = 0] = await us.endOffsets(TOPIC);
     const restore = cutLink(simulation, eu, us);
     host?.crash({ powerLoss: true }, 100, () => backup && machine?.disk.restore(backup));
     await eu.write(
       TOPIC,
-      Array.from({ length: (end?.highWatermark ?? 0) + 3 }, (_, at) => `new-${at}`),
+      Array.from({ length: end + 3 }, (_, at) => `new-${at}`),
     );
     restore();
     await us.mirror(({ problems }) => problems.some(({ cause }) => cause === "diverged"));

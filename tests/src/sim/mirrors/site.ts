@@ -104,6 +104,17 @@ export class Site {
     }
   }
 
+  /** Returns the log end of each partition, once all leaders respond. */
+  async endOffsets(topic: string): Promise<number[]> {
+    let ends: number[] = [];
+    await this.until(async () => {
+      const { partitions } = await this.admin.describeTopic(topic);
+      ends = partitions.map(({ logEndOffset }) => logEndOffset);
+      return ends.every((end) => end >= 0);
+    });
+    return ends;
+  }
+
   /** Returns a topic's committed records, once no transaction is open in it. */
   async read(topic: string): Promise<Line[]> {
     const lines: Line[] = [];
