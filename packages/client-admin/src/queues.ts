@@ -11,7 +11,10 @@ export interface QueuePartition {
   readonly partition: number;
   /** All records before it are finished. */
   readonly startOffset: Offset;
-  /** Records that a worker could take. Gaps and transaction markers count until a worker passes them. */
+  /**
+   * Records that a worker could take. Gaps and transaction markers count until a worker passes
+   * them.
+   */
   readonly waiting: number;
   /** Records that workers hold. */
   readonly running: number;

@@ -65,7 +65,9 @@ export class Expiry {
     this.#onExpired({ topic, partition, offset, expiredAt: expiresAt });
   }
 
-  /** Like `report`, for records in the order of their offsets, which a reader may pass repeatedly. */
+  /**
+   * Like `report`, for records in the order of their offsets, which a reader may pass repeatedly.
+   */
   reportOnce(record: Expiring): void {
     const key = `${record.topic}-${record.partition}`;
     if (record.offset > (this.#reportedTo.get(key) ?? -1)) {

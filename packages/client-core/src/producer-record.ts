@@ -20,12 +20,15 @@ export interface ProducerRecord {
   /** Milliseconds since 1970. Default: when `send` was called. */
   readonly timestamp?: TimestampMs | undefined;
   /**
-   * Delays the record until this time, up to a year ahead: a `Date`, or milliseconds since 1970. The
-   * broker stores it at once, and appends it to the topic when its own clock reaches that time.
+   * Delays the record until this time, up to a year ahead: a `Date`, or milliseconds since 1970.
+   * The broker stores it at once, and appends it to the topic when its own clock reaches that time.
    */
   readonly deliverAt?: TimestampMs | Date | undefined;
   /** Like `deliverAt`, in milliseconds from when the broker has the record. */
   readonly delayMs?: number | undefined;
-  /** Consumers skip the record this many milliseconds after it was sent, or was due if it is delayed. */
+  /**
+   * Consumers skip the record this many milliseconds after it was sent, or was due if it is
+   * delayed.
+   */
   readonly ttlMs?: number | undefined;
 }

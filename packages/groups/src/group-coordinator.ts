@@ -125,7 +125,9 @@ export class GroupCoordinator {
         });
   }
 
-  /** Reads, claims or writes a share group's state in one partition, for that partition's leader. */
+  /**
+   * Reads, claims or writes a share group's state in one partition, for that partition's leader.
+   */
   queueState(request: RequestOf<"queueState">): Promise<ResponseOf<"queueState">> {
     return this.#submit({ kind: "queueState", request });
   }

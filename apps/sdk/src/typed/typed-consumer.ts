@@ -162,7 +162,9 @@ export class TypedConsumer<Key, Value>
   }
 }
 
-/** Decodes a record. Resolves to undefined if it does not fit, and `onInvalid` has dealt with it. */
+/**
+ * Decodes a record. Resolves to undefined if it does not fit, and `onInvalid` has dealt with it.
+ */
 export async function readTyped<Key, Value>(
   record: ConsumerRecord,
   how: Decoding<Key, Value>,

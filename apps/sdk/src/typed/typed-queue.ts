@@ -11,7 +11,9 @@ import type {
 import { type Decoding, type OnInvalid, readTyped } from "./typed-consumer.js";
 import type { TypedRecord } from "./typed-record.js";
 
-/** The options of a queue's worker, for the one topic, and what becomes of records that do not fit. */
+/**
+ * The options of a queue's worker, for the one topic, and what becomes of records that do not fit.
+ */
 export interface TypedQueueOptions extends Omit<QueueConsumerOptions, "topics"> {
   /** Default `"fail"`. */
   readonly onInvalid?: OnInvalid | undefined;

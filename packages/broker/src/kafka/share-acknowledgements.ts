@@ -1,5 +1,5 @@
-// Applies the acknowledgements of Kafka's clients, which come alone or ride on a fetch. Those of one
-// partition take effect together or not at all.
+// Applies the acknowledgements of Kafka's clients, which come alone or ride on a fetch. Those of
+// one partition take effect together or not at all.
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError } from "@millrace/protocol";
@@ -24,7 +24,9 @@ export interface Acknowledged extends QueuePlace {
   readonly error: Promise<unknown>;
 }
 
-/** Kafka's type for an offset without a record. The other types have the numbers of `queueActions`. */
+/**
+ * Kafka's type for an offset without a record. The other types have the numbers of `queueActions`.
+ */
 const GAP = 0;
 
 export const partitionsOf = (topics: Topics): PartitionAcknowledgements[] =>

@@ -1,5 +1,5 @@
-// The members of share groups (KIP-932). Millrace's own queue workers are of the same kind, so the two
-// may meet in one group.
+// The members of share groups (KIP-932). Millrace's own queue workers are of the same kind, so the
+// two may meet in one group.
 
 import type { ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, isMillraceError, MillraceError } from "@millrace/protocol";

@@ -1,5 +1,6 @@
-// The share sessions of Kafka's clients: the partitions of a member at one broker, and an epoch that
-// rises with each request. A session ends with its connection, which releases the member's locks.
+// The share sessions of Kafka's clients: the partitions of a member at one broker, and an epoch
+// that rises with each request. A session ends with its connection, which releases the member's
+// locks.
 
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";

@@ -94,7 +94,8 @@ export class QueuePartition implements HeldQueue {
 
   /**
    * Makes the queue usable for the holder. Returns a promise if the coordinator must be asked. That
-   * includes each holder's first use, because the group may have been reset while it had no members.
+   * includes each holder's first use, because the group may have been reset while it had no
+   * members.
    * @throws MillraceError (as a rejection) why the queue cannot be used at the moment
    */
   attach(holder: QueueHolder): Promise<void> | undefined {
@@ -172,7 +173,9 @@ export class QueuePartition implements HeldQueue {
     return taken;
   }
 
-  /** Applies one of `queueActions` to records within one range. Call `store` and `wake` afterwards. */
+  /**
+   * Applies one of `queueActions` to records within one range. Call `store` and `wake` afterwards.
+   */
   settle(span: Span, holder: QueueHolder, action: number, delayMs = 0): void {
     const { counts, settings } = this.#options;
     const { attempts } = this.#window.find(span.first) as QueueRange<QueueHolder>;

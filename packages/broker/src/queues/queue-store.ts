@@ -22,8 +22,8 @@ type Stored = ResponseOf<"queueState">;
 
 /**
  * A leader hands out records only for this long after the coordinator has confirmed its claim, and
- * its successor acknowledges nothing for as long. So a deposed leader never hands out a record whose
- * acceptance was answered.
+ * its successor acknowledges nothing for as long. So a deposed leader never hands out a record
+ * whose acceptance was answered.
  */
 export const LEASE_MS = 2_000;
 
@@ -55,7 +55,9 @@ export class QueueStore {
     return this.#ask(steps.read, null);
   }
 
-  /** Makes the state this leader's. A partition without a state gets `start`, unless that is null. */
+  /**
+   * Makes the state this leader's. A partition without a state gets `start`, unless that is null.
+   */
   async claim(start: QueuePosition | null): Promise<Stored> {
     const askedAtMs = this.#nowMs();
     const stored = await this.#ask(steps.claim, start);

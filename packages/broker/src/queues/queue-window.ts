@@ -92,7 +92,9 @@ export class QueueWindow<Holder> {
     return offer.room > 0 && offer.first <= offer.last ? offer : undefined;
   }
 
-  /** Returns the range that holds the offset; undefined if it is finished or was never delivered. */
+  /**
+   * Returns the range that holds the offset; undefined if it is finished or was never delivered.
+   */
   find(offset: Offset): QueueRange<Holder> | undefined {
     const range = this.#ranges[this.#indexOf(offset)];
     return range !== undefined && range.first <= offset ? range : undefined;

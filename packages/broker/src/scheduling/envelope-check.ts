@@ -1,5 +1,5 @@
-// Checks delayed records when they are sent, as their own topics would: permissions, partition, size
-// and key. Their delivery then needs no permission.
+// Checks delayed records when they are sent, as their own topics would: permissions, partition,
+// size and key. Their delivery then needs no permission.
 
 import { readOnlyReason } from "@millrace/controller/internal";
 import {

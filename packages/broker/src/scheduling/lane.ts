@@ -199,8 +199,8 @@ export class Lane implements Target {
     try {
       await within(clock, SEND_TIMEOUT_MS, new InternalProducer(services).sendTo(this, batch));
     } catch (error) {
-      // The target has lost earlier batches, so it lacks this one too. A former leader gets the same
-      // error for an old batch, but cannot announce another.
+      // The target has lost earlier batches, so it lacks this one too. A former leader gets the
+      // same error for an old batch, but cannot announce another.
       if (isMillraceError(error) && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER") {
         const fresh = { producerId: await services.producerIds.allocate(), baseSequence: 0 };
         await this.#announce({ ...delivery, ...fresh });

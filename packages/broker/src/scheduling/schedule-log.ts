@@ -1,7 +1,8 @@
-// One partition of `__millrace_scheduled`, as its leader reads and writes it. The topic is compacted,
-// and has three kinds of records:
+// One partition of `__millrace_scheduled`, as its leader reads and writes it. The topic is
+// compacted, and has three kinds of records:
 // - an envelope, which a producer wrote;
-// - its tombstone, once the record is delivered or cancelled, with the envelope's offset as a header;
+// - its tombstone, once the record is delivered or cancelled, with the envelope's offset as a
+// header;
 // - the last delivery to each target partition, which is written before it is sent.
 
 import {

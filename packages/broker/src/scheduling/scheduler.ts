@@ -67,7 +67,9 @@ export class Scheduler {
     }
   }
 
-  /** Returns waiting records in the order of delivery. `use` picks what is needed of an envelope. */
+  /**
+   * Returns waiting records in the order of delivery. `use` picks what is needed of an envelope.
+   */
   async list<T>(
     query: {
       readonly isWanted: (target: Target) => boolean;

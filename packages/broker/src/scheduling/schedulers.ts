@@ -1,5 +1,5 @@
-// Runs a scheduler on each partition of `__millrace_scheduled` that this node leads. Before the first
-// delayed record the topic does not exist, and nothing runs.
+// Runs a scheduler on each partition of `__millrace_scheduled` that this node leads. Before the
+// first delayed record the topic does not exist, and nothing runs.
 
 import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError, type TopicId } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";

@@ -1,5 +1,6 @@
-// The index of the delayed records in one partition of the schedule: 28 bytes each, in typed arrays.
-// The entries are in the order of their offsets, and a heap orders those that are not due yet.
+// The index of the delayed records in one partition of the schedule: 28 bytes each, in typed
+// arrays. The entries are in the order of their offsets, and a heap orders those that are not due
+// yet.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import { firstIndexWhere } from "../first-index.js";
@@ -91,7 +92,9 @@ export class WaitingRecords {
     return undefined;
   }
 
-  /** Returns the first `limit` records of some lanes that follow `after`, in the order of delivery. */
+  /**
+   * Returns the first `limit` records of some lanes that follow `after`, in the order of delivery.
+   */
   list(isWanted: (lane: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
     const found: WaitingRecord[] = [];
     const trim = (): void => {

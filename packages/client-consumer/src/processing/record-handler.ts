@@ -15,7 +15,8 @@ export interface RecordContext {
   /**
    * Aborts when the record's partition is taken away, because it goes to another member of the
    * group: finish soon, or stop. If the handler then throws, the other member gets the record.
-   * In a queue it aborts when the record's lock is lost. Aborts, too, when `timeoutMs` of `run` or of `close()` is over.
+   * In a queue it aborts when the record's lock is lost. Aborts, too, when `timeoutMs` of `run` or
+   * of `close()` is over.
    */
   readonly signal: PlatformAbortSignal;
   /** 1 when the record is tried for the first time. */

@@ -9,8 +9,9 @@ import type { QueueHandler } from "./queue-run.js";
 import { QueueWorker } from "./queue-worker.js";
 
 /**
- * A worker of a queue. Any number of workers share a partition; each record goes to one of them at a
- * time, at least once and in no order. The worker renews a record's lock until the record is settled.
+ * A worker of a queue. Any number of workers share a partition; each record goes to one of them at
+ * a time, at least once and in no order. The worker renews a record's lock until the record is
+ * settled.
  */
 export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposable {
   readonly #worker: QueueWorker;
@@ -39,9 +40,9 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
 
   /**
    * Calls `handler` for each record, up to `concurrency` at a time. The record is accepted when the
-   * handler returns, and released with the backoff of `retry` when it throws. After the last attempt
-   * it becomes a dead letter; without `deadLetter` it stays in the queue, and the promise rejects.
-   * The promise resolves when `options.signal` aborts or the consumer closes.
+   * handler returns, and released with the backoff of `retry` when it throws. After the last
+   * attempt it becomes a dead letter; without `deadLetter` it stays in the queue, and the promise
+   * rejects. The promise resolves when `options.signal` aborts or the consumer closes.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way,
    *   `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors
    */
@@ -62,7 +63,9 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     return this.#worker.health();
   }
 
-  /** Subscribes to `failed`, `expired`, `stalled` or `recovered`. Returns the unsubscribe function. */
+  /**
+   * Subscribes to `failed`, `expired`, `stalled` or `recovered`. Returns the unsubscribe function.
+   */
   on<Name extends Exclude<keyof ConsumerEvents, "gap">>(
     name: Name,
     listener: (event: ConsumerEvents[Name]) => void,
@@ -71,8 +74,8 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
   }
 
   /**
-   * Waits for running handlers and their acknowledgements, up to `timeoutMs` (default: no limit), and
-   * releases what is left. Idempotent.
+   * Waits for running handlers and their acknowledgements, up to `timeoutMs` (default: no limit),
+   * and releases what is left. Idempotent.
    */
   close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     return this.#worker.close(options.timeoutMs);

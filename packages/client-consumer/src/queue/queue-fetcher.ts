@@ -1,6 +1,6 @@
 // Takes as many records from the leaders as the worker can begin. A leader with a backlog is asked
-// in turn with the others, for free capacity that is reserved for it. An idle leader gets a long poll
-// without a reservation, and what it then brings in excess is returned at once.
+// in turn with the others, for free capacity that is reserved for it. An idle leader gets a long
+// poll without a reservation, and what it then brings in excess is returned at once.
 
 import { type Answer, errorFromItem } from "@millrace/client-core";
 import {
@@ -95,7 +95,9 @@ export class QueueFetcher {
     await settledWithin(this.#link, Promise.all(this.#fetches));
   }
 
-  /** Fetches soon, if there is capacity. Jobs that end in one turn of the event loop share a fetch. */
+  /**
+   * Fetches soon, if there is capacity. Jobs that end in one turn of the event loop share a fetch.
+   */
   wake(): void {
     if (!this.#isPumpDue) {
       this.#isPumpDue = true;
@@ -175,7 +177,9 @@ export class QueueFetcher {
     this.wake();
   }
 
-  /** Returns the function that ends a reservation. It also ends if its leader is slow to respond. */
+  /**
+   * Returns the function that ends a reservation. It also ends if its leader is slow to respond.
+   */
   #reserve(count: number): () => void {
     let isOver = count === 0;
     const end = (): void => {

@@ -1,5 +1,6 @@
-// The locks that a worker holds: renews them while their records are at work, and sends the outcomes.
-// Each leader gets one request of outcomes at a time, so those that arrive meanwhile share the next.
+// The locks that a worker holds: renews them while their records are at work, and sends the
+// outcomes. Each leader gets one request of outcomes at a time, so those that arrive meanwhile
+// share the next.
 
 import { errorFromItem } from "@millrace/client-core";
 import { MillraceError, type NodeId } from "@millrace/protocol";

@@ -1,5 +1,5 @@
-// A worker's membership in its share group. Nothing is ever revoked: heartbeats only keep the member
-// listed, and bring the partitions of its topics.
+// A worker's membership in its share group. Nothing is ever revoked: heartbeats only keep the
+// member listed, and bring the partitions of its topics.
 
 import { AbortSource } from "@millrace/client-core";
 import type { MillraceError, ResponseOf } from "@millrace/protocol";

@@ -39,7 +39,9 @@ export interface QueueConsumerOptions
   readonly group: string;
   /** The topics; one of them may be a pattern such as `"jobs-*"`. */
   readonly topics: string | readonly string[];
-  /** Where a new queue starts. The first worker decides this and `isolation`. Default `"earliest"`. */
+  /**
+   * Where a new queue starts. The first worker decides this and `isolation`. Default `"earliest"`.
+   */
   readonly from?: "earliest" | "latest" | { readonly timestamp: TimestampMs } | undefined;
 }
 

@@ -44,7 +44,9 @@ export class Job {
   isLost = false;
   /** When its handler was called, by the monotonic clock. */
   startedAtMs: number | undefined;
-  /** Writes the dead letter of a record that is rejected by hand. Resolves to false if it could not. */
+  /**
+   * Writes the dead letter of a record that is rejected by hand. Resolves to false if it could not.
+   */
   bury: (() => Promise<boolean>) | undefined;
   /** The settlement that the user asked for. */
   byHand: Promise<void> | undefined;

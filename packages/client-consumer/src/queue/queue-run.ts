@@ -22,7 +22,9 @@ import type { JobSink, QueueFetcher } from "./queue-fetcher.js";
 import type { QueueLink } from "./queue-link.js";
 import type { Job, QueueRecord } from "./queue-record.js";
 
-/** Called for each record of a queue. The record is accepted when it returns, unless it is settled. */
+/**
+ * Called for each record of a queue. The record is accepted when it returns, unless it is settled.
+ */
 export type QueueHandler = (record: QueueRecord, context: RecordContext) => unknown;
 
 export interface QueueContext {

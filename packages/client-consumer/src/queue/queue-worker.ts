@@ -1,5 +1,5 @@
-// The inside of a queue's consumer: connects the membership, the fetcher and the locks with a run or
-// a loop, and closes them in order.
+// The inside of a queue's consumer: connects the membership, the fetcher and the locks with a run
+// or a loop, and closes them in order.
 
 import { readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";

@@ -1,5 +1,5 @@
-// The calls of `send` with a delayed record. Each waits for its envelope, which then takes the way of
-// any record.
+// The calls of `send` with a delayed record. Each waits for its envelope, which then takes the way
+// of any record.
 
 import type { MillraceError } from "@millrace/protocol";
 import { scheduleIdOf } from "@millrace/protocol/internal";

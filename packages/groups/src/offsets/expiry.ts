@@ -49,7 +49,8 @@ function expired(groupId: string, group: Group, beforeMs: number): readonly Stat
     return [];
   }
   const offsetCount = [...group.offsets.values()].reduce((sum, { size }) => sum + size, 0);
-  // A queue's offsets stay too: without them, finished jobs would return or waiting ones be skipped.
+  // A queue's offsets stay too: without them, finished jobs would return or waiting ones be
+  // skipped.
   const isKept = group.share !== undefined || groupId.startsWith(DEAD_LETTER_MARKS_PREFIX);
   if (offsetCount > 0 && isKept) {
     return [];

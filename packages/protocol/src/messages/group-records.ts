@@ -83,7 +83,10 @@ export const classicMemberEntry = tuple({
 /** A group exists as long as this record does. */
 export const groupRecordKey = tuple({ type: integer(3, 3), groupId });
 const groupFields = {
-  /** "consumer": its members speak this protocol; "classic": they speak Kafka's JoinGroup; "share": a queue. */
+  /**
+   * "consumer": its members speak this protocol; "classic": they speak Kafka's JoinGroup; "share":
+   * a queue.
+   */
   type: text(64),
   /** For a classic group, its generation. */
   epoch: groupEpoch,

@@ -19,13 +19,18 @@ const offset = integer(0);
 /** The ways to settle a record. `return` gives back one that no handler has begun. */
 export const queueActions = { accept: 1, release: 2, reject: 3, renew: 4, return: 5 } as const;
 
-/** The settings that a share group takes from its first member. Group configurations override them. */
+/**
+ * The settings that a share group takes from its first member. Group configurations override them.
+ */
 export const queueDefaults = map({
   /** Where a partition starts: -2 at its first record, -1 at its end, or else at this time. */
   startTimestamp: integer(-2),
   /** 1 for committed records only, 0 for all. */
   isolationLevel: integer(0, 1),
-  /** `[topicId, partitions]`: the start holds for these, and newer ones start at their first record. null: it holds for all. */
+  /**
+   * `[topicId, partitions]`: the start holds for these, and newer ones start at their first record.
+   * null: it holds for all.
+   */
   startOnlyFor: optional(nullable(array(tuple({ topicId, partitions: count }))), null),
 });
 
@@ -75,7 +80,9 @@ export const queueFetchResponse = map({
       errorCode: errorNumber,
       /** The bytes of its batches, which hold exactly the locked records. */
       recordsLength: count,
-      /** `[first, last, attempt]`: the locked offsets, and their delivery count with this delivery. */
+      /**
+       * `[first, last, attempt]`: the locked offsets, and their delivery count with this delivery.
+       */
       acquired: array(tuple({ first: offset, last: offset, attempt: count })),
       errorMessage,
     }),
@@ -89,7 +96,10 @@ export const queueAcknowledgeRequest = map({
     tuple({
       topicId,
       partition: count,
-      /** `action`: 1 accept, 2 release after `delayMs`, 3 reject, 4 renew, 5 return without counting the attempt. */
+      /**
+       * `action`: 1 accept, 2 release after `delayMs`, 3 reject, 4 renew, 5 return without counting
+       * the attempt.
+       */
       records: array(
         tuple({ offset, attempt: count, action: integer(1, 5), delayMs: milliseconds }),
       ),
@@ -116,7 +126,10 @@ export const queueAcknowledgeResponse = map({
 
 export const describeQueueRequest = map({
   groupId,
-  /** null, to the group's coordinator: all that the group has started. Else partitions that this node leads. */
+  /**
+   * null, to the group's coordinator: all that the group has started. Else partitions that this
+   * node leads.
+   */
   partitions: optional(nullable(array(topicIdPartition)), null),
 });
 
@@ -130,7 +143,10 @@ export const describeQueueResponse = map({
       errorMessage,
       /** All records before it are finished; -1 if the group has not started here. */
       startOffset: safeInteger,
-      /** Records that a worker could take. Gaps and transaction markers count until a worker passes them. */
+      /**
+       * Records that a worker could take. Gaps and transaction markers count until a worker passes
+       * them.
+       */
       waiting: offset,
       /** Records that workers have locked. */
       running: count,
@@ -144,7 +160,10 @@ export const describeQueueResponse = map({
   ),
 });
 
-/** The unfinished records of a queue's partition, beyond its start offset. It extends `offset-progress`. */
+/**
+ * The unfinished records of a queue's partition, beyond its start offset. It extends
+ * `offset-progress`.
+ */
 export const queueProgress = map({
   /** As in `offset-progress`. */
   done: array(tuple({ open: count, done: offset })),

@@ -6,7 +6,9 @@ import { count, safeInteger, topicId, topicName } from "./fields.js";
 /** The most records in one response of `listScheduled`. */
 export const LISTED_SCHEDULED_MAX = 1_000;
 
-/** Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing. */
+/**
+ * Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing.
+ */
 export const prepareScheduleRequest = map({ topicId });
 
 export const prepareScheduleResponse = map({

@@ -108,7 +108,9 @@ export function emptiedBatch(batch: Uint8Array, compute: Checksum): Uint8Array {
   return whole;
 }
 
-/** Returns the batch with only these records, uncompressed. `parts` are cuts of its plain payload. */
+/**
+ * Returns the batch with only these records, uncompressed. `parts` are cuts of its plain payload.
+ */
 export function cutBatch(
   batch: Uint8Array,
   { parts, recordCount }: { readonly parts: readonly Uint8Array[]; readonly recordCount: number },

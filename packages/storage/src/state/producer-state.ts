@@ -61,8 +61,9 @@ export interface ProducerUndo {
 }
 
 /**
- * A producer that writes records under this epoch never expires by time. The broker delivers delayed
- * records with it, so that neither a long outage nor a jumping clock hides a repeated batch.
+ * A producer that writes records under this epoch never expires by time. The broker delivers
+ * delayed records with it, so that neither a long outage nor a jumping clock hides a repeated
+ * batch.
  */
 export const LASTING_PRODUCER_EPOCH = 32_767;
 

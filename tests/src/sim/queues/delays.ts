@@ -1,4 +1,5 @@
-// Sends delayed records, alone and in transactions, and cancels some. Then it compares what arrived.
+// Sends delayed records, alone and in transactions, and cancels some. Then it compares what
+// arrived.
 
 import type { Admin } from "@millrace/client-admin";
 import { Consumer } from "@millrace/client-consumer";

@@ -1,4 +1,5 @@
-// The queues suite: queue workers and delayed records, while workers, leaders and coordinators fail.
+// The queues suite: queue workers and delayed records, while workers, leaders and coordinators
+// fail.
 
 import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";

@@ -1,4 +1,5 @@
-// `millrace consume --queue`: takes records as a worker of a queue, and accepts each once it is written.
+// `millrace consume --queue`: takes records as a worker of a queue, and accepts each once it is
+// written.
 
 import { Admin } from "@millrace/client-admin";
 import { QueueConsumer } from "@millrace/client-consumer";

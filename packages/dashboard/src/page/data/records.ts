@@ -1,16 +1,15 @@
 // Reads and sends records, over the page's connections. Loaded with the first view that does: it is
 // half of the client.
 
-import { Consumer, type ConsumerOptions, readDeadLetters } from "@millrace/client-consumer";
+import { Consumer, readDeadLetters } from "@millrace/client-consumer";
 import { type Millrace, Producer } from "millrace";
+import type { RecordSource } from "../records/read-ranges.js";
 import { cluster } from "./cluster.js";
 
 /** One for each login. */
 const producers = new WeakMap<object, Producer>();
 
-export const client: Pick<Millrace, "deadLetters"> & {
-  consumer(options: ConsumerOptions): Consumer;
-} = {
+export const client: Pick<Millrace, "deadLetters"> & RecordSource = {
   consumer: (options) => new Consumer({ ...options, onExpired: "deliver", client: cluster() }),
   deadLetters: (topic) => readDeadLetters(cluster(), topic),
 };

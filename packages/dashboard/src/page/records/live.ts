@@ -1,8 +1,8 @@
 // Records as they arrive: the newest 2,000 are kept, the page is painted a few times a second, and
 // what is left out is said.
 
-import type { Consumer, ConsumerRecord, Millrace } from "millrace";
-import type { ReadFailure } from "./read-ranges.js";
+import type { Consumer, ConsumerRecord } from "millrace";
+import type { ReadFailure, RecordSource } from "./read-ranges.js";
 
 export interface LiveState {
   /** Newest first. */
@@ -22,7 +22,7 @@ const HEALTH_INTERVAL_MS = 1_000;
 const PAINT_INTERVAL_MS = 250;
 
 export interface LiveOptions {
-  readonly client: Pick<Millrace, "consumer">;
+  readonly client: RecordSource;
   readonly topic: string;
   readonly partitions: readonly number[];
   /** Awaited for each batch before its records are looked at. */

@@ -1,6 +1,10 @@
 // Reads ranges of offsets to their ends, and reports each partition that could not be read.
 
-import type { Consumer, ConsumerRecord, Millrace } from "millrace";
+import type { Consumer, ConsumerOptions, ConsumerRecord } from "millrace";
+
+export interface RecordSource {
+  consumer(options: ConsumerOptions): Consumer;
+}
 
 export interface Range {
   readonly partition: number;
@@ -22,7 +26,7 @@ export interface RangeReading {
 }
 
 export interface ReadOptions {
-  readonly client: Pick<Millrace, "consumer">;
+  readonly client: RecordSource;
   readonly topic: string;
   readonly ranges: readonly Range[];
   readonly signal?: AbortSignal;

@@ -1,8 +1,8 @@
 // Reads a topic's records in time order, the newest or the oldest first, until enough are found or
 // all are read. It reads the partitions in stretches and keeps them level in time.
 
-import type { ConsumerRecord, Millrace } from "millrace";
-import { type Range, type ReadFailure, readRanges } from "./read-ranges.js";
+import type { ConsumerRecord } from "millrace";
+import { type Range, type ReadFailure, type RecordSource, readRanges } from "./read-ranges.js";
 
 export interface SearchState {
   readonly status: "reading" | "waiting" | "done" | "failed";
@@ -21,7 +21,7 @@ export interface SearchState {
 }
 
 export interface SearchOptions {
-  readonly client: Pick<Millrace, "consumer">;
+  readonly client: RecordSource;
   readonly topic: string;
   readonly ranges: readonly Range[];
   /** The partitions that have no range because their offsets are unknown. */

@@ -1,4 +1,5 @@
-// Queues with their waiting, running, delayed and dead records, and the delayed records that are next.
+// Queues with their waiting, running, delayed and dead records, and the delayed records that are
+// next.
 
 import type { ScheduledRecord } from "millrace";
 import type { JSX } from "preact";
