@@ -11,7 +11,6 @@ import { fault } from "./problems.js";
 /** The settings that describe the records. Replication and flushing are each cluster's own. */
 export const copiedKeys: readonly string[] = [
   "cleanup.policy",
-  "compression.type",
   "delete.retention.ms",
   "max.compaction.lag.ms",
   "max.message.bytes",
