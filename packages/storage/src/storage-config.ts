@@ -42,7 +42,10 @@ export interface StorageConfig {
    * 128 MiB.
    */
   readonly journalBytes: number;
-  /** Rounds up to this size may go through the journal, which writes them twice. Default 64 KiB. */
+  /**
+   * Rounds up to this size may go through the journal, which writes them twice. On a disk with quick
+   * syncs the limit is at most 16 KiB. Default 64 KiB.
+   */
   readonly journalRoundBytesMax: number;
   /** Recently written batches kept in memory, over all logs. Default 64 MiB. */
   readonly tailCacheBytes: number;

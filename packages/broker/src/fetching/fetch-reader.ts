@@ -86,9 +86,11 @@ export const NO_RECORDS = -1;
 
 /** After this many partitions others may have their turn. */
 const STEP_PARTITIONS = 256;
+/** Disk reads of one fetch that overlap. The pool's other threads stay free for syncs. */
+const READS_AT_ONCE = 4;
 
 /**
- * Reads one partition after the other while bytes are left; the first batch of all comes however
+ * Reads the partitions in order while bytes are left; the first batch of all comes however
  * large. In one step as long as all is in memory and the partitions are few. The bytes that it
  * reads count as pending responses until it ends; then its connection counts what it sends.
  */
@@ -100,6 +102,8 @@ export class FetchReader<Slice extends LogSlice> {
   readonly #responses: BrokerServices["responses"];
   readonly #answers: FetchedPartition[] = [];
   readonly #slices = new Map<FetchedPartition, Slice>();
+  /** The disk reads in flight beside the loop. */
+  readonly #reading = new Set<Promise<void>>();
   readonly #read: ReadPartition<Slice>;
   readonly #nextStep: () => Promise<void> | undefined;
   #bytesLeft: number;
@@ -130,21 +134,25 @@ export class FetchReader<Slice extends LogSlice> {
   }
 
   run(): ReadPass<Slice> | Promise<ReadPass<Slice>> {
-    for (const [index, entry] of this.#wanted.entries()) {
-      const read = this.#one(entry) ?? this.#afterStep(index);
-      if (read !== undefined) {
-        return this.#goOn(index + 1, read);
+    for (const index of this.#wanted.keys()) {
+      const wait = this.#one(index) ?? this.#afterStep(index);
+      if (wait !== undefined) {
+        return this.#goOn(index + 1, wait);
       }
     }
-    return this.#end();
+    return this.#reading.size === 0 ? this.#end() : this.#goOn(this.#wanted.length, undefined);
   }
 
-  /** The rest, from the first partition on whose bytes had to be waited for. */
-  async #goOn(from: number, first: Promise<void>): Promise<ReadPass<Slice>> {
+  /** Reads the partitions behind the first wait. */
+  async #goOn(from: number, first: Promise<void> | undefined): Promise<ReadPass<Slice>> {
     await first;
     for (let index = from; index < this.#wanted.length; index++) {
-      await (this.#one(this.#wanted[index] as FetchPartition) ?? this.#afterStep(index));
+      const wait = this.#one(index) ?? this.#afterStep(index);
+      if (wait !== undefined) {
+        await wait;
+      }
     }
+    await Promise.all(this.#reading);
     return this.#end();
   }
 
@@ -157,77 +165,82 @@ export class FetchReader<Slice extends LogSlice> {
     return { answers: this.#answers, slices: this.#slices };
   }
 
-  /**
-   * One partition's response; a promise only when its bytes have to be waited for. Never rejects.
-   */
-  #one(entry: FetchPartition): Promise<void> | undefined {
+  /** Begins one partition's response. Returns a promise if the next must wait. Never rejects. */
+  #one(index: number): Promise<void> | undefined {
+    const entry = this.#wanted[index] as FetchPartition;
     const target = resolveTarget(this.#broker, entry, this.#access);
-    if (!target.ok && "forbidden" in target) {
-      const { error, message } = wireErrorOf(target.forbidden);
-      this.#answers.push(refuse(entry, error, message));
-      return undefined;
-    }
     if (!target.ok) {
-      this.#answers.push(
-        "leaderEnd" in target
-          ? {
-              ...found(entry, target.partition, undefined),
-              divergingEpoch: target.leaderEnd.epoch,
-              divergingEndOffset: target.leaderEnd.endOffset,
-            }
-          : this.#refuse(entry, target.error, target.message),
-      );
+      this.#answers[index] = this.#unreadable(entry, target);
       return undefined;
     }
     const { partition } = target;
     const isolation = this.#isolation;
     const isFirst = this.#slices.size === 0;
-    const isEmpty = partition.availableBytes(entry.fetchOffset, isolation) === 0;
-    if (this.#bytesLeft < (isFirst ? 0 : 1) || isEmpty) {
-      this.#answers.push(found(entry, partition, undefined));
+    const hasRoom = this.#bytesLeft >= (isFirst ? 0 : 1);
+    const availableBytes = hasRoom ? partition.availableBytes(entry.fetchOffset, isolation) : 0;
+    if (availableBytes === 0) {
+      this.#answers[index] = found(entry, partition, undefined);
       return undefined;
     }
     const roomBytes = Math.min(this.#bytesLeft, this.#responses.roomBytes);
     const maxBytes = Math.min(entry.maxBytes, Math.max(roomBytes, 0));
-    this.#count(maxBytes);
-    const fail = (error: unknown): void => this.#failed(entry, error, maxBytes);
-    try {
-      const range = { offset: entry.fetchOffset, maxBytes, minOneBatch: isFirst };
-      const slice = this.#read(partition, { ...range, isolation });
-      if (slice instanceof Promise) {
-        const took = (later: Slice): void => {
-          this.#broker.figures.readBytes.disk += later.sizeBytes;
-          this.#took(target, entry, { slice: later, maxBytes });
-        };
-        return slice.then(took, fail);
+    this.#reserve(maxBytes);
+    const took = (slice: Slice, source: "disk" | "tail"): void => {
+      this.#reserve(slice.sizeBytes - maxBytes);
+      this.#broker.figures.readBytes[source] += slice.sizeBytes;
+      partition.traffic.fetched(slice.sizeBytes);
+      const answer = found(entry, partition, slice);
+      this.#answers[index] = answer;
+      if (slice.sizeBytes > 0) {
+        this.#slices.set(answer, slice);
       }
-      this.#broker.figures.readBytes.tail += slice.sizeBytes;
-      this.#took(target, entry, { slice, maxBytes });
+    };
+    const fail = (error: unknown): void => {
+      this.#reserve(-maxBytes);
+      const { error: name, message } = wireErrorOf(error);
+      this.#answers[index] = this.#refuse(entry, name, message);
+    };
+    try {
+      const range = { offset: entry.fetchOffset, maxBytes, minOneBatch: isFirst, isolation };
+      const slice = this.#read(partition, range);
+      if (slice instanceof Promise) {
+        const read = slice.then((later) => took(later, "disk"), fail);
+        return isFirst ? read : this.#overlap(read, entry.maxBytes);
+      }
+      took(slice, "tail");
     } catch (error) {
       fail(error);
     }
     return undefined;
   }
 
-  #took(
-    { partition }: { readonly partition: Partition },
-    entry: FetchPartition,
-    { slice, maxBytes }: { readonly slice: Slice; readonly maxBytes: number },
-  ): void {
-    this.#count(slice.sizeBytes - maxBytes);
-    partition.traffic.fetched(slice.sizeBytes);
-    const answer = found(entry, partition, slice);
-    this.#answers.push(answer);
-    if (slice.sizeBytes > 0) {
-      this.#slices.set(answer, slice);
-      this.#bytesLeft -= slice.sizeBytes;
-    }
+  /** Lets the next partition begin beside a read, while the bounds have room for a whole one. */
+  #overlap(read: Promise<void>, nextBytes: number): Promise<void> | undefined {
+    const tracked = read.then(() => void this.#reading.delete(tracked));
+    this.#reading.add(tracked);
+    return this.#whenRoomFor(nextBytes);
   }
 
-  #failed(entry: FetchPartition, error: unknown, maxBytes: number): void {
-    this.#count(-maxBytes);
-    const { error: name, message } = wireErrorOf(error);
-    this.#answers.push(this.#refuse(entry, name, message));
+  #whenRoomFor(bytes: number): Promise<void> | undefined {
+    const roomBytes = Math.min(this.#bytesLeft, this.#responses.roomBytes);
+    const hasRoom = this.#reading.size < READS_AT_ONCE && roomBytes >= bytes;
+    return hasRoom || this.#reading.size === 0
+      ? undefined
+      : Promise.race(this.#reading).then(() => this.#whenRoomFor(bytes));
+  }
+
+  #unreadable(entry: FetchPartition, target: Exclude<FetchTarget, { ok: true }>): FetchedPartition {
+    if ("forbidden" in target) {
+      const { error, message } = wireErrorOf(target.forbidden);
+      return refuse(entry, error, message);
+    }
+    return "leaderEnd" in target
+      ? {
+          ...found(entry, target.partition, undefined),
+          divergingEpoch: target.leaderEnd.epoch,
+          divergingEndOffset: target.leaderEnd.endOffset,
+        }
+      : this.#refuse(entry, target.error, target.message);
   }
 
   /**
@@ -240,6 +253,11 @@ export class FetchReader<Slice extends LogSlice> {
     const isReplaced = partitions.hosted(topicId, partition)?.leader?.handsOver() === true;
     const leader = partitions.currentLeader(topicId, partition);
     return { ...refuse(entry, isReplaced ? "KAFKA_STORAGE_ERROR" : error, message), ...leader };
+  }
+
+  #reserve(bytes: number): void {
+    this.#bytesLeft -= bytes;
+    this.#count(bytes);
   }
 
   #count(bytes: number): void {

@@ -17,6 +17,8 @@ import { storeProducerSnapshot } from "../state/producer-snapshots.js";
 import type { PendingBatch } from "../state/tail-cache.js";
 
 const RELATIVE_OFFSET_MAX = 2 ** 31 - 1;
+/** Where syncs are quick, writing more than this twice costs more than a sync of its own. */
+const QUICK_DISK_JOURNAL_BYTES = 16 * 1024;
 
 /**
  * Writes the oldest queued batches (up to `roundBytesMax`, within one segment) and moves the
@@ -87,12 +89,15 @@ export async function writeRound(
  * take its bytes, and replaying them leaves no gap.
  */
 export function fitsJournal(log: LogState): boolean {
-  const { config, marks, storage, tail } = log;
+  const { config, marks, services, storage, tail } = log;
+  const bytesMax = services.io.isDiskQuick
+    ? Math.min(storage.journalRoundBytesMax, QUICK_DISK_JOURNAL_BYTES)
+    : storage.journalRoundBytesMax;
   return (
     config.flush === "sync" &&
     !isFlushNew(log) &&
     marks.synced === marks.written &&
-    tail.pendingBytes <= storage.journalRoundBytesMax &&
+    tail.pendingBytes <= bytesMax &&
     log.epochs.hasOnlyGrown &&
     !isNextRollDue(log)
   );

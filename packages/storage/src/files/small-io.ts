@@ -16,6 +16,8 @@ const BLOCKED_BY_SYNC_MS = 1;
  */
 const POOL_TIMES = 100;
 const POOL_MS_MAX = 5_000;
+/** Load delays single syncs. A disk is slow when this many in a row are. */
+const SLOW_DISK_SYNCS = 500;
 
 type Monotonic = Pick<Clock, "monotonicMs">;
 
@@ -24,12 +26,18 @@ export class SmallIo {
   readonly #bytesMax: number;
   #poolWritesUntilMs = Number.NEGATIVE_INFINITY;
   #poolSyncsUntilMs = Number.NEGATIVE_INFINITY;
-  #wasSyncQuick = false;
+  /** The syncs since the last quick one. */
+  #slowSyncs = SLOW_DISK_SYNCS;
 
   /** @param bytesMax more than that always goes through the pool */
   constructor(clock: Monotonic, bytesMax: number) {
     this.#clock = clock;
     this.#bytesMax = bytesMax;
+  }
+
+  /** Whether the disk can sync within a millisecond. */
+  get isDiskQuick(): boolean {
+    return this.#slowSyncs < SLOW_DISK_SYNCS;
   }
 
   /**
@@ -55,11 +63,11 @@ export class SmallIo {
   async sync(file: FileHandle, sizeBytes: number): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     const mayBlock =
-      this.#wasSyncQuick && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs;
+      this.#slowSyncs === 0 && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs;
     await file.sync({ mayBlock });
     const endedMs = this.#clock.monotonicMs();
-    this.#wasSyncQuick = endedMs - startedMs < BLOCKED_BY_SYNC_MS;
-    if (mayBlock && !this.#wasSyncQuick) {
+    this.#slowSyncs = endedMs - startedMs < BLOCKED_BY_SYNC_MS ? 0 : this.#slowSyncs + 1;
+    if (mayBlock && this.#slowSyncs > 0) {
       this.#poolSyncsUntilMs = poolUntil(startedMs, endedMs);
     }
   }
