@@ -37,7 +37,13 @@ function install() {
 
 install();
 run(process.execPath, [join(root, "node_modules", "typescript", "bin", "tsc"), "-p", here]);
-const parameters = process.argv.slice(2);
+const parameters = process.argv.slice(2).filter((word) => word !== "--newest-node");
+let node = process.execPath;
+if (process.argv.includes("--newest-node")) {
+  const { fetchNewestNode, newestNode } = await import("./dist/fetch.js");
+  fetchNewestNode((line) => process.stderr.write(`bench:peers: ${line}\n`));
+  node = newestNode();
+}
 /** Comparisons with a program of their own. */
 const own = [
   "replicated",
@@ -49,7 +55,7 @@ const own = [
   "mirrors",
 ].find((name) => parameters.includes(`--${name}`));
 const program = `${own ?? "main"}.js`;
-const harness = spawn(process.execPath, [join(here, "dist", program), ...parameters], {
+const harness = spawn(node, [join(here, "dist", program), ...parameters], {
   stdio: "inherit",
 });
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {

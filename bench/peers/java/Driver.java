@@ -145,11 +145,9 @@ public final class Driver {
     producer.close();
     ObjectNode answer = JSON.createObjectNode();
     answer.set("produce", phase);
+    // The first pass is the proof and the warm-up.
+    readBack(warm + sent, answer);
     long stored = readBack(warm + sent, answer);
-    if (workload.get("group").asText().equals("core")) {
-      // That was the proof, and the warm-up.
-      stored = readBack(warm + sent, answer);
-    }
     admin.deleteTopics(List.of(topic)).all().get();
     return answer.put("acknowledged", warm + sent).put("stored", stored).put("storedBy", "reading");
   }
@@ -181,20 +179,18 @@ public final class Driver {
       long deadline = System.nanoTime() + READ_TIMEOUT_NANOS;
       long records = 0;
       long bytes = 0;
-      Meter meter = null;
+      consumer.assignment().forEach(consumer::position);
+      Meter meter = new Meter();
       while (records < expected) {
         if (System.nanoTime() > deadline) {
           throw new IllegalStateException("read " + records + " of " + expected + " records");
         }
         for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {
-          if (meter == null) {
-            meter = new Meter();
-          }
           records++;
           bytes += record.value().length;
         }
       }
-      answer.set("consume", (meter == null ? new Meter() : meter).end(records, bytes, null));
+      answer.set("consume", meter.end(records, bytes, null));
       return records;
     }
   }

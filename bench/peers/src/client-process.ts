@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import type { Client } from "./clients.js";
-import { kafkaClassPath, newestNode } from "./fetch.js";
+import { kafkaClassPath } from "./fetch.js";
 import type { Job, JobAnswer } from "./job.js";
 import { runPerfTools } from "./kafka-perf.js";
 import { runNatsBench } from "./nats-bench.js";
@@ -30,7 +30,6 @@ export async function runJob(client: Client, job: Job): Promise<JobAnswer> {
   const description = JSON.stringify(job);
   const commands = {
     node: [process.execPath, worker, description],
-    "newest-node": [newestNode(), worker, description],
     java: ["java", ...clientJvm, "-cp", kafkaClassPath(), "Driver", description],
   } as const;
   const timeoutSeconds = timeoutOf(job);

@@ -61,8 +61,10 @@ export interface Client {
   readonly codecs: readonly Codec[];
   /** Whether the server has partitions and the client can spread records over them. */
   readonly partitions: boolean;
-  /** `node`: a driver of ours, in a Node.js process. `newest-node`: the same, under the newest Node.js. */
-  readonly runtime: "node" | "newest-node" | "java" | "perf-tools" | "nats-bench";
+  /** `node`: a driver of ours, under the Node.js that runs the harness and Millrace's broker. */
+  readonly runtime: "node" | "java" | "perf-tools" | "nats-bench";
+  /** The oldest Node.js that the client supports. */
+  readonly nodeMajorMin?: number;
   readonly caveat?: string;
   /** The npm package of the client, where it is one of this folder's dependencies. */
   readonly library?: string;
@@ -117,7 +119,8 @@ export const clients: readonly Client[] = [
     server: "kafka",
     codecs: ["none", "gzip", "lz4", "zstd"],
     partitions: true,
-    runtime: "newest-node",
+    runtime: "node",
+    nodeMajorMin: 22,
   },
   {
     name: "confluent",

@@ -226,14 +226,13 @@ export function newestNode(): string {
   return join(newestNodeDirectory, "node_modules", nodePackage(), "bin", "node");
 }
 
-function fetchNewestNode(say: Say): void {
+export function fetchNewestNode(say: Say): void {
   if (existsSync(newestNode())) {
     return;
   }
   say("fetching the newest Node.js from npm");
   mkdirSync(newestNodeDirectory, { recursive: true });
   // Without it npm would install into the checkout.
-  writeFileSync(join(newestNodeDirectory, "package.json"), '{ "private": true }\n');
   writeFileSync(join(newestNodeDirectory, "package.json"), '{ "private": true }\n');
   const version = run(["npm", "view", "node", "version"]).output.trim();
   const parameters = ["--no-save", "--ignore-scripts", "--no-audit", "--no-fund"];
@@ -277,8 +276,8 @@ export function prepare(client: Client, say: Say): void {
     case "millrace":
       break;
   }
-  if (client.runtime === "newest-node") {
-    fetchNewestNode(say);
+  if (Number.parseInt(process.versions.node, 10) < (client.nodeMajorMin ?? 0)) {
+    throw new MissingPrerequisite(`Node.js ${client.nodeMajorMin} is needed: add --newest-node`);
   }
   if (client.name === "confluent") {
     fetchConfluent(say);

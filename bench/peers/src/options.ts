@@ -59,6 +59,7 @@ Measures Millrace and its peers with the same workloads, each server in a proces
   --wide-runs N        rounds of the wide group after them; default as --runs, with --quick 0 unless it is asked for
   --minutes N          begin nothing that would not end within so many minutes
   --plan               only print what would be measured, turn by turn, and how long it takes
+  --newest-node        run Millrace and all Node.js clients on the newest Node.js, which platformatic needs
   --quick              short stretches, one round: to see that it works
   --json FILE          where results are kept; what is there is not measured again
   --again              measure it again

@@ -5,6 +5,7 @@ import { Redis } from "ioredis";
 import type { Driver } from "../driver.js";
 import type { Job } from "../job.js";
 
+/** The records of one reply. Redis applies COUNT to each key. */
 const READ_COUNT = 5_000;
 const BLOCK_MS = 200;
 
@@ -29,7 +30,7 @@ export async function createDriver(job: Job): Promise<Driver> {
   ): Promise<void> {
     while (!isStopped()) {
       const reply = (await reader.xreadBuffer(
-        ...(["COUNT", READ_COUNT, "BLOCK", BLOCK_MS, "STREAMS"] as const),
+        ...(["COUNT", Math.ceil(READ_COUNT / keys.length), "BLOCK", BLOCK_MS, "STREAMS"] as const),
         ...positions.keys(),
         ...positions.values(),
       )) as Reply;

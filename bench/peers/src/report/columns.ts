@@ -56,12 +56,18 @@ export const readColumns: readonly Column[] = [
   ...cpuColumns(figures.readClientCpu, figures.readServerCpu),
 ];
 
-export const compressionColumns: readonly Column[] = workloads
-  .filter(({ name }) => name.startsWith("compress-"))
-  .map(({ name, title }) => {
-    const words = title.replace("1 KiB ", "");
-    return column(words, name, figures.producedMegabytes, { label: `${words}, MB/s` });
-  });
+const codecColumns = (figure: Figure, unit: string): Column[] =>
+  workloads
+    .filter(({ name }) => name.startsWith("compress-"))
+    .map(({ name, title }) => {
+      const words = title.replace("1 KiB ", "");
+      return column(words, name, figure, { label: `${words}, ${unit}` });
+    });
+
+export const compressionColumns: readonly Column[] = codecColumns(
+  figures.producedMegabytes,
+  "MB/s",
+);
 
 export const partitionColumns = (figure: Figure, unit: string): Column[] =>
   partitionCounts.map((count) => {
@@ -117,6 +123,11 @@ export const groups = {
   latency: byPromise("End-to-end latency", latencyColumns),
   read: atDefaults("Catch-up read", readColumns),
   compression: atDefaults("Compression", compressionColumns),
+  compressionRead: atDefaults("Compression", codecColumns(figures.readMegabytes, "MB/s read")),
+  partitionsRead: atDefaults(
+    "Partitions",
+    partitionColumns(figures.readPerSecond, "records of 1 KiB read/s"),
+  ),
   partitions: atDefaults(
     "Partitions",
     partitionColumns(figures.producedPerSecond, "records of 1 KiB/s"),

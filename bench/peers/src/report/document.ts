@@ -109,7 +109,7 @@ ${roundsText(results)}
 const methodText = `- Every server is the real one, in a process of its own on loopback, on a free port, with a data directory of its own on the
   same disk, started for its turn and removed afterwards. Within a round all take turns; the order moves on from round to
   round. Before the next turn what is dirty is written back.
-- Every client is a process of its own, new for each measurement. Node.js clients share one worker and differ in a driver
+- Every client is a process of its own, new for each measurement. Node.js clients and the Millrace broker all run on the Node.js named above. The clients share one worker and differ in a driver
   (\`bench/peers/src/drivers\`); Kafka's Java client has the same workloads in \`bench/peers/java/Driver.java\`. Kafka's perf tools and
   \`nats bench\` run beside them as they are, with their own content and without a warm-up.
 - The records are the same bytes for all drivers, from a seeded generator: random, or JSON-like where compression is measured. No keys, no headers, one replica.
@@ -121,7 +121,7 @@ const methodText = `- Every server is the real one, in a process of its own on l
 - *Latency* is an open loop: records leave when they are due, whatever became of those before, and the latency counts from when a
   record was due until a consumer in the same process has it. That is the correction for coordinated omission. A tick is 1 ms; what is due at
   one tick goes in one call. *Idle*: a record every ${IDLE_GAP_MS} ms.
-- *Catch-up read*: what the client itself has just produced, from the start, counted from the first record that arrives. It is in the page cache.
+- *Catch-up read*: what the client itself has just produced, from the start, counted from the moment at which the consumer is ready. It is in the page cache.
   Node.js clients and the Java driver read it twice: the first pass is the proof and the warm-up, the second is measured.
 - After each batched measurement everything is read back and counted, and in Node.js a sum over its bytes compared with that of what was sent; after the
   others the server is asked for its count (RabbitMQ: read back too). A measurement whose records are not all there is a failure and has no figure.
@@ -155,6 +155,8 @@ function comparisons(results: Results, plots: readonly PlotLink[]): readonly Sec
       "Compression",
       "MB/s of 1 KiB records before compression, each server at its default (Millrace syncs, the others do not).\n",
       tables(groups.compression),
+      "Reading the same records, in MB/s after decompression:\n",
+      tables(groups.compressionRead),
     ],
     [
       "Partitions",
@@ -163,6 +165,8 @@ function comparisons(results: Results, plots: readonly PlotLink[]): readonly Sec
       tables(groups.partitions),
       "The same per CPU second of client and server together:\n",
       tables(groups.partitionsPerCpu),
+      "Reading the same records, per second:\n",
+      tables(groups.partitionsRead),
     ],
     [
       "Connections",

@@ -1,5 +1,5 @@
 // Produce and read back: batches for a while, then the whole topic from its start, so that what was counted as sent
-// is known to be there; where reading is measured, once more.
+// is known to be there; then once more, to measure reading.
 
 import type { Driver } from "../driver.js";
 import { Fingerprint } from "../fingerprint.js";
@@ -46,7 +46,8 @@ function addSent(sent: Fingerprint, batches: readonly Uint8Array[][], operations
 }
 
 /**
- * The rate counts from the first delivery: what finding the topic and joining a group takes is not reading.
+ * The rate counts from the moment at which the consumer is ready, so it leaves out joining a group
+ * and includes the first fetch, which can hold most of the records.
  * @throws when other records come than were `sent`, if that is given
  */
 async function readBack(
@@ -74,6 +75,7 @@ async function readBack(
       failure ??= error;
     },
   });
+  meter ??= new Meter(job.serverPids);
   await until(() => records >= expected || failure !== undefined, {
     timeoutMs: READ_TIMEOUT_MS,
     what: () => `read ${records} of ${expected} records`,
@@ -121,7 +123,7 @@ export async function runProduce(driver: Driver, job: Job): Promise<JobAnswer> {
   addSent(sent, batches, warm);
   addSent(sent, batches, done);
   let [stored, consume] = await readBack(driver, job, { expected: acknowledged, sent });
-  if (workload.group === "core" && stored === acknowledged) {
+  if (stored === acknowledged) {
     // That was the proof, and the warm-up. Catching up is measured in a second pass, with no sum over the bytes.
     [stored, consume] = await readBack(driver, job, { expected: acknowledged, sent: undefined });
   }
