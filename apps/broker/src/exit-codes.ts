@@ -31,10 +31,26 @@ export class StorageFailedError extends Error {
   override readonly name = "StorageFailedError";
 }
 
+/** Raised when a further node of `--nodes` cannot start. */
+export class NodeExitedError extends Error {
+  override readonly name = "NodeExitedError";
+  readonly exitCode: ServerExitCode;
+
+  constructor(message: string, exitCode: number | null) {
+    super(message);
+    this.exitCode =
+      Object.values(serverExitCodes).find((code) => code !== 0 && code === exitCode) ??
+      serverExitCodes.FAILURE;
+  }
+}
+
 /** The exit code for what a start or a run ended with. */
 export function serverExitCodeOf(error: unknown): ServerExitCode {
   if (error instanceof StorageFailedError) {
     return serverExitCodes.STORAGE_FAILED;
+  }
+  if (error instanceof NodeExitedError) {
+    return error.exitCode;
   }
   if (error instanceof ListenError) {
     return serverExitCodes.CANNOT_LISTEN;

@@ -22,12 +22,7 @@ export type { NodeConfig } from "./node-config.js";
 export { type OwnAuthority, type OwnAuthorityOptions, ownAuthority } from "./own-authority.js";
 export { createPinoLogger, type PinoLoggerOptions } from "./pino-logger.js";
 export { type RunServerOptions, runServer } from "./run-server.js";
-export {
-  type RunningServer,
-  type ServerOptions,
-  serverDefaults,
-  startServer,
-} from "./server.js";
+export { startServer } from "./server.js";
 export {
   type LogLevelName,
   type ServerOption,
@@ -36,5 +31,6 @@ export {
   serverOptions,
 } from "./server-options.js";
 export { mergeSettings, type SettingsSources } from "./server-settings.js";
+export { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
 export { softwareVersion } from "./software-version.js";
 export { parseTopicSpecs, parseTopicsFile, type TopicSpec } from "./topics-file.js";

@@ -213,6 +213,7 @@ export class Membership {
         directoryId,
         url: config.advertisedUrl ?? null,
         rack: config.rack ?? null,
+        hostId: config.hostId ?? null,
         softwareVersion,
         maxMetadataVersion: METADATA_VERSION_MAX,
       },

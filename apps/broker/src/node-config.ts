@@ -44,6 +44,8 @@ export interface NodeConfig {
   /** TLS on the port. Absent: none. */
   readonly tls?: ListenTls | undefined;
   readonly rack?: string | undefined;
+  /** The machine that this node shares with others. */
+  readonly hostId?: string | undefined;
   readonly allowedOrigins?: readonly string[];
   /** A replication factor above the number of brokers is lowered instead of refused. */
   readonly clampReplication?: boolean;

@@ -34,6 +34,8 @@ export interface StartNodeOptions {
   readonly identityProvider?: BrokerOptions["identityProvider"];
   /** Answers with files of the dashboard. Default: no dashboard. */
   readonly page?: BrokerListenerOptions["page"];
+  /** The other nodes of `--nodes`. The configured topics wait for them, to spread over all. */
+  readonly siblings?: (BrokerOptions["siblings"] & { whenStarted(): Promise<void> }) | undefined;
   /** Another producer state than storage's own: for tests that show what depends on it. */
   readonly createProducerState?: LogManagerOptions["createProducerState"];
   /** Other parts than the broker's own: the same. */
@@ -51,6 +53,8 @@ export interface Node {
   /** Made by this very start. */
   readonly firstUser: FirstUser | undefined;
   health(): Health;
+  /** Returns this node's metrics in Prometheus' text format. */
+  metrics(withPartitions: boolean): Promise<string>;
   /**
    * Finishes the requests in flight, syncs everything, and releases the data directory.
    * `timeoutMs` replaces `controlled.shutdown.timeout.ms`. Idempotent.
@@ -107,6 +111,8 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
     softwareVersion: config.softwareVersion,
     advertisedUrl: config.advertisedUrl,
     rack: config.rack,
+    hostId: config.hostId,
+    siblings: options.siblings,
     servesHttpApi: config.servesHttpApi,
     requiresLogin: config.requiresLogin,
     certificates: config.certificates,
@@ -119,6 +125,7 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
   const broker = await Broker.start(changeBroker(parts));
   let timeoutMs: number | undefined;
   closings.push(() => broker.stop({ timeoutMs }));
+  await options.siblings?.whenStarted();
   await applyTopics(config.topics ?? [], {
     ...runtime,
     controller,
@@ -139,6 +146,7 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
     dataDirectory: config.dataDirectory,
     firstUser,
     health: () => broker.health(),
+    metrics: (withPartitions) => broker.metrics(withPartitions),
     stop,
     failed: broker.failed.then(async (error) => {
       await stop();

@@ -3,11 +3,15 @@
 import { Command } from "commander";
 import { addServerOptions, serverFlags } from "./command-line.js";
 import { serverExitCodes } from "./exit-codes.js";
+import { SUPERVISED_ARGUMENT } from "./host/messages.js";
 import { runServer } from "./run-server.js";
 import { softwareVersion } from "./software-version.js";
 
 /** Parses the arguments and runs the server; resolves with the exit code. */
 export async function runProgram(argv: readonly string[]): Promise<number> {
+  if (argv[2] === SUPERVISED_ARGUMENT) {
+    return await (await import("./host/supervised-program.js")).runSupervised();
+  }
   const command = new Command("millrace-server")
     .description("A Millrace broker.")
     .version(softwareVersion())

@@ -5,8 +5,7 @@ import { reasonOf } from "@millrace/protocol";
 import { readServerSettings, type ServerFlags } from "./command-line.js";
 import { type ServerExitCode, serverExitCodeOf, serverExitCodes } from "./exit-codes.js";
 import { leaveFirstUser } from "./first-user.js";
-import { createPinoLogger } from "./pino-logger.js";
-import { startServer } from "./server.js";
+import { loggerOf, startServer } from "./server.js";
 
 export interface RunServerOptions {
   readonly flags: ServerFlags & { readonly json?: boolean };
@@ -31,10 +30,7 @@ export async function runServer(options: RunServerOptions): Promise<ServerExitCo
 
 async function serve(options: RunServerOptions): Promise<ServerExitCode> {
   const settings = await readServerSettings(options.flags, options.environment);
-  const logger = createPinoLogger({
-    ...(settings.logLevel === undefined ? {} : { level: settings.logLevel }),
-    ...(settings.logFormat === undefined ? {} : { format: settings.logFormat }),
-  });
+  const logger = loggerOf(settings);
   const stop = awaitSignal(options);
   try {
     const server = await startServer({ ...settings, logger, signal: stop.signal });

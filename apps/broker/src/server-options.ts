@@ -13,6 +13,9 @@ export interface ServerSettings {
   readonly nodeId?: number;
   readonly clusterId?: string;
   readonly rack?: string;
+  /** The number of nodes that this server runs, each in a process of its own. */
+  readonly nodes?: number;
+  readonly hostId?: string;
   readonly advertise?: string;
   /** Further ports, each as `NAME:PORT=URL`. */
   readonly listeners?: readonly string[];
@@ -375,6 +378,26 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--cluster-id <id>",
     environment: "MILLRACE_CLUSTER_ID",
     description: "cluster the data must belong to; without it generated at the first start",
+  },
+  {
+    name: "nodes",
+    kind: "integer",
+    flag: "--nodes <count>",
+    environment: "MILLRACE_NODES",
+    description:
+      "nodes to run on consecutive ports, each in a process; use one for every two cores",
+    default: "1",
+    problem: wholeNumber(1, 64),
+  },
+  {
+    name: "hostId",
+    kind: "text",
+    flag: "--host-id <name>",
+    environment: "MILLRACE_HOST_ID",
+    description:
+      "name of this machine; nodes with the same name never share a partition. --nodes generates one",
+    problem: (value) =>
+      /^[\w.-]{1,249}$/.test(String(value)) ? undefined : "expected letters, digits, . _ and -",
   },
   {
     name: "rack",

@@ -10,7 +10,8 @@ import { createNodeRuntime } from "@millrace/runtime/node";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { serverExitCodeOf, serverExitCodes } from "./exit-codes.js";
 import { runServer } from "./run-server.js";
-import { type RunningServer, type ServerOptions, startServer } from "./server.js";
+import { startServer } from "./server.js";
+import type { RunningServer, ServerOptions } from "./server-types.js";
 
 const runtime = createNodeRuntime({ logger: silentLogger });
 let directory = "";

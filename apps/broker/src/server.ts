@@ -5,68 +5,28 @@ import { isIP } from "node:net";
 import { CERTIFICATE_USER_DEFAULT, isLoopbackHost, parseBrokerConfig } from "@millrace/broker";
 import { mismatch } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
-import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
+import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
+import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
 import { EventLoopWatch } from "./event-loop-watch.js";
-import type { FirstUser } from "./first-user.js";
+import { refuseFewerNodes } from "./host/host-directory.js";
 import type { IdentityProvider } from "./identity-provider.js";
 import { rememberOwner } from "./internal/directory-owner.js";
 import { refuseUnknown } from "./known-options.js";
 import { parseListeners } from "./listener-option.js";
-import { type Node, startNode } from "./node.js";
+import { type Node, type StartNodeOptions, startNode } from "./node.js";
 import type { NodeConfig } from "./node-config.js";
 import { type OwnAuthority, ownAuthority } from "./own-authority.js";
 import { createPinoLogger } from "./pino-logger.js";
 import { ProcessReader } from "./process-reader.js";
 import { type ServerSettings, serverOptions } from "./server-options.js";
 import { checkSettings } from "./server-settings.js";
+import { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
 import { plainConfig, readSettingFile } from "./setting-files.js";
 import { softwareVersion } from "./software-version.js";
 import { TlsFiles } from "./tls-files.js";
 import { parseTopicsFile, type TopicSpec } from "./topics-file.js";
-
-export const serverDefaults = {
-  host: "127.0.0.1",
-  port: 9092,
-  dataDirectory: "./millrace-data",
-  /** @deprecated A node gets its id at its first start. That of a single broker is 0. */
-  nodeId: 0,
-} as const;
-
-export interface ServerOptions extends Omit<ServerSettings, "topics"> {
-  /** A topics file's path, or its topics. */
-  readonly topics?: string | readonly TopicSpec[];
-  /** Ends a start that waits for other nodes. */
-  readonly signal?: AbortSignalLike;
-  /** Default: pino on standard error, by `logLevel` and `logFormat`. */
-  readonly logger?: Logger;
-}
-
-export interface RunningServer {
-  /** `ws://host:port` */
-  readonly url: string;
-  readonly host: string;
-  readonly port: number;
-  readonly clusterId: string;
-  readonly nodeId: number;
-  readonly dataDirectory: string;
-  /** For browsers; undefined when the broker has no dashboard. */
-  readonly dashboardUrl: string | undefined;
-  /**
-   * With `secure`, at the first start of a cluster, or with `newAdminPassword`: to be told once, it
-   * is kept nowhere.
-   */
-  readonly firstUser?: FirstUser | undefined;
-  /** The fingerprint of the broker's own CA, if it has one. Clients need it to trust the broker. */
-  readonly fingerprint?: string | undefined;
-  /** Answers what is in flight, syncs everything, releases the data directory. Idempotent. */
-  stop(): Promise<void>;
-  /**
-   * Resolves when the server had to stop by itself (its disk failed), after it did. Never rejects.
-   */
-  readonly failed: Promise<Error>;
-}
 
 /**
  * Starts a server and resolves when it serves.
@@ -89,12 +49,52 @@ export async function startServer(given: ServerOptions = {}): Promise<RunningSer
 async function startChecked(given: ServerOptions): Promise<RunningServer> {
   const authority = await authorityFor(given);
   const options = given.secure === true ? secured(given, authority) : given;
-  const logger =
-    options.logger ??
-    createPinoLogger({
-      ...(options.logLevel === undefined ? {} : { level: options.logLevel }),
-      ...(options.logFormat === undefined ? {} : { format: options.logFormat }),
-    });
+  const {
+    dataDirectory = serverDefaults.dataDirectory,
+    nodes = 1,
+    port = serverDefaults.port,
+  } = options;
+  await refuseFewerNodes(dataDirectory, nodes);
+  const logger = options.logger ?? loggerOf(options);
+  const fingerprint = authority?.fingerprint;
+  if (nodes === 1) {
+    return await startServerNode(options, { logger, fingerprint });
+  }
+  // These checks fail before any process starts.
+  const { clusterSecret: secret } = await nodeConfig(options);
+  const { startHost } = await import("./host/start-host.js");
+  return await startHost(
+    {
+      ...options,
+      dataDirectory,
+      nodes,
+      port,
+      ...(secret !== undefined && { clusterSecret: secret }),
+    },
+    {
+      logger,
+      program: new URL("../dist/main.cjs", import.meta.url),
+      startFirst: (first, siblings) => startServerNode(first, { logger, fingerprint, siblings }),
+    },
+  );
+}
+
+export const loggerOf = ({ logFormat, logLevel }: Omit<ServerSettings, "topics">): Logger =>
+  createPinoLogger({
+    ...(logLevel === undefined ? {} : { level: logLevel }),
+    ...(logFormat === undefined ? {} : { format: logFormat }),
+  });
+
+interface NodeParts extends Pick<StartNodeOptions, "siblings"> {
+  readonly logger: Logger;
+  readonly fingerprint?: string | undefined;
+}
+
+/** Starts one node in this process. With `nodes` it takes that share of the caches. */
+export async function startServerNode(
+  options: ServerOptions,
+  { fingerprint, logger, siblings }: NodeParts,
+): Promise<RunningServer & Pick<Node, "health" | "metrics">> {
   const runtime: ServerRuntime = createNodeRuntime({ logger });
   const configWithoutTls = await nodeConfig(options);
   const tlsFiles = await openTls(options, runtime);
@@ -119,15 +119,23 @@ async function startChecked(given: ServerOptions): Promise<RunningServer> {
     const readProcess = (): ReturnType<ProcessReader["read"]> => reader.read();
     const { signal } = options;
     const identityProvider = await openIdentityProvider(options, runtime);
-    const node = await startNode({ runtime, config, signal, page, readProcess, identityProvider });
+    const node = await startNode({
+      runtime,
+      config,
+      signal,
+      page,
+      readProcess,
+      identityProvider,
+      siblings,
+    });
     const dashboardUrl = page && node.url.replace(/^ws/, "http");
-    const trust = authority && { fingerprint: authority.fingerprint };
+    const trust = fingerprint === undefined ? {} : { fingerprint };
     logListening(node, logger, { ...(page && { dashboardUrl }), ...trust });
     void node.failed.then(stopWatching);
     return {
       ...node,
       dashboardUrl,
-      fingerprint: authority?.fingerprint,
+      fingerprint,
       stop: () => node.stop().finally(stopWatching),
     };
   } catch (error) {
@@ -261,6 +269,10 @@ async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
     nodeUrl: options.nodeUrl === undefined ? undefined : plainUrl(options.nodeUrl),
     clusterSecret: await clusterSecret(options),
     rack: options.rack,
+    hostId: options.hostId,
+    storage: {
+      tailCacheBytes: Math.ceil(storageConfigDefaults.tailCacheBytes / (options.nodes ?? 1)),
+    },
     allowedOrigins: options.allowedOrigins ?? [],
     clampReplication: options.clampReplication ?? false,
     servesKafka: options.noKafka !== true,

@@ -6,6 +6,7 @@ import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import type { BrokerConfig } from "./broker-config.js";
 import type { BrokerMetrics, ProcessFigures } from "./monitoring/broker-metrics.js";
+import type { Health } from "./monitoring/health.js";
 import type { BrokerListener } from "./network/listener.js";
 import type { NodeRequests } from "./nodes/node-requests.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
@@ -21,6 +22,15 @@ export interface BrokerOptions extends LoginSettings {
   /** The address advertised to nodes and clients. Default: the address that each client used. */
   readonly advertisedUrl?: string | undefined;
   readonly rack?: string | undefined;
+  /** The machine that this node shares with others. No two replicas get the same host. */
+  readonly hostId?: string | undefined;
+  /** Other nodes for which this one's health probes and `/metrics` also speak. */
+  readonly siblings?:
+    | {
+        health(own: Health): Health;
+        metrics(own: string, withPartitions: boolean): Promise<string>;
+      }
+    | undefined;
   /** Whether the routes under `/v1` exist. Default: true. */
   readonly servesHttpApi?: boolean | undefined;
   /** The metrics, shared with the parts that start before the broker. */

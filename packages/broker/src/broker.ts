@@ -155,7 +155,8 @@ export class Broker {
     return this.#stopping;
   }
 
-  async #metrics(withPartitions: boolean): Promise<string> {
+  /** Returns this node's metrics in Prometheus' text format. */
+  async metrics(withPartitions: boolean): Promise<string> {
     const text = new MetricsText();
     for (const feature of this.#features) {
       await feature.metrics?.(text, { withPartitions });
@@ -171,15 +172,19 @@ export class Broker {
     }
     this.#currentStatus = "running";
     this.#services.logins.warnOfGaps();
-    this.#options.listener.serve({
+    const { listener, siblings } = this.#options;
+    listener.serve({
       onConnection: (connection, name) =>
         this.#connections.accept(connection, ClientConnection, name),
       onKafkaConnection: (connection, name) =>
         this.#connections.accept(connection, KafkaConnection, name),
       hasSeat: () => this.#connections.hasSeat,
       queuedBytes: () => this.#connections.queuedBytes,
-      health: () => this.health(),
-      metrics: (withPartitions) => this.#metrics(withPartitions),
+      health: () => siblings?.health(this.health()) ?? this.health(),
+      metrics: async (withPartitions) => {
+        const own = await this.metrics(withPartitions);
+        return (await siblings?.metrics(own, withPartitions)) ?? own;
+      },
       guards: this.#services,
       routes: this.#features.flatMap(({ routes = [] }) => routes),
       otherUrls: (name) => clientUrls(this.#options.controller.image, name),

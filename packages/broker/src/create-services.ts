@@ -59,6 +59,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
       takesPlain: options.listener.takesPlain,
       listeners: options.listener.namedUrls,
       rack: options.rack ?? null,
+      hostId: options.hostId ?? null,
       softwareVersion: options.softwareVersion,
       isAfterUncleanStop: !logs.wasCleanShutdown,
       isDiskFull: controller.image.brokers.size > 1 && logs.isDiskFull,

@@ -269,10 +269,8 @@ describe("the metadata log", () => {
   });
 
   it("refuses metadata of a version that it does not know", () => {
-    const body = { name: "metadata.version", level: 8 };
-    expect(() => applyRecord(emptyImage(), { kind: "featureLevel", body })).toThrow(
-      "the cluster's metadata has version 8, and this Millrace knows versions up to 7",
-    );
+    const body = { name: "metadata.version", level: 1_000 };
+    expect(() => applyRecord(emptyImage(), { kind: "featureLevel", body })).toThrow("version 1000");
   });
 
   it("refuses records that contradict the image", () => {
@@ -300,8 +298,11 @@ describe("the metadata log", () => {
   it("reads back every kind of record as it was written", () => {
     const topicId = "00000000-0000-4000-8000-000000000001";
     const records: MetadataRecord[] = [
-      { kind: "registerBroker", body: { ...broker, brokerEpoch: 2 ** 40, rack: "r" } },
-      { kind: "registerBroker", body: { ...broker, nodeUrl: "ws://a:1", isDraining: true } },
+      { kind: "registerBroker", body: { ...broker, brokerEpoch: 2 ** 40, rack: "r", hostId: "a" } },
+      {
+        kind: "registerBroker",
+        body: { ...broker, nodeUrl: "ws://a:1", isDraining: true, hostId: null },
+      },
       { kind: "unregisterBroker", body: { nodeId: 3, brokerEpoch: 7 } },
       {
         kind: "brokerRegistrationChange",

@@ -9,6 +9,7 @@ import {
   ConnectionPool,
   type ConnectionSettings,
   CorrelationIds,
+  linkSignals,
   openRequest,
 } from "@millrace/client-core";
 import {
@@ -181,7 +182,9 @@ export function openAt(
   { runtime, secret, signal }: Pick<AskOptions<ApiName>, "runtime" | "secret" | "signal">,
 ): Promise<BrokerConnection> {
   const settings = settingsOf(runtime, { name: "a node", clusterId: null, secret });
-  return BrokerConnection.open(settings, dialedUrl(url), signal);
+  // Node warns of more than ten listeners on one signal, and a cluster may have more nodes.
+  const own = linkSignals([signal]);
+  return BrokerConnection.open(settings, dialedUrl(url), own.signal).finally(own.unlink);
 }
 
 function settingsOf(

@@ -4,7 +4,7 @@ import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { readOnlyReason } from "../mirrors/mirror-entries.js";
 import { goalOf } from "../partitions/partition-state.js";
-import { Placement, placeableBrokers } from "../partitions/placement.js";
+import { Placement, replicasMax } from "../partitions/placement.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -88,7 +88,7 @@ export function createPartitions(
           topicId,
           firstPartition: partitions.length,
           partitionCount: added,
-          replicationFactor: Math.min(factor, placeableBrokers(image).length),
+          replicationFactor: Math.min(factor, replicasMax(image)),
           replicas,
         }),
       );

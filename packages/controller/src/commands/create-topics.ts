@@ -15,7 +15,12 @@ import { type MetadataImage, metricName } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../image/metadata-topic.js";
 import { takesRecords } from "../partitions/partition-state.js";
-import { Placement, placeableBrokers, replicasProblem } from "../partitions/placement.js";
+import {
+  Placement,
+  placeableBrokers,
+  replicasMax,
+  replicasProblem,
+} from "../partitions/placement.js";
 import {
   type CommandContext,
   type CommandOutcome,
@@ -136,7 +141,7 @@ function topicShape(
     // Consumer groups begin with what is there, and get more replicas when brokers join.
     replicationFactor:
       policy.clampReplication || topic.isInternal === true
-        ? Math.min(wanted, placeableBrokers(image).length)
+        ? Math.min(wanted, replicasMax(image))
         : wanted,
   };
 }
@@ -152,7 +157,7 @@ function topicProblem(
     nameProblem(image, batch, topic) ??
     partitionCountProblem(shape.partitions, batch.partitionCount, policy) ??
     chosenProblem(image, topic.replicas, shape.replicationFactor) ??
-    replicationProblem(shape.replicationFactor, placeableBrokers(image).length) ??
+    replicationProblem(shape.replicationFactor, image) ??
     configProblem({ ...policy.topicDefaults, ...topic.config })
   );
 }
@@ -235,7 +240,8 @@ export function chosenProblem(
   return undefined;
 }
 
-function replicationProblem(factor: number, brokers: number): ItemResult | undefined {
+function replicationProblem(factor: number, image: MetadataImage): ItemResult | undefined {
+  const brokers = replicasMax(image);
   if (factor < 1) {
     return failure(
       "INVALID_REPLICATION_FACTOR",
@@ -245,10 +251,11 @@ function replicationProblem(factor: number, brokers: number): ItemResult | undef
   if (factor <= brokers) {
     return undefined;
   }
-  const nodes = brokers === 1 ? "1 broker" : `${brokers} brokers`;
+  const unit = brokers < placeableBrokers(image).length ? "host" : "broker";
+  const nodes = brokers === 1 ? `1 ${unit}` : `${brokers} ${unit}s`;
   return failure(
     "INVALID_REPLICATION_FACTOR",
-    `replication factor ${factor} needs ${factor} brokers, and this cluster has ${nodes}; start the broker with --clamp-replication to create the topic with ${brokers}`,
+    `replication factor ${factor} needs ${factor} ${unit}s, and this cluster has ${nodes}; start the broker with --clamp-replication to create the topic with ${brokers}`,
   );
 }
 

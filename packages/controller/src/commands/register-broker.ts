@@ -52,6 +52,8 @@ export interface RegisterBrokerRequest {
   readonly nodeUrl?: string | null;
   /** It has TLS, and takes connections without it from other machines, too. Default false. */
   readonly takesPlain?: boolean;
+  /** The machine that it shares with other nodes. Default none. */
+  readonly hostId?: string | null;
   /** Its further ports. Default none. */
   readonly listeners?: BrokerImage["listeners"];
   /**
@@ -115,6 +117,7 @@ export function registerBroker(
     nodeUrl: request.nodeUrl ?? null,
     takesPlain: request.takesPlain ?? false,
     listeners: request.listeners ?? [],
+    hostId: request.hostId ?? null,
     maxMetadataVersion,
     // A node that asks for an id will come back with it.
     isFenced: request.nodeId === -1,

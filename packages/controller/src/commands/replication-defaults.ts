@@ -2,18 +2,18 @@
 
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { placeableBrokers } from "../partitions/placement.js";
+import { replicasMax } from "../partitions/placement.js";
 import type { TopicPolicy } from "./command.js";
 
 const REPLICATION_FACTOR = 3;
 export const MIN_INSYNC_KEY = "min.insync.replicas";
 
-/** `default.replication.factor`; without it 3 once the cluster has three brokers, and 1 before. */
+/** `default.replication.factor`; without it 3 once the cluster has three hosts, and 1 before. */
 export function defaultReplicationFactor(image: MetadataImage, policy: TopicPolicy): number {
   if (policy.defaultReplicationFactor !== -1) {
     return policy.defaultReplicationFactor;
   }
-  return placeableBrokers(image).length >= REPLICATION_FACTOR ? REPLICATION_FACTOR : 1;
+  return replicasMax(image) >= REPLICATION_FACTOR ? REPLICATION_FACTOR : 1;
 }
 
 /**

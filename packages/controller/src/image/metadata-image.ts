@@ -27,6 +27,8 @@ export interface BrokerImage {
   readonly takesPlain: boolean;
   /** Its further ports by name, each with the address that clients of that port are told. */
   readonly listeners?: readonly { readonly name: string; readonly url: string }[];
+  /** Nodes with the same host id fail together. Without one the node counts as a host. */
+  readonly hostId?: string | null;
   /** The newest `metadata.version` that the node understands. */
   readonly maxMetadataVersion: number;
   /**

@@ -97,6 +97,8 @@ export const recordKinds = {
       takesPlain: sparse(boolean, false),
       /** Its further ports by name, each with the address that clients of that port are told. */
       listeners: sparse(array(map({ name: text(64), url: text(2048) }), 16), []),
+      /** Nodes with the same host id fail together. null: the node counts as a host. */
+      hostId: sparse(nullable(text(249)), null),
       /** The newest `metadata.version` that the node understands. */
       maxMetadataVersion: sparse(integer(1, 32767), 1),
       ...brokerState,
@@ -182,12 +184,12 @@ export const recordKinds = {
 export type MetadataRecordKind = keyof typeof recordKinds;
 export type MetadataRecordBody<K extends MetadataRecordKind> = WithOptional<
   Infer<(typeof recordKinds)[K]["body"]>,
-  "listeners"
+  "listeners" | "hostId"
 >;
 /**
  * A field that came after a release stays optional, so that code which builds the record compiles.
  */
-type WithOptional<Body, Name extends string> = Name extends keyof Body
+type WithOptional<Body, Name extends string> = [Name] extends [keyof Body]
   ? Omit<Body, Name> & Partial<Pick<Body, Name>>
   : Body;
 export type MetadataRecord = {

@@ -1,14 +1,16 @@
-// Which brokers hold the replicas of a partition: spread over racks first, then even over the
+// Which brokers hold the replicas of a partition: never two on one host, spread over racks, then even over the
 // topic, then over the cluster. Leaders are even, too, and so are those that take over when a
 // broker dies. Pure.
 
 import type { NodeId } from "@millrace/protocol";
+import { hostCount, hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { takesRecords } from "./partition-state.js";
 
 interface Place {
   readonly nodeId: NodeId;
   readonly rack: string;
+  readonly host: string | number;
   /** A broker that is not there gets replicas only when there are no others. */
   readonly isActive: boolean;
   topicReplicas: number;
@@ -28,6 +30,9 @@ export function placeableBrokers(image: MetadataImage): readonly BrokerImage[] {
   return [...image.brokers.values()].filter((broker) => !broker.isDraining);
 }
 
+/** Returns the most replicas that a partition can have. */
+export const replicasMax = (image: MetadataImage): number => hostCount(placeableBrokers(image));
+
 /** Why these brokers cannot have the replicas of a partition; undefined: they can. */
 export function replicasProblem(
   image: MetadataImage,
@@ -38,9 +43,12 @@ export function replicasProblem(
   if (replicas.length === 0 || new Set(replicas).size !== replicas.length) {
     return "a partition has at least one replica, and each broker once";
   }
-  return unavailable === undefined
-    ? undefined
-    : `broker ${unavailable} is not registered, or is being drained`;
+  if (unavailable !== undefined) {
+    return `broker ${unavailable} is not registered, or is being drained`;
+  }
+  return hostCount(replicas.flatMap((node) => image.brokers.get(node) ?? [])) < replicas.length
+    ? `two of the brokers ${replicas.join(", ")} share a host: choose one broker of each host`
+    : undefined;
 }
 
 export class Placement {
@@ -66,7 +74,7 @@ export class Placement {
 
   /** How many replicas a partition can have. */
   get brokerCount(): number {
-    return this.#places.length;
+    return new Set(this.#places.map(({ host }) => host)).size;
   }
 
   /** Starts the placement for another topic, which already has these replicas. */
@@ -82,7 +90,7 @@ export class Placement {
     }
   }
 
-  /** The replicas of a new partition, preferred leader first. There must be as many brokers. */
+  /** The replicas of a new partition, preferred leader first. There must be as many hosts. */
   newPartition(replicationFactor: number): readonly NodeId[] {
     const [only, another] = this.#places;
     if (only !== undefined && another === undefined) {
@@ -110,10 +118,10 @@ export class Placement {
     return replicas;
   }
 
-  /** One more broker for a partition that has these; undefined when all have it. */
+  /** One more broker for a partition that has these; undefined when all hosts have it. */
   another(replicas: readonly NodeId[]): NodeId | undefined {
     const chosen = replicas.flatMap((nodeId) => this.#byId.get(nodeId) ?? []);
-    if (chosen.length === this.#places.length) {
+    if (this.#freeFor(chosen).length === 0) {
       return undefined;
     }
     const place = this.#next(chosen);
@@ -147,8 +155,12 @@ export class Placement {
     return [leader.nodeId, ...replicas.filter((nodeId) => nodeId !== leader.nodeId)];
   }
 
+  #freeFor(chosen: readonly Place[]): readonly Place[] {
+    return this.#places.filter(({ host }) => !chosen.some((other) => other.host === host));
+  }
+
   #next(chosen: readonly Place[]): Place {
-    const free = this.#places.filter((place) => !chosen.includes(place));
+    const free = this.#freeFor(chosen);
     const sum = (count: (other: Place) => number): number =>
       chosen.reduce((total, other) => total + count(other), 0);
     return least(free, [
@@ -191,7 +203,8 @@ export class Placement {
 function newPlace(broker: BrokerImage): Place {
   return {
     nodeId: broker.nodeId,
-    rack: broker.rack ?? hostOf(broker.nodeUrl) ?? `node ${broker.nodeId}`,
+    rack: broker.rack ?? addressOf(broker.nodeUrl) ?? `node ${broker.nodeId}`,
+    host: hostOf(broker),
     isActive: takesRecords(broker),
     topicReplicas: 0,
     topicLeaders: 0,
@@ -202,8 +215,8 @@ function newPlace(broker: BrokerImage): Place {
   };
 }
 
-/** Nodes on one machine fail together: they count as one rack. */
-const hostOf = (url: string | null): string | undefined =>
+/** Nodes at one address probably fail together, so they count as one rack. */
+const addressOf = (url: string | null): string | undefined =>
   url === null ? undefined : /^\w+:\/\/(\[[^\]]*\]|[^:/]+)/.exec(url)?.[1];
 
 function countPair(one: Place, other: Place): void {

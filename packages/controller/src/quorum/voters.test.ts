@@ -39,6 +39,22 @@ describe("the next voters", () => {
     expect(next(clusterOf(5, [0, 1, 2]))).toBeUndefined();
   });
 
+  it("spread over hosts, and move when hosts join, unless a voter is down", () => {
+    const onHosts = (count: number, voters: number[]) => {
+      const cluster = clusterOf(count, voters);
+      for (let nodeId = 0; nodeId < count; nodeId++) {
+        change(cluster, nodeId, { hostId: `host-${Math.floor(nodeId / 3)}` });
+      }
+      return cluster;
+    };
+    expect(next(onHosts(9, [0]))).toEqual([0, 3, 6]);
+    expect(next(onHosts(3, [0, 1, 2]))).toBeUndefined();
+    expect(next(onHosts(6, [0, 1, 3]))).toBeUndefined();
+    const steps = [[0, 1, 2], [0, 1], [0, 1, 3], [0, 3], [0, 3, 6], undefined];
+    expect(steps.slice(0, -1).map((voters) => next(onHosts(9, voters)))).toEqual(steps.slice(1));
+    expect(next(onHosts(9, [0, 1, 2]), 0, new Set([2, 3, 6]))).toBeUndefined();
+  });
+
   it("are none but the first one's before the version that knows them", () => {
     const cluster = clusterOf(3, [0]);
     cluster.image.features.set(METADATA_VERSION_FEATURE, 2);

@@ -3,10 +3,9 @@
 
 import type { NodeId } from "@millrace/protocol";
 import type { Voter } from "@millrace/raft";
+import { hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { hasVoters, VOTERS_VERSION } from "../image/metadata-version.js";
-
-const VOTERS_WANTED = 3;
 
 /**
  * The voters after the next step towards what they should be; undefined: they are. One comes or
@@ -24,18 +23,30 @@ export function nextVoters(
   if (!hasVoters(image)) {
     return undefined;
   }
-  const candidates = candidatesFor(image, controllerId, heard);
-  const [candidate] = candidates;
+  const ready = [...image.brokers.values()].filter(
+    (broker) => isReady(broker) && heard.has(broker.nodeId) && broker.nodeId !== controllerId,
+  );
+  const candidate = bestCandidate(image, voters, ready);
   if (voters.length === 1) {
-    const wanted = VOTERS_WANTED - 1;
-    return candidates.length < wanted ? undefined : [...voters, ...candidates.slice(0, wanted)];
+    const third = candidate && bestCandidate(image, [...voters, candidate], ready);
+    return candidate && third && [...voters, candidate, third];
   }
   const gone = voters.find((voter) => isGone(image, voter));
   if (gone !== undefined) {
     return voters.filter((voter) => voter !== gone);
   }
   if (voters.length % 2 === 1) {
-    return undefined;
+    // The step after this one adds the candidate. Meanwhile the quorum bears one failure less.
+    const followers = voters.filter(({ nodeId }) => nodeId !== controllerId);
+    const areAllReady = followers.every((voter) =>
+      ready.some(({ nodeId }) => nodeId === voter.nodeId),
+    );
+    const crowded = followers.findLast(
+      (voter) =>
+        candidate &&
+        votersBeside(image, voters, voter) > votersBeside(image, voters, candidate) + 1,
+    );
+    return areAllReady && crowded ? voters.filter((voter) => voter !== crowded) : undefined;
   }
   // An even number bears no more failures than one less.
   const spare = voters.findLast(({ nodeId }) => nodeId !== controllerId);
@@ -72,23 +83,36 @@ function isGone({ brokers }: MetadataImage, { nodeId, directoryId }: Voter): boo
   return broker === undefined || broker.directoryId !== directoryId || broker.isDraining;
 }
 
-/**
- * Brokers that work and do not vote: those of another rack than the voters first, then by number.
- */
-function candidatesFor(
+/** Returns the number of voters on a node's host, including the node if it votes. */
+function votersBeside(
+  { brokers }: MetadataImage,
+  voters: readonly Voter[],
+  { nodeId }: Voter,
+): number {
+  const [own, ...others] = [nodeId, ...voters.map((voter) => voter.nodeId)].map((id) => {
+    const broker = brokers.get(id);
+    return broker === undefined ? id : hostOf(broker);
+  });
+  return others.filter((host) => host === own).length;
+}
+
+/** Prefers the host with the fewest voters, then a rack without voters, then the lowest id. */
+function bestCandidate(
   image: MetadataImage,
-  controllerId: NodeId,
-  heard: ReadonlySet<NodeId>,
-): readonly Voter[] {
-  const { brokers, voters } = image;
-  const racks = new Set(voters.map(({ nodeId }) => brokers.get(nodeId)?.rack));
+  voters: readonly Voter[],
+  ready: readonly BrokerImage[],
+): Voter | undefined {
+  const racks = new Set(voters.map(({ nodeId }) => image.brokers.get(nodeId)?.rack));
   const isNear = ({ rack }: BrokerImage): number => (rack !== null && racks.has(rack) ? 1 : 0);
-  return [...brokers.values()]
-    .filter((broker) => isReady(broker) && heard.has(broker.nodeId))
-    .filter(({ nodeId }) => nodeId !== controllerId)
+  const [best] = ready
     .filter(({ nodeId }) => !voters.some((voter) => voter.nodeId === nodeId))
-    .sort((one, other) => isNear(one) - isNear(other) || one.nodeId - other.nodeId)
-    .map(({ nodeId, directoryId }) => ({ nodeId, directoryId }));
+    .sort(
+      (one, other) =>
+        votersBeside(image, voters, one) - votersBeside(image, voters, other) ||
+        isNear(one) - isNear(other) ||
+        one.nodeId - other.nodeId,
+    );
+  return best && { nodeId: best.nodeId, directoryId: best.directoryId };
 }
 
 /** It has said so since it started: its disk has the metadata. */

@@ -23,6 +23,7 @@ const policyDefault: TopicPolicy = {
 
 export interface BrokerOptions {
   readonly rack?: string | null;
+  readonly hostId?: string;
   /** Another disk than before. */
   readonly disk?: number;
   /** Where it listens. */
@@ -98,6 +99,7 @@ export class TestCluster {
       directoryId: uuidOf(2, nodeId * 1000 + disk),
       url: null,
       rack,
+      hostId: options.hostId ?? null,
       softwareVersion: "1.0.0",
       nodeUrl: `ws://node-${nodeId}:${port}`,
       isDiskFull,

@@ -1,6 +1,6 @@
 // Compares two schema texts of one format.
 
-import { type Format, incompatibilities } from "../formats/format.js";
+import { type Format, incompatibilities, type ParsedSchema } from "../formats/format.js";
 import { finish } from "../formats/work.js";
 
 export const parse = (format: Format, schema: unknown, references = new Map()) =>
@@ -10,7 +10,7 @@ export const parse = (format: Format, schema: unknown, references = new Map()) =
 export const compare = (format: Format, reader: unknown, writer: unknown) =>
   compareParsed(format, parse(format, reader), parse(format, writer));
 
-export const compareParsed = (format: Format, reader, writer) =>
+export const compareParsed = (format: Format, reader: ParsedSchema, writer: ParsedSchema) =>
   finish(incompatibilities(format, reader, writer));
 
-export const normalized = (parsed) => finish(parsed.normalized());
+export const normalized = (parsed: ParsedSchema): string => finish(parsed.normalized());

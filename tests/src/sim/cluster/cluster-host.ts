@@ -15,6 +15,8 @@ export interface ClusterHostOptions {
   readonly nodes: number;
   /** The machines are called `NAME-1` and so on. Default "broker". */
   readonly name?: string;
+  /** Consecutive nodes share a host id in groups of this size. Default: they have none. */
+  readonly nodesPerHost?: number;
   readonly broker: Readonly<Record<string, string>>;
   readonly planted: Planted;
   /** Stands between each new process and its runtime. */
@@ -36,12 +38,15 @@ export class ClusterHost {
     decorate,
     planted,
     name = "broker",
+    nodesPerHost,
   }: ClusterHostOptions) {
     this.#simulation = simulation;
     const nodeIds = Array.from({ length: nodes }, (_, index) => index + 1);
     this.urls = nodeIds.map((nodeId) => `ws://${name}-${nodeId}:${brokerPort}`);
     this.#members = nodeIds.map((nodeId) => {
       const machine = simulation.node(`${name}-${nodeId}`);
+      const hostId =
+        nodesPerHost === undefined ? undefined : `host-${Math.ceil(nodeId / nodesPerHost)}`;
       const host = new BrokerHost({
         simulation,
         machine,
@@ -49,7 +54,9 @@ export class ClusterHost {
         planted,
         // All are started by the same command; the first founds the cluster, and the cluster gives the others their ids.
         node:
-          nodes === 1 ? { nodeId } : { nodeId: undefined, clusterSecret: SECRET, join: this.urls },
+          nodes === 1
+            ? { nodeId }
+            : { nodeId: undefined, clusterSecret: SECRET, join: this.urls, hostId },
         decorate: (runtime) => decorate(planted.changeRuntime?.(runtime) ?? runtime, nodeId),
       });
       return { machine, host };

@@ -1,0 +1,44 @@
+// Combines the health and the metrics of a host's nodes, so that one port speaks for all.
+
+import type { Health } from "@millrace/broker";
+
+/** A host with a node that is down has the status `starting`, which fails the readiness probe. */
+export function combinedHealth(own: Health, others: readonly (Health | undefined)[]): Health {
+  const all = [own, ...others.filter((health) => health !== undefined)];
+  const sum = (count: (health: Health) => number): number =>
+    all.reduce((total, health) => total + count(health), 0);
+  const isWhole = others.every((health) => health?.status === "running");
+  return {
+    ...own,
+    status: own.status === "running" && !isWhole ? "starting" : own.status,
+    disk: all.some(({ disk }) => disk === "full") ? "full" : "ok",
+    quarantined: all.flatMap(({ quarantined }) => quarantined),
+    uncleanable: all.flatMap(({ uncleanable }) => uncleanable),
+    stalls: all.flatMap(({ stalls = [] }) => stalls),
+    replicasBehind: sum(({ replicasBehind = 0 }) => replicasBehind),
+    connections: sum(({ connections }) => connections),
+  };
+}
+
+/** Gives each sample the label `port`, and keeps the samples of one metric together. */
+export function combinedMetrics(texts: readonly (readonly [port: number, text: string])[]): string {
+  const families = new Map<string, { readonly head: Set<string>; readonly samples: string[] }>();
+  for (const [port, text] of texts) {
+    let family = { head: new Set<string>(), samples: [] as string[] };
+    for (const line of text.split("\n").filter(Boolean)) {
+      const [, name] = /^# (?:HELP|TYPE) (\S+)/.exec(line) ?? [];
+      if (name === undefined) {
+        const label = `{port="${port}"`;
+        family.samples.push(
+          line.replace(/[{ ]/, (at) => (at === "{" ? `${label},` : `${label}} `)),
+        );
+      } else {
+        family = families.get(name) ?? { head: new Set(), samples: [] };
+        families.set(name, family);
+        family.head.add(line);
+      }
+    }
+  }
+  const lines = [...families.values()].flatMap(({ head, samples }) => [...head, ...samples]);
+  return `${lines.join("\n")}\n`;
+}

@@ -1,0 +1,136 @@
+// Keeps one further node of `--nodes` running in a process of its own.
+
+import { type ChildProcess, fork } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Health } from "@millrace/broker";
+import type { Logger } from "@millrace/runtime";
+import { NodeExitedError } from "../exit-codes.js";
+import type { ServerSettings } from "../server-options.js";
+import { type FromNode, SUPERVISED_ARGUMENT, type ToNode } from "./messages.js";
+
+const RESTART_MS = 100;
+const RESTART_MAX_MS = 10_000;
+/** A node that ran for this long restarts without a delay. */
+const SETTLED_MS = 30_000;
+/** A node that reports nothing for this long counts as down. */
+const SILENCE_MS = 5_000;
+const STOP_TIMEOUT_MS = 60_000;
+
+export class SupervisedNode {
+  readonly port: number | undefined;
+  /** Rejects if the node ends before it has served once. */
+  readonly started: Promise<void>;
+  readonly #settings: ServerSettings;
+  readonly #program: URL;
+  readonly #logger: Logger;
+  readonly #stopping = new AbortController();
+  readonly #metricsWaits = new Map<number, (text: string) => void>();
+  readonly #ended: Promise<void>;
+  #process: ChildProcess | undefined;
+  #report: { readonly health: Health; readonly atMs: number } | undefined;
+  #nextId = 0;
+  #onStarted: (() => void) | undefined;
+
+  constructor(settings: ServerSettings, program: URL, logger: Logger) {
+    this.port = settings.port;
+    this.#settings = settings;
+    this.#program = program;
+    this.#logger = logger;
+    const served = new Promise<void>((resolve) => {
+      this.#onStarted = resolve;
+    });
+    const kept = this.#keep();
+    this.started = Promise.race([served, kept]);
+    this.#ended = kept.catch(() => undefined);
+  }
+
+  /** Undefined while the node is down. */
+  get health(): Health | undefined {
+    const report = this.#report;
+    return report && performance.now() - report.atMs < SILENCE_MS ? report.health : undefined;
+  }
+
+  /** Resolves with an empty text while the node is down. */
+  metrics(withPartitions: boolean): Promise<string> {
+    if (this.health === undefined) {
+      return Promise.resolve("");
+    }
+    const id = this.#nextId++;
+    return new Promise((resolve) => {
+      const done = (text: string): void => {
+        clearTimeout(timer);
+        this.#metricsWaits.delete(id);
+        resolve(text);
+      };
+      const timer = setTimeout(done, SILENCE_MS, "");
+      this.#metricsWaits.set(id, done);
+      this.#send({ kind: "metrics", id, withPartitions });
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    this.#process?.kill("SIGTERM");
+    const timer = setTimeout(() => this.#process?.kill("SIGKILL"), STOP_TIMEOUT_MS);
+    await this.#ended;
+    clearTimeout(timer);
+  }
+
+  async #keep(): Promise<void> {
+    const { signal } = this.#stopping;
+    let delayMs = RESTART_MS;
+    while (!signal.aborted) {
+      const startedAtMs = performance.now();
+      const error = await this.#run();
+      if (signal.aborted) {
+        return;
+      }
+      if (this.#onStarted !== undefined) {
+        throw error;
+      }
+      const hasSettled = performance.now() - startedAtMs > SETTLED_MS;
+      delayMs = hasSettled ? RESTART_MS : Math.min(2 * delayMs, RESTART_MAX_MS);
+      this.#logger.error({ reason: error.message, delayMs }, "a node has ended; restarting it");
+      await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+    }
+  }
+
+  /** Resolves when the process has ended. */
+  #run(): Promise<NodeExitedError> {
+    const child = fork(this.#program, [SUPERVISED_ARGUMENT], {
+      stdio: ["ignore", "ignore", "inherit", "ipc"],
+      execArgv: [],
+      // Ctrl-C reaches only the supervisor, which stops the nodes in order.
+      detached: true,
+    });
+    this.#process = child;
+    this.#send({ kind: "start", settings: this.#settings });
+    let reason: string | undefined;
+    child.on("message", (message: FromNode) => {
+      if (message.kind === "health") {
+        this.#report = { health: message.health, atMs: performance.now() };
+        this.#onStarted?.();
+        this.#onStarted = undefined;
+      } else if (message.kind === "metrics") {
+        this.#metricsWaits.get(message.id)?.(message.text);
+      } else {
+        reason = message.reason;
+      }
+    });
+    return new Promise((resolve) => {
+      child.on("error", (error) => {
+        reason = error.message;
+      });
+      child.once("close", (code, signal) => {
+        this.#report = undefined;
+        const cause = reason ?? `its process ended with ${signal ?? code}`;
+        resolve(new NodeExitedError(`the node on port ${this.port}: ${cause}`, code));
+      });
+    });
+  }
+
+  /** The end of the process reports a channel that has closed. */
+  #send(message: ToNode): void {
+    this.#process?.send(message, () => undefined);
+  }
+}

@@ -1,0 +1,96 @@
+// `--nodes N` with real processes.
+
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { serverExitCodeOf, serverExitCodes } from "@millrace/server";
+import { describe, expect, it } from "vitest";
+import { clientOf, closings, directory, start } from "../security/scene.js";
+
+/** Listens on consecutive ports, below those that the system hands out. */
+async function occupy(count: number) {
+  for (;;) {
+    const port = 12_000 + Math.floor(Math.random() * 15_000);
+    const servers = Array.from({ length: count }, () => createServer());
+    const listen = (server, index) =>
+      new Promise((resolve) =>
+        server
+          .on("error", () => resolve(false))
+          .listen(port + index, "127.0.0.1", () => resolve(true)),
+      );
+    const close = (server) => new Promise((resolve) => server.close(resolve));
+    const free = (upTo = count) => Promise.all(servers.slice(0, upTo).map(close));
+    if ((await Promise.all(servers.map(listen))).every(Boolean)) {
+      closings.push(() => free());
+      return { port, free };
+    }
+    await free();
+  }
+}
+
+const children = async () =>
+  (await readFile(`/proc/${process.pid}/task/${process.pid}/children`, "utf8"))
+    .split(" ")
+    .filter(Boolean);
+
+describe("--nodes", () => {
+  it("grows one broker to three nodes that act as one, and refuses to lose one", async () => {
+    const { free, port } = await occupy(3);
+    await free();
+    const single = await start({
+      port,
+      topics: [{ name: "old", partitions: 1, replicationFactor: 1, config: {} }],
+    });
+    await clientOf(single).producer().send({ topic: "old", value: "kept" });
+    await single.stop();
+
+    const before = await children();
+    const server = await start({ port, nodes: 3 });
+    const client = clientOf(server);
+    const admin = client.admin();
+    await admin.createTopic("orders");
+    const { partitions } = await admin.describeTopic("orders");
+    expect(partitions.map(({ replicas }) => replicas).sort()).toEqual([[0], [1], [2]]);
+    await expect(admin.createTopic("copies", { replicationFactor: 2 })).rejects.toMatchObject({
+      code: "INVALID_REPLICATION_FACTOR",
+    });
+    const sendToAll = () =>
+      Promise.all(
+        [0, 1, 2].map((partition) =>
+          client.producer().send({ topic: "orders", partition, value: "a" }),
+        ),
+      );
+    await sendToAll();
+
+    const get = (path: string) => fetch(`http://127.0.0.1:${port}${path}`);
+    const metrics = await (await get("/metrics")).text();
+    expect(metrics.match(/^millrace_ready.*/gm)).toEqual(
+      [0, 1, 2].map((index) => `millrace_ready{port="${port + index}"} 1`),
+    );
+    expect(metrics.match(/^# TYPE millrace_ready /gm)).toHaveLength(1);
+
+    const [victim] = (await children()).filter((pid) => !before.includes(pid));
+    process.kill(Number(victim), "SIGKILL");
+    await expect.poll(async () => (await get("/readyz")).status, { interval: 10 }).toBe(503);
+    expect((await sendToAll()).map(({ offset }) => offset)).toEqual([1, 1, 1]);
+    await expect.poll(async () => (await get("/health")).status).toBe(200);
+
+    await server.stop();
+    expect(await children()).toEqual(before);
+    await expect(start({ port, nodes: 2 })).rejects.toThrow("brokers drain");
+    await expect(start({ port })).rejects.toThrow(join(directory, "data", "nodes", "2"));
+    const again = clientOf(await start({ port, nodes: 3 }));
+    expect((await again.producer().send({ topic: "old", value: "next" })).offset).toBe(1);
+  });
+
+  it("does not start if one node cannot", async () => {
+    const { free, port } = await occupy(2);
+    await free(1);
+    const error = await start({ port, nodes: 2 }).catch((reason) => reason);
+    expect([error.message, serverExitCodeOf(error)]).toEqual([
+      expect.stringContaining(String(port + 1)),
+      serverExitCodes.CANNOT_LISTEN,
+    ]);
+    await expect(start({ port: 0, nodes: 2 })).rejects.toThrow("--port");
+  });
+});
