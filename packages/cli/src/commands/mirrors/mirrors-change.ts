@@ -30,7 +30,10 @@ export function mirrorsAlterCommand(context: CommandContext): Command {
     .action((name: string, options: Options & RemoteOptions) => {
       const settings = remoteSettings(options);
       if (Object.values(settings).every((value) => value === undefined)) {
-        throw usageError("Nothing is to be changed.", "Give --bandwidth, or the new login and certificates.");
+        throw usageError(
+          "Nothing is to be changed.",
+          "Give --bandwidth, or the new login and certificates.",
+        );
       }
       const work: Change["work"] = (all) =>
         all.alter(name, { ...settings, signal: context.signal });
