@@ -4,6 +4,7 @@ import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../broker-services.js";
+import { enableQueues } from "../queues/enable-queues.js";
 import { groupText } from "../requests/audit-texts.js";
 import {
   type Authorization,
@@ -68,9 +69,13 @@ export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat
   authorize: memberAuthorization,
   audit: "none",
   quota: "exempt",
-  handle: async (broker, request, call) => ({
-    body: await broker.groups.of(request.groupId).heartbeat(request, connectionOf(call)),
-  }),
+  async handle(broker, request, call) {
+    // An older coordinator lacks this assignor, which has the same `metadata.version` as queues.
+    if (request.settings?.assignor === "copartitioned") {
+      await enableQueues(broker);
+    }
+    return { body: await broker.groups.of(request.groupId).heartbeat(request, connectionOf(call)) };
+  },
 };
 
 export const leaveGroup: NativeOperation<"leaveGroup"> = {

@@ -1,11 +1,11 @@
 // Queues (share groups) in the native protocol. Heartbeats go to the group's coordinator; fetches
 // and acknowledgements go to the leaders of the partitions.
 
-import { areQueuesEnabled } from "@millrace/controller/internal";
 import type { HeartbeatRequest } from "@millrace/groups";
 import { EARLIEST_TIMESTAMP, errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
+import { enableQueues } from "../queues/enable-queues.js";
 import { describeGroupQueues, describeLedQueues } from "../queues/queue-figures.js";
 import type { QueueHolder } from "../queues/queue-holder.js";
 import type { QueuePartition } from "../queues/queue-partition.js";
@@ -25,13 +25,6 @@ const STORE_TIMEOUT_MS = 10_000;
 /** Resolves when the queue's changes are durable. @throws MillraceError why they may not be */
 export const whenStored = ({ runtime }: BrokerServices, queue: QueuePartition): Promise<void> =>
   within(runtime.clock, STORE_TIMEOUT_MS, queue.store());
-
-/** Raises `metadata.version` before the first record of a share group is written. */
-export async function enableQueues({ controller }: BrokerServices): Promise<void> {
-  if (!areQueuesEnabled(controller.image)) {
-    await controller.submit("enableQueues", {});
-  }
-}
 
 /** The heartbeat of a share group's member, in both protocols. */
 export async function shareHeartbeat(

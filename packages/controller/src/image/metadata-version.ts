@@ -18,7 +18,7 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * on the metadata log, and any of them may decide. 4: topics may have every setting of Kafka 4.
  * 5: the schema registry has a topic, and ACLs and tokens may name subjects.
  * 6: mirrors, whose topics are read-only.
- * 7: share groups, group configurations and delayed records.
+ * 7: share groups, group configurations, delayed records and the assignor `copartitioned`.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
