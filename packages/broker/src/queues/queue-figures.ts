@@ -85,9 +85,15 @@ export function describeLedQueues(
   places: readonly QueuePlace[],
 ): Promise<QueueFigures[]> {
   return Promise.all(
-    places.map((place) =>
-      describe(broker, groupId, place).catch((error: unknown) => failed(broker, place, error)),
-    ),
+    places.map((place) => {
+      // Nothing is thrown for an unknown partition: a request can name very many of them.
+      const lookup = broker.partitions.find(place.topicId, place.partition);
+      return lookup.ok
+        ? describe(broker, groupId, place, lookup.partition).catch((error: unknown) =>
+            failed(broker, place, error),
+          )
+        : { ...nameOf(broker, place), ...nothing, errorCode: errorCode(lookup.error) };
+    }),
   );
 }
 
@@ -95,12 +101,8 @@ async function describe(
   broker: BrokerServices,
   groupId: string,
   place: QueuePlace,
+  partition: Partition,
 ): Promise<QueueFigures> {
-  const lookup = broker.partitions.find(place.topicId, place.partition);
-  if (!lookup.ok) {
-    throw new MillraceError(lookup.error);
-  }
-  const { partition } = lookup;
   const window = await currentWindow(broker, groupId, partition);
   if (window === undefined) {
     return { ...nameOf(broker, place), ...nothing };
