@@ -14,6 +14,9 @@ import {
 } from "./fields.js";
 import { groupEpoch, groupId, memberId, memberSettings } from "./groups.js";
 
+/** The most partitions of one request, which keeps its work short. */
+const PARTITIONS_MAX = 20_000;
+
 const offset = integer(0);
 
 /** The ways to settle a record. `return` gives back one that no handler has begun. */
@@ -64,7 +67,7 @@ export const queueFetchRequest = map({
   maxBytes: count,
   /** How long the response may wait for a record. */
   maxWaitMs: milliseconds,
-  partitions: array(topicIdPartition),
+  partitions: array(topicIdPartition, PARTITIONS_MAX),
 });
 
 export const queueFetchResponse = map({
@@ -104,6 +107,7 @@ export const queueAcknowledgeRequest = map({
         tuple({ offset, attempt: count, action: integer(1, 5), delayMs: milliseconds }),
       ),
     }),
+    PARTITIONS_MAX,
   ),
   /** Ends the member's waiting fetch. */
   endsFetch: optional(boolean, false),
@@ -130,7 +134,7 @@ export const describeQueueRequest = map({
    * null, to the group's coordinator: all that the group has started. Else partitions that this
    * node leads.
    */
-  partitions: optional(nullable(array(topicIdPartition)), null),
+  partitions: optional(nullable(array(topicIdPartition, PARTITIONS_MAX)), null),
 });
 
 export const describeQueueResponse = map({
