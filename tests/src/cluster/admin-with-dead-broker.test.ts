@@ -74,6 +74,7 @@ it("answers every admin call after the controller is killed", async () => {
     alterConfigs: () => allOk(admin.alterConfigs([{ resource: topic, change }])),
     listOffsets: () => admin.listOffsets("t", "latest"),
     describeGroup: () => Promise.all(groups.map((group) => admin.describeGroup(group))),
+    describeQueue: () => refused(admin.describeQueue("g00"), "GROUP_ID_NOT_FOUND"),
     listGroupOffsets: () => Promise.all(groups.map((group) => admin.listGroupOffsets(group))),
     groupLag: () => admin.groupLag("g00"),
     planGroupMove: () => admin.planGroupMove("g00", "latest"),
