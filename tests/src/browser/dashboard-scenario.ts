@@ -55,6 +55,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     await page.goto(base);
     await page.getByRole("heading", { name: "Your broker is running" }).waitFor();
     await look();
+    const crowded = await crowdedWidths(page);
+    report.check("the top bar fits at every width", crowded.length === 0, crowded);
     await createAndSend(page, { base, look });
     report.check("a topic is created, and a record sent, with the page alone", true);
     await findByKey(page, client);
@@ -96,6 +98,22 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     await client.close();
     await server.stop();
   }
+}
+
+/** Returns the window widths at which the top bar breaks a word, or makes the page too wide. */
+async function crowdedWidths(page: Page): Promise<number[]> {
+  const crowded: number[] = [];
+  // The last width is the scenario's own.
+  for (const width of [390, 900, 1024, 1200, 1366, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    const fits = await page.evaluate(
+      "document.querySelector('.brand b').offsetHeight < 30 && document.documentElement.scrollWidth <= innerWidth",
+    );
+    if (!fits) {
+      crowded.push(width);
+    }
+  }
+  return crowded;
 }
 
 async function createAndSend(

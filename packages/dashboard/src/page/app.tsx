@@ -146,7 +146,13 @@ function Bar({
         ))}
       </nav>
       <div class="tools">
-        <button type="button" class="jump" onClick={onJump}>
+        <button
+          type="button"
+          class="jump"
+          aria-label="Go to…"
+          title="Go to… (Ctrl K)"
+          onClick={onJump}
+        >
           <Icon name="search" />
           <span>Go to…</span>
           <kbd>Ctrl K</kbd>

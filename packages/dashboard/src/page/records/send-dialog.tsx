@@ -97,7 +97,7 @@ export function SendDialog({
     <Dialog wide title={`Send a record to ${topic}`} onClose={onClose}>
       <Form action="Send" onSubmit={send}>
         <BytesField label="Key" rows={1} typed={key} onChange={setKey} />
-        <BytesField label="Value" rows={9} typed={value} onChange={setValue} />
+        <BytesField label="Value" rows={5} typed={value} onChange={setValue} />
         <Field label="Headers" hint="name: value, one on each line">
           <textarea
             rows={2}

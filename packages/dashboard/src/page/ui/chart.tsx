@@ -4,6 +4,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { time } from "../data/format.js";
+import { axisTop } from "./axis.js";
 
 export interface Line {
   readonly name: string;
@@ -24,16 +25,6 @@ export interface ChartProps {
 const HEIGHT = 132;
 const BOTTOM = 18;
 const TOP = 8;
-
-/** The next round number: 1, 2 or 5 with zeros. */
-export function roundUp(value: number): number {
-  if (value <= 0) {
-    return 1;
-  }
-  const power = 10 ** Math.floor(Math.log10(value));
-  const step = [1, 2, 5, 10].find((each) => value <= each * power * 1.0000001) ?? 10;
-  return step * power;
-}
 
 /** An SVG path through the points that are known. */
 export function pathOf(
@@ -74,7 +65,7 @@ export function Chart(props: ChartProps): JSX.Element {
   const width = useWidth(box);
   const [pointer, setPointer] = useState<number | undefined>(undefined);
   const largest = Math.max(0, ...lines.flatMap(({ values }) => values.filter(Number.isFinite)));
-  const top = roundUp(largest);
+  const top = axisTop(largest, format);
   const length = Math.max(0, ...lines.map(({ values }) => values.length));
   const x = (index: number): number => width - ((length - 1 - index) / (points - 1)) * width;
   const y = (value: number): number => HEIGHT - BOTTOM - (value / top) * (HEIGHT - BOTTOM - TOP);

@@ -79,6 +79,9 @@ const memberColumns: readonly Column<GroupMember>[] = [
   { title: "Connection", cell: ({ isConnected }) => (isConnected ? "open" : "lost") },
 ];
 
+const listLink = ({ type }: GroupDescription): JSX.Element =>
+  type === "share" ? <a href={link(["queues"])}>Queues</a> : <a href={link(["groups"])}>Groups</a>;
+
 export function GroupView({ groupId }: { readonly groupId: string }): JSX.Element {
   const { data: group, error } = usePolling(() => admin.describeGroup(groupId), 2_000, groupId);
   // The members are shown even when the lag cannot be read.
@@ -97,7 +100,7 @@ export function GroupView({ groupId }: { readonly groupId: string }): JSX.Elemen
     <>
       <div class="head">
         <h1>
-          <a href={link(["groups"])}>Groups</a> <span>/</span> {groupId}
+          {listLink(group)} <span>/</span> {groupId}
         </h1>
         <GroupState state={group.state} stall={health?.stall ?? null} />
         <span class="fill facts">

@@ -106,7 +106,7 @@ export function QueuesView(): JSX.Element {
       <Problem error={error ?? dead.error} />
       {full.length === 0 ? null : (
         <Problem
-          error={`${full.join(", ")}: so many records wait for a retry that no new ones are handed out.`}
+          error={`${full.join(", ")}: no new records are handed out, because too many are running or wait for a retry.`}
         />
       )}
       {queues.length === 0 ? (
