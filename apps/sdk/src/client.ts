@@ -259,7 +259,7 @@ export abstract class Client implements AsyncDisposable {
    * `client.topic("orders", { key: text(), value: json<Order>() })`. A Standard Schema validator
    * can replace a codec. The call does not create the topic.
    */
-  topic<ValueIn, ValueOut, KeyIn = AnyKey, KeyOut = AnyKey>(
+  topic<ValueIn, ValueOut, KeyIn = string | AnyKey, KeyOut = AnyKey>(
     name: string,
     types: TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut>,
   ): Topic<KeyIn, KeyOut, ValueIn, ValueOut> {

@@ -28,7 +28,7 @@ import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
 import type { PendingWork } from "../pending-work.js";
 import { topicPart } from "./registered-serde.js";
 import { SchemaIds } from "./schema-ids.js";
-import { bytes, nullable, type Serde, type SerdeLike, serdeLike } from "./serde.js";
+import { bytes, type Serde, type SerdeLike, serdeLike } from "./serde.js";
 import {
   readTypedConsumerOptions,
   TypedConsumer,
@@ -48,7 +48,7 @@ export interface TopicClient {
 
 /** How a topic's keys and values are written, read and checked. */
 export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> {
-  /** Default: `nullable(bytes())`. */
+  /** Default: a key is optional, is sent as a string or bytes, and is read as bytes. */
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   readonly value: SerdeLike<ValueIn, ValueOut>;
   /**
@@ -104,7 +104,11 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
       ValueOut
     >;
     const registry = client.schemas;
-    const keys = topicPart(key ?? anyKey<KeyIn, KeyOut>(), { part: "key", register, registry });
+    const keys = topicPart(key ?? (anyKey as Serde<KeyIn, KeyOut>), {
+      part: "key",
+      register,
+      registry,
+    });
     const values = topicPart(value, { part: "value", register, registry });
     const schemas = [keys.schema, values.schema].filter((schema) => schema !== undefined);
     if (schemas.length === 0 && (register || idIn !== undefined)) {
@@ -178,5 +182,8 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   }
 }
 
-/** The default key type: bytes, or null. `Client.topic` fixes the types to these. */
-const anyKey = <In, Out>(): Serde<In, Out> => nullable(bytes()) as unknown as Serde<In, Out>;
+/** The default key, as that of an untyped record. `Client.topic` fixes the types to these. */
+const anyKey: Serde<string | Uint8Array | null, Uint8Array | null> = {
+  serialize: (key) => (key === null || typeof key === "string" ? key : bytes().serialize(key)),
+  deserialize: (key) => key,
+};

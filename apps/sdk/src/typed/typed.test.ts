@@ -60,6 +60,14 @@ async function take<T>(records: AsyncIterable<T>, count: number): Promise<T[]> {
 }
 
 describe("a typed topic", () => {
+  it("sends a string key without a key codec, as a plain producer does", async () => {
+    const orders = client.topic(await newTopic(), { value: json<number>() });
+    await orders.send({ key: "é", value: 1 });
+    await using consumer = orders.consumer({ from: "earliest" });
+    const [record] = await take(consumer, 1);
+    expect([...(record?.key ?? [])]).toEqual([0xc3, 0xa9]);
+  });
+
   it("sends and reads keys and values as their types", async () => {
     const orders = client.topic(await newTopic(), { key: text(), value: json<Order>() });
     await orders.send({ key: "a", value: { id: 1, paid: false }, headers: [] });
@@ -91,7 +99,7 @@ describe("a typed topic", () => {
     expect(neverCalled).toBeTypeOf("function");
     const plain = client.topic("plain", { value: bytes() });
     expectTypeOf(plain).toEqualTypeOf<
-      Topic<Uint8Array | null, Uint8Array | null, Uint8Array, Uint8Array>
+      Topic<string | Uint8Array | null, Uint8Array | null, Uint8Array, Uint8Array>
     >();
   });
 
