@@ -10,7 +10,8 @@ it("delays, lists and cancels records, and drains a queue", async () => {
   const run = (line: string, input = "") =>
     millrace([...line.split(" "), "--bootstrap", broker.url], { input });
   await run("produce emails", "a\nb\nc\n");
-  expect((await run("produce emails --delay 2h", "later\n")).code).toBe(0);
+  const delayed = await run("produce emails --delay 2h", "later\n");
+  expect([delayed.code, delayed.stderr]).toEqual([0, expect.stringContaining("scheduled list")]);
   expect((await run("produce emails --deliver-at 10m", "x\n")).code).toBe(64);
   const { records, total } = JSON.parse((await run("scheduled list emails --json")).stdout);
   expect([total, records[0].value]).toEqual([1, "later"]);

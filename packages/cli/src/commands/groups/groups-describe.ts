@@ -72,7 +72,7 @@ const queueColumns: readonly Column<PartitionLag>[] = [
   { title: "StartOffset", value: ({ queue }) => String(queue?.startOffset ?? "-"), align: "right" },
   queueFigure("Waiting", "waiting"),
   queueFigure("Running", "running"),
-  queueFigure("Delayed", "delayed"),
+  queueFigure("Retrying", "delayed"),
   {
     title: "Oldest",
     value: ({ lagMs }) => (lagMs === null ? "-" : formatMs(lagMs)),

@@ -3,6 +3,7 @@
 import type { CommandContext } from "../../context.js";
 import { jsonLine } from "../../terminal/json.js";
 import { counted, formatCount, formatMs } from "../../terminal/numbers.js";
+import type { TimeOptions } from "./record-times.js";
 
 export interface ProduceResult {
   readonly topic: string;
@@ -15,7 +16,7 @@ export interface ProduceResult {
 export function printSummary(
   context: CommandContext,
   result: ProduceResult,
-  options: { readonly json?: boolean },
+  options: TimeOptions & { readonly json?: boolean },
 ): void {
   const { terminal } = context;
   const { acknowledged, failed = 0, perPartition, seconds, topic } = result;
@@ -35,4 +36,7 @@ export function printSummary(
   terminal.note(
     `${counted(acknowledged, "record")} acknowledged in ${formatMs(seconds * 1000)} (${rate}/s)${where}${losses}`,
   );
+  if (acknowledged > 0 && (options.delay ?? options.deliverAt) !== undefined) {
+    terminal.note(`Delivery is delayed. For the times and ids: millrace scheduled list ${topic}`);
+  }
 }
