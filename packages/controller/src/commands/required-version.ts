@@ -74,7 +74,10 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
     return { level: MIRRORS, subject: "a mirror" };
   }
   if (needsQueues(record)) {
-    return { level: QUEUES, subject: "a queue (share group), a delayed record or a stream application" };
+    return {
+      level: QUEUES,
+      subject: "a queue (share group), a delayed record or a stream application",
+    };
   }
   if (namesSubject(record)) {
     return { level: SCHEMA_REGISTRY, subject: "a right on a subject" };
