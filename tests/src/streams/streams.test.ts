@@ -130,6 +130,35 @@ it("dead-letters a record whose output is too large for its topic", async () => 
   await expect.poll(() => output("dead")).toEqual([2_000_000]);
 });
 
+it("dead-letters a record whose send cannot be stored, and keeps no state of it", async () => {
+  await broker.createTopic("small", { config: { "max.message.bytes": "1000" } });
+  await broker.createTopic("table", { config: { "cleanup.policy": "compact" } });
+  const refused = [
+    { topic: "missing", value: 1 },
+    { topic: "no name", value: 1 },
+    { topic: "small", value: "x".repeat(2_000) },
+    { topic: "small", value: 1, partition: 99 },
+    { topic: "table", value: 1 },
+  ];
+  const app = appWith({ deadLetter: "dead", retry: { attempts: 1 } });
+  app
+    .stream("in", { value: json<number>() })
+    .process<number, number>("route", ({ value }, { send, state }) => {
+      const count = (state.get() ?? 0) + 1;
+      state.set(count);
+      send(refused[value] ?? { topic: "small", value });
+      return [count];
+    })
+    .to("out");
+  for (const value of [9, 0, 1, 2, 3, 4, 8]) {
+    await send(1, undefined, String(value));
+  }
+  await runUntil(app, 2);
+  expect(await output()).toEqual([1, 2]);
+  expect((await output("small")).sort()).toEqual([8, 9]);
+  expect(await output("dead")).toEqual([0, 1, 2, 3, 4]);
+});
+
 it("stops when the memory store is full, and loses nothing", async () => {
   await send(100, String);
   await expect(counter({ store: memoryStore({ maxBytes: 5_000 }) }).run()).rejects.toMatchObject({

@@ -63,7 +63,6 @@ export class StreamsTester {
       partition: 0,
       store: memoryStore().open({ application: config.name, changelogId: "", partition: 0 }),
       budget: this.#budget,
-      limits: new Map(),
       runtime: { clock: { nowMs: now, monotonicMs: now }, logger: silentLogger, random: noJitter },
     });
   }

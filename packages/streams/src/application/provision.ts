@@ -1,6 +1,7 @@
 // Prepares the cluster for a run: compares the application with its manifest, and creates the
 // internal topics and the manifest at the first start.
 
+import type { TopicDescription } from "@millrace/client-admin";
 import { type ClusterClient, refusal } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import type { AbortSignalLike } from "@millrace/runtime";
@@ -36,8 +37,8 @@ const SIZES = { "segment.bytes": 32 * 2 ** 20, [LIMIT]: INTERNAL_MESSAGE_BYTES }
 export interface Deployment {
   readonly layout: Layout;
   readonly topicIds: ReadonlyMap<string, string>;
-  /** The `max.message.bytes` of the topics that the application is known to write. */
-  readonly limits: ReadonlyMap<string, number>;
+  /** The topics that the application is known to read or write. */
+  readonly topics: readonly TopicDescription[];
   /** The time for which the changelog keeps its tombstones. */
   readonly tombstoneMs: number;
 }
@@ -92,7 +93,7 @@ export async function provision(
   return {
     layout,
     topicIds: new Map([...catalog.found].map(([name, { topicId }]) => [name, topicId])),
-    limits: catalog.settings(LIMIT),
+    topics: [...catalog.found.values()],
     tombstoneMs: catalog.settings("delete.retention.ms").get(changelogOf(application)) as number,
   };
 }

@@ -41,7 +41,7 @@ it("deletes the files of an application that was reset, and names a corrupt file
 
 it("fires more timers than one page holds, each once and in order", () => {
   const store = open();
-  const work = new PendingWork({ store, budget: { bytes: 0 }, limits: new Map() });
+  const work = new PendingWork({ store, budget: { bytes: 0 } });
   const state = work.state("s");
   const commit = () => {
     work.keep();

@@ -3,7 +3,7 @@
 
 import { textBytes } from "@millrace/client-core";
 import type { TakenRecord } from "@millrace/client-producer/internal";
-import { MillraceError, RECORD_BATCH_HEADER_BYTES, RecordBatchBuilder } from "@millrace/protocol";
+import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { type Changes, OperatorState, type StateJournal } from "../state/operator-state.js";
 import type { StateChanges, StateStore, StorePosition } from "../state/store.js";
 
@@ -23,12 +23,14 @@ export interface Budget {
 export interface PendingWorkOptions {
   readonly store: StateStore;
   readonly budget: Budget;
-  /** The `max.message.bytes` of the topics that are known at the start. */
-  readonly limits: ReadonlyMap<string, number>;
+  /** Throws if a record's topic cannot take it, and returns false while that is unknown. */
+  readonly checkOutput?: (record: TakenRecord, bytes: number) => boolean;
 }
 
 export class PendingWork implements StateJournal {
   readonly store: StateJournal["store"];
+  /** The current step has sent a record whose topic is still being described. */
+  hasUncheckedOutput = false;
   readonly #options: PendingWorkOptions;
   readonly #states = new Map<string, OperatorState>();
   #records: TakenRecord[] = [];
@@ -63,7 +65,8 @@ export class PendingWork implements StateJournal {
     const length = key.length + (entry?.length ?? 0);
     // A character takes up to three bytes.
     if (3 * length > ENTRY_BYTES_MAX && textBytes(key + entry).length > ENTRY_BYTES_MAX) {
-      throw tooLarge(`the state of one key exceeds ${ENTRY_BYTES_MAX} bytes; split it over keys`);
+      const message = `the state of one key exceeds ${ENTRY_BYTES_MAX} bytes; split it over keys`;
+      throw new MillraceError("RECORD_TOO_LARGE", message, { fatal: false });
     }
     const previous = changes.get(key);
     this.#undo.push([changes, key, previous]);
@@ -76,9 +79,9 @@ export class PendingWork implements StateJournal {
 
   send(record: TakenRecord): void {
     const bytes = RecordBatchBuilder.estimateBytes(record);
-    const limit = this.#options.limits.get(record.topic) ?? Number.POSITIVE_INFINITY;
-    if (RECORD_BATCH_HEADER_BYTES + bytes > limit && exactBytes(record) > limit) {
-      throw tooLarge(`a record for ${record.topic} exceeds its max.message.bytes of ${limit}`);
+    if (this.#options.checkOutput?.(record, bytes) === false) {
+      this.hasUncheckedOutput = true;
+      return;
     }
     this.#records.push(record);
     this.#options.budget.bytes -= OVERHEAD_BYTES + bytes;
@@ -87,6 +90,7 @@ export class PendingWork implements StateJournal {
   /** Keeps the effects of the current step. */
   keep(): void {
     this.#assertStoreWorks();
+    this.hasUncheckedOutput = false;
     this.#keptRecords = this.#records.length;
     if (this.#undo.length > 0) {
       this.#undo = [];
@@ -95,6 +99,7 @@ export class PendingWork implements StateJournal {
 
   /** Removes the effects of the current step. */
   rollBack(): void {
+    this.hasUncheckedOutput = false;
     this.#records.length = this.#keptRecords;
     for (const [changes, key, previous] of this.#undo.splice(0).reverse()) {
       if (previous === undefined) {
@@ -129,12 +134,3 @@ export class PendingWork implements StateJournal {
     }
   }
 }
-
-function exactBytes(record: TakenRecord): number {
-  const builder = new RecordBatchBuilder({});
-  builder.append(record);
-  return builder.sizeBytes;
-}
-
-const tooLarge = (message: string): MillraceError =>
-  new MillraceError("RECORD_TOO_LARGE", message, { fatal: false });

@@ -99,7 +99,7 @@ export class Task {
     this.inputs = [...this.#entrances.keys()].sort((a, b) => rank(a) - rank(b));
   }
 
-  /** The monotonic time at which a failed operator is tried again. */
+  /** The monotonic time at which a failed operator is tried again; infinite until `wake`. */
   get retryAtMs(): number | undefined {
     return this.#failures.retryAtMs;
   }
@@ -134,6 +134,13 @@ export class Task {
         input.pop(record);
         this.#isChanged = true;
       }
+    }
+  }
+
+  /** Ends the wait for the description of an output topic. */
+  wake(): void {
+    if (this.retryAtMs === Number.POSITIVE_INFINITY) {
+      this.#failures.retryAtMs = undefined;
     }
   }
 
@@ -201,7 +208,9 @@ export class Task {
       } catch (error) {
         return this.#recordFailed(input, source, error);
       }
-      this.#work.keep();
+      if (!this.#keepStep()) {
+        return false;
+      }
       this.#options.counters.processed++;
     }
     return true;
@@ -224,12 +233,24 @@ export class Task {
   }
 
   #sendLetter(letter: TakenRecord | undefined): boolean {
-    if (letter !== undefined) {
-      this.#work.send(letter);
-      this.#work.keep();
-      this.#options.counters.deadLetters++;
+    if (letter === undefined) {
+      return false;
     }
-    return letter !== undefined;
+    this.#work.send(letter);
+    const isKept = this.#keepStep();
+    this.#options.counters.deadLetters += isKept ? 1 : 0;
+    return isKept;
+  }
+
+  /** Returns false if the step is rolled back, to run again when its output can be checked. */
+  #keepStep(): boolean {
+    if (this.#work.hasUncheckedOutput) {
+      this.#work.rollBack();
+      this.#failures.retryAtMs = Number.POSITIVE_INFINITY;
+      return false;
+    }
+    this.#work.keep();
+    return true;
   }
 
   /** Passes the event time down the stages and fires their timers. False: it must be resumed. */
@@ -270,7 +291,9 @@ export class Task {
         }
         (stage.operator.discard ?? state.delete.bind(state))(key);
       }
-      this.#work.keep();
+      if (!this.#keepStep()) {
+        return false;
+      }
       stage.attempts = 0;
       this.#isChanged = true;
     }

@@ -20,7 +20,8 @@ import { persist } from "./persist.js";
 /** A deposed leader can report an old end of the changelog for a few seconds. */
 const MISSING_COMMIT_MS = 60_000;
 
-export interface WorkerParts extends Pick<TaskOptions, "budget" | "config" | "counters" | "graph"> {
+export interface WorkerParts
+  extends Pick<TaskOptions, "budget" | "checkOutput" | "config" | "counters" | "graph"> {
   readonly client: ClusterClient;
   readonly consumer: Consumer;
   readonly deployment: Deployment;
@@ -131,6 +132,12 @@ export class OwnedTask {
   add(batch: ConsumerBatch): void {
     const input = this.#task?.inputs.find(({ definition }) => definition.topic === batch.topic);
     input?.add(batch, this.#parts.client.runtime.clock.monotonicMs());
+    this.process();
+  }
+
+  /** Continues a task that waits for the description of an output topic. */
+  wake(): void {
+    this.#task?.wake();
     this.process();
   }
 

@@ -9,6 +9,7 @@ import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
 import { Committer } from "./committer.js";
 import type { TaskHealth } from "./health.js";
+import { OutputTopics } from "./output-topics.js";
 import { OwnedTask, type WorkerParts } from "./owned-task.js";
 import { followClock, purgeKeyByTopics, watchInputs } from "./upkeep.js";
 
@@ -20,7 +21,8 @@ const LAST_COMMIT_MS = 10_000;
 /** The time for the group to report the loss of a task whose commit it has refused. */
 const RESTART_MS = 500;
 
-export interface WorkerOptions extends Omit<WorkerParts, "budget" | "client" | "consumer"> {
+export interface WorkerOptions
+  extends Omit<WorkerParts, "budget" | "checkOutput" | "client" | "consumer"> {
   readonly client: ClusterClient;
   /** Creates the consumer, so that closing the client ends the run. */
   readonly sdk: Millrace;
@@ -60,7 +62,22 @@ export class Worker {
       onRevoked: (partitions) => this.#handOver(partitions),
       onLost: (partitions) => this.#close(this.#unassign(partitions)),
     });
-    this.#parts = { ...options, consumer: this.#consumer, budget: { bytes: BUDGET_BYTES } };
+    const outputs = new OutputTopics({
+      client,
+      known: options.deployment.topics,
+      signal: this.#stopping.signal,
+      onDescribed: () => {
+        for (const task of this.#tasks.values()) {
+          this.#guard(() => task.wake());
+        }
+      },
+    });
+    this.#parts = {
+      ...options,
+      consumer: this.#consumer,
+      budget: { bytes: BUDGET_BYTES },
+      checkOutput: (record, bytes) => outputs.check(record, bytes),
+    };
     this.#committer = new Committer({
       client,
       groupId: config.name,

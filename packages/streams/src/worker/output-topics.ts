@@ -1,0 +1,125 @@
+// Checks each output record against its topic before it joins a transaction. The brokers would
+// refuse the whole transaction, and not name the input that caused it.
+
+import { Admin, type TopicDescription } from "@millrace/client-admin";
+import type { ClusterClient } from "@millrace/client-core";
+import type { TakenRecord } from "@millrace/client-producer/internal";
+import { MillraceError, RECORD_BATCH_HEADER_BYTES, RecordBatchBuilder } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+import { persist } from "./persist.js";
+
+/** A refusal rests on a description that is at most this old, because topics change. */
+const FRESH_MS = 1_000;
+
+interface Rules {
+  readonly maxBytes: number;
+  readonly partitionCount: number;
+  readonly requiresKey: boolean;
+}
+
+export interface OutputTopicsOptions {
+  readonly client: ClusterClient;
+  /** The topics that were described at the start. */
+  readonly known: Iterable<TopicDescription>;
+  readonly signal: AbortSignalLike;
+  /** Runs after a lookup, so that the tasks that wait for it continue. */
+  onDescribed(): void;
+}
+
+export class OutputTopics {
+  readonly #options: OutputTopicsOptions;
+  readonly #rules = new Map<string, Rules>();
+  readonly #describing = new Set<string>();
+  /** The recent lookups, each with its error if it failed. */
+  readonly #fresh = new Map<string, { readonly error?: unknown }>();
+
+  constructor(options: OutputTopicsOptions) {
+    this.#options = options;
+    for (const topic of options.known) {
+      this.#rules.set(topic.name, rulesOf(topic));
+    }
+  }
+
+  /**
+   * Returns false while the record's topic is being described.
+   * @param bytes an upper bound of the record's size
+   * @throws MillraceError why the topic cannot take the record
+   */
+  check(record: TakenRecord, bytes: number): boolean {
+    const rules = this.#rules.get(record.topic);
+    const problem = rules && problemOf(record, bytes, rules);
+    if (rules !== undefined && problem === undefined) {
+      return true;
+    }
+    const fresh = this.#fresh.get(record.topic);
+    if (fresh !== undefined) {
+      throw problem ?? fresh.error;
+    }
+    if (!this.#describing.has(record.topic)) {
+      void this.#describe(record.topic);
+    }
+    return false;
+  }
+
+  async #describe(name: string): Promise<void> {
+    const { client, onDescribed, signal } = this.#options;
+    const { runtime } = client;
+    this.#describing.add(name);
+    try {
+      const topic = await persist(
+        runtime,
+        { operation: `describing ${name}`, signal },
+        async () => {
+          // A broker that creates topics on demand does so for this request.
+          await client.metadata.topic(name, { signal });
+          return await new Admin({ client }).describeTopic(name, { signal });
+        },
+      );
+      this.#rules.set(name, rulesOf(topic));
+      this.#fresh.set(name, {});
+    } catch (error) {
+      if (signal.aborted || client.isClosed) {
+        return;
+      }
+      this.#rules.delete(name);
+      this.#fresh.set(name, { error });
+    }
+    this.#describing.delete(name);
+    onDescribed();
+    await runtime.clock.sleep(FRESH_MS, signal).catch(() => undefined);
+    this.#fresh.delete(name);
+  }
+}
+
+function rulesOf({ config, partitions }: TopicDescription): Rules {
+  const setting = (key: string) => config.find((entry) => entry.key === key)?.value;
+  return {
+    maxBytes: Number(setting("max.message.bytes") ?? Number.POSITIVE_INFINITY),
+    partitionCount: partitions.length,
+    requiresKey: setting("cleanup.policy")?.includes("compact") === true,
+  };
+}
+
+function problemOf(record: TakenRecord, bytes: number, rules: Rules): MillraceError | undefined {
+  const { key, partition = 0, topic } = record;
+  const { maxBytes, partitionCount, requiresKey } = rules;
+  if (RECORD_BATCH_HEADER_BYTES + bytes > maxBytes && exactBytes(record) > maxBytes) {
+    const message = `a record for ${topic} exceeds its max.message.bytes of ${maxBytes}`;
+    return new MillraceError("RECORD_TOO_LARGE", message, { fatal: false });
+  }
+  if (partition >= partitionCount) {
+    const message = `a record names partition ${partition} of ${topic}; choose one from 0 to ${partitionCount - 1}`;
+    return new MillraceError("INVALID_RECORD", message, { fatal: false });
+  }
+  if (key === null && requiresKey) {
+    const message = `a record for ${topic} needs a key, because the topic is compacted`;
+    return new MillraceError("INVALID_RECORD", message, { fatal: false });
+  }
+  return undefined;
+}
+
+function exactBytes(record: TakenRecord): number {
+  const builder = new RecordBatchBuilder({});
+  builder.append(record);
+  return builder.sizeBytes;
+}
