@@ -1,5 +1,7 @@
 // `--nodes N` with real processes.
 
+import { fork } from "node:child_process";
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
@@ -81,6 +83,16 @@ describe("--nodes", () => {
     await expect(start({ port })).rejects.toThrow(join(directory, "data", "nodes", "2"));
     const again = clientOf(await start({ port, nodes: 3 }));
     expect((await again.producer().send({ topic: "old", value: "next" })).offset).toBe(1);
+  });
+
+  it("ends a node at once when its supervisor is gone", async () => {
+    const program = new URL("../../../apps/broker/dist/main.cjs", import.meta.url);
+    const node = fork(program, ["supervised-node"], { execArgv: [], stdio: "ignore" });
+    closings.push(async () => node.kill("SIGKILL"));
+    node.send({ kind: "start", settings: { port: 0, dataDirectory: join(directory, "node") } });
+    expect(await once(node, "message")).toContainEqual(expect.objectContaining({ kind: "health" }));
+    node.disconnect();
+    expect(await once(node, "exit")).toEqual([serverExitCodes.FAILURE, null]);
   });
 
   it("does not start if one node cannot", async () => {

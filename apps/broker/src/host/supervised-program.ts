@@ -17,7 +17,10 @@ export async function runSupervised(): Promise<number> {
   const stopping = new AbortController();
   const { signal } = stopping;
   const stopped = once(signal, "abort");
-  for (const event of ["disconnect", "SIGTERM", "SIGINT"]) {
+  // The supervisor has crashed. An orderly stop would wait for its vote, and would keep the data
+  // directory locked against the next start.
+  process.on("disconnect", () => process.exit(serverExitCodes.FAILURE));
+  for (const event of ["SIGTERM", "SIGINT"]) {
     process.on(event, () => stopping.abort());
   }
   const [first] = (await Promise.race([once(process, "message"), stopped])) as [ToNode | Event];
