@@ -81,6 +81,8 @@ export interface MirrorDescription {
   readonly bytesPerSecond: number;
   /** A planned promotion has made the source's topics read-only. */
   readonly isSourceBlocked: boolean;
+  /** The delayed records that a planned promotion has left at the source. */
+  readonly delayedRecords: number;
   readonly topics: readonly {
     readonly name: string;
     /** The missing offsets as of the last contact; null: unknown. */

@@ -167,6 +167,29 @@ it("names a compacted topic whose tombstones may have expired while the mirror w
     await expectRecovered(sites);
   }));
 
+it("names a compacted topic that lags for longer than its tombstones last", () =>
+  withSites(async (sites) => {
+    const { eu, simulation, us } = sites;
+    const passDay = async () => {
+      for (let step = 0; step < 7; step++) {
+        us.machines[0]?.jumpClock(4 * 3_600_000);
+        await simulation.sleep(11_000);
+      }
+    };
+    await eu.admin.alterConfig({ topic: "orders" }, { set: { "cleanup.policy": "compact" } });
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.caughtUp();
+    await passDay();
+    expect(await us.admin.mirrors.list()).toMatchObject([{ problems: [] }]);
+    await us.admin.mirrors.alter("orders", { bytesPerSecond: 1 });
+    await eu.write(
+      "orders",
+      numbered(20).map((value) => `${value}=${"x".repeat(50_000)}`),
+    );
+    await passDay();
+    await expectNamed(sites, "diverged");
+  }));
+
 it("needs only read access at the source, and the cluster permission here", () =>
   withSites(async ({ eu, simulation, us }) => {
     await enforceAcls(eu);

@@ -1,5 +1,9 @@
+import { QueueConsumer } from "@millrace/client-consumer";
+import { Producer } from "@millrace/client-producer";
+import { encodeCbor } from "@millrace/protocol";
+import { queueProgress } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
-import { cutLink } from "../sim/mirrors/site.js";
+import { cutLink, type Site } from "../sim/mirrors/site.js";
 import { numbered, withSites } from "./sites.js";
 
 const refused = { code: "POLICY_VIOLATION" };
@@ -111,3 +115,77 @@ it("restores the values that compaction removed in favour of lost ones", () =>
     },
     { eu: { nodes: 3, broker: { "log.cleaner.backoff.ms": "1000" } } },
   ));
+
+it("continues a queue after a promotion, with exactly its unfinished jobs", () =>
+  withSites(
+    async ({ eu, us, simulation }) => {
+      const work = async ({ client }: Site, postponed?: string): Promise<string[]> => {
+        const seen: string[] = [];
+        const worker = new QueueConsumer({
+          client,
+          group: "packers",
+          topics: "orders",
+          mode: "queue",
+        });
+        const running = worker.run((record) => {
+          seen.push(record.text());
+          if (record.text() === postponed) {
+            record.release({ delayMs: 12_000 });
+          }
+        });
+        await simulation.sleep(postponed === undefined ? 20_000 : 8_000);
+        await worker.close();
+        await running;
+        return seen.sort();
+      };
+      await eu.write("orders", numbered(5));
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      expect(await work(eu, "v1")).toEqual(numbered(5));
+      await eu.write("orders", ["v5"]);
+      await us.admin.mirrors.promote("orders");
+      expect(await work(us)).toEqual(["v1", "v5"]);
+    },
+    { us: { nodes: 3 } },
+  ));
+
+it("counts the delayed records that stay at the source, and delivers them after the return", () =>
+  withSites(async ({ eu, us, simulation }) => {
+    const producer = new Producer({ client: eu.client });
+    const later = (value: string) => producer.send({ topic: "orders", value, delayMs: 30_000 });
+    const { id = "" } = await later("moved");
+    await later("kept");
+    await producer.close();
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    expect((await us.admin.mirrors.promote("orders")).mirror.delayedRecords).toBe(2);
+    await simulation.sleep(35_000);
+    expect(await eu.admin.scheduled.cancel(id)).toBe(true);
+    await eu.admin.mirrors.reverse("orders", { from: us.address });
+    expect((await eu.admin.mirrors.promote("orders")).mirror.delayedRecords).toBe(0);
+    await simulation.sleep(2_000);
+    expect(await eu.read("orders")).toEqual([expect.stringContaining("=kept")]);
+  }));
+
+it("rewinds a group that has finished lost records beyond its offset", () =>
+  withSites(async ({ eu, us }) => {
+    await eu.write("orders", numbered(3));
+    await us.admin.mirrors.create("orders", { from: eu.address, groups: false });
+    await us.caughtUp();
+    await us.admin.mirrors.promote("orders", { now: true });
+    await eu.write("orders", numbered(2, 3));
+    await eu.admin.alterGroupOffsets("billing", at(0));
+    const { topicId } = await eu.admin.describeTopic("orders");
+    const progress = encodeCbor(
+      { done: [{ open: 1, done: 3 }], tried: [], atMs: 0 },
+      queueProgress,
+    );
+    const place = { topicId, partition: 0, epoch: -1, leaderEpoch: -1, metadata: null };
+    await eu.client.request("any", "offsetCommit", {
+      groupId: "billing",
+      memberId: null,
+      partitions: [{ ...place, offset: 1, progress }],
+    });
+    await eu.admin.mirrors.reverse("orders", { from: us.address });
+    const request = { groupId: "billing", partitions: null, withProgress: true };
+    const { body } = await eu.client.request("any", "offsetFetch", request);
+    expect(body.partitions).toMatchObject([{ offset: 1, progress: null }]);
+  }));

@@ -30,16 +30,26 @@ export function describeSource(
   const { image } = broker.controller;
   const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
   const [schemasLog] = schemas === undefined ? [] : ledPartitions(broker, schemas);
+  const delayed = new Map<string, number>();
+  for (const { topicId, waitingCount } of broker.schedulers.all().flatMap(({ lanes }) => lanes)) {
+    delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
+  }
   return {
     clusterId: broker.clusterId,
     schemasEndOffset: schemasLog?.highWatermark ?? -1,
     topics: matchingTopics(image, pattern)
       .filter(({ name }) => access.may("read", "topic", name))
-      .map((topic) => describeTopic(broker, topic)),
+      .map((topic) => ({
+        ...describeTopic(broker, topic),
+        delayedRecords: delayed.get(topic.topicId) ?? 0,
+      })),
   };
 }
 
-function describeTopic(broker: BrokerServices, topic: TopicImage): Description["topics"][number] {
+function describeTopic(
+  broker: BrokerServices,
+  topic: TopicImage,
+): Omit<Description["topics"][number], "delayedRecords"> {
   const { image } = broker.controller;
   const { name, topicId } = topic;
   const entry = mirroredTopics(image).get(topicId) ?? { ...blankEntry, phase: "writable" };

@@ -45,6 +45,7 @@ export function describeMirror(
     isOutbound,
     bytesPerSecond,
     isSourceBlocked,
+    delayedRecords: mirror.delayedRecords,
     state: isReversing(image, mirror) ? "reversing" : state === "deleting" ? "promoting" : state,
     topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)),
     problems: groupBy(problems, ({ message }) => message).map(([, same]) => same[0] as Problem),

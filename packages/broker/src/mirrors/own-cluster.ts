@@ -3,10 +3,12 @@
 import { type Answer, errorFromItem } from "@millrace/client-core";
 import type { AlterMirrorRequest, Mirror } from "@millrace/controller/internal";
 import type { NodeId, RequestOf, ResponseOf, TopicId } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
+import { joined, queueStateSteps } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../handlers/handler.js";
 import { nativeOperations } from "../handlers/native-operations.js";
+import { inParallel } from "../partitions/in-parallel.js";
+import { enableQueues } from "../queues/enable-queues.js";
 import { type Caller, createCaller } from "../requests/caller.js";
 import { createCall } from "../requests/operation.js";
 
@@ -18,7 +20,8 @@ type OwnApi =
   | "listOffsets"
   | "mirrorProgress"
   | "offsetCommit"
-  | "offsetFetch";
+  | "offsetFetch"
+  | "queueState";
 
 export type MirrorProgress = ResponseOf<"mirrorProgress">["mirrors"][number];
 export type PartitionProgress = MirrorProgress["partitions"][number];
@@ -28,6 +31,8 @@ export interface GroupOffset {
   readonly partition: number;
   readonly offset: number;
   readonly metadata: string | null;
+  /** The records beyond the offset that the group has finished or tried. */
+  readonly progress: Uint8Array | null;
 }
 
 /** @throws MillraceError the first error among a response's items */
@@ -83,7 +88,7 @@ export class OwnCluster {
   /** Returns all committed offsets of a group. */
   async offsets(groupId: string): Promise<readonly GroupOffset[]> {
     const nodeId = await this.#broker.groups.locate(groupId);
-    const request = { groupId, partitions: null, withProgress: false };
+    const request = { groupId, partitions: null, withProgress: true };
     const { partitions } = (await this.request(nodeId, "offsetFetch", request)).body;
     demandSuccess(partitions);
     return partitions;
@@ -104,6 +109,24 @@ export class OwnCluster {
     }));
     const request = { groupId, memberId: null, partitions };
     demandSuccess((await this.request(nodeId, "offsetCommit", request)).body.partitions);
+  }
+
+  /**
+   * Replaces the state of a queue, and creates the queue if it is missing.
+   * @throws MillraceError `NON_EMPTY_GROUP` while the queue has workers
+   */
+  async replaceQueue(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
+    await enableQueues(this.#broker);
+    const nodeId = await this.#broker.groups.locate(groupId);
+    const unused = { leaderEpoch: -1, stateEpoch: -1, sequence: 0 };
+    await inParallel(offsets, async ({ offset, partition, progress, topicId }) => {
+      const state = { groupId, topicId, partition, position: { offset, progress } };
+      await this.request(nodeId, "queueState", {
+        ...state,
+        ...unused,
+        step: queueStateSteps.replace,
+      });
+    });
   }
 
   /**

@@ -109,6 +109,7 @@ export const blankMirror: Mirror = {
   copiesGroups: true,
   copiesSchemas: true,
   isSourceBlocked: false,
+  delayedRecords: 0,
 };
 
 /** @throws MillraceError if the topic's records came from that cluster */

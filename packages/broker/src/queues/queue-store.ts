@@ -8,6 +8,7 @@ import {
   type ResponseOf,
   wireErrors,
 } from "@millrace/protocol";
+import { queueStateSteps as steps } from "@millrace/protocol/internal";
 import type { GroupCoordinators } from "../coordinators/group-coordinators.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import type { Partition } from "../partitions/partition.js";
@@ -27,7 +28,6 @@ type Stored = ResponseOf<"queueState">;
  */
 export const LEASE_MS = 2_000;
 
-const steps = { read: 0, claim: 1, write: 2 } as const;
 const REQUEST_TIMEOUT_MS = 5_000;
 const RETRY_MS = 100;
 

@@ -2,10 +2,11 @@
 // announces each batch in the schedule before it sends it as an idempotent producer. A new leader
 // repeats an announced batch that has no tombstones, and the target recognizes the repetition.
 
-import { readBarrier } from "@millrace/controller/internal";
+import { readBarrier, readOnlyReason } from "@millrace/controller/internal";
 import {
   type DecodedRecord,
   isMillraceError,
+  MillraceError,
   type Offset,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
@@ -136,7 +137,12 @@ export class Lane implements Target {
   }
 
   async #announceNext(topic: string | undefined): Promise<Delivery | undefined> {
-    const { partitions, producerIds } = this.#context.services;
+    const { controller, partitions, producerIds } = this.#context.services;
+    // Records that wait for a read-only topic are not announced, so that they can be cancelled.
+    const readOnly = topic && readOnlyReason(controller.image, this.topicId);
+    if (readOnly !== undefined) {
+      throw new MillraceError("POLICY_VIOLATION", readOnly);
+    }
     const { last } = this;
     const producerId = last?.producerId ?? (await producerIds.allocate());
     const { maxMessageBytes } = parseLogConfig(partitions.configEntries(topic ?? ""));

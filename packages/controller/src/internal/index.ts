@@ -20,4 +20,5 @@ export {
   mirrorsOf,
   readOnlyReason,
   takesMarkers,
+  withoutCredentials,
 } from "../mirrors/mirror-entries.js";

@@ -9,12 +9,17 @@ import {
   map,
   nullable,
   oneOf,
+  optional,
   type Schema,
   type TopicId,
 } from "@millrace/protocol";
 import { abortedAtPromotion, mirrorCredentials } from "@millrace/protocol/internal";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
-import type { MetadataRecord } from "../image/metadata-record.js";
+import {
+  decodeMetadataRecord,
+  encodeMetadataRecord,
+  type MetadataRecord,
+} from "../image/metadata-record.js";
 import { anyText, parseEntry } from "../security/stored-entry.js";
 
 const MIRRORS = "mirrors";
@@ -45,6 +50,8 @@ const mirrorSchema = map({
   copiesGroups: boolean,
   copiesSchemas: boolean,
   isSourceBlocked: boolean,
+  /** The delayed records that waited at the source when a planned promotion ended. */
+  delayedRecords: optional(integer(), 0),
 });
 
 const offsets = array(integer());
@@ -70,7 +77,7 @@ const topicSchema = map({
   aborted: array(abortedAtPromotion),
   /** The reason why the topic differs from its source. Copying stops until an operator acts. */
   divergence: nullable(anyText),
-  /** The last recorded contact with the source, for a compacted topic. */
+  /** For a compacted topic: the last recorded time at which the source had no other records. */
   contactMs: integer(),
   lostTopic: nullable(anyText),
   lostRecords: integer(),
@@ -146,3 +153,19 @@ export const mirroredTopicRecord = (topicId: TopicId, entry: MirroredTopic): Met
 
 export const isMirrorRecord = ({ kind, body }: MetadataRecord): boolean =>
   kind === "config" && body.resourceType === "cluster" && body.resourceName === MIRRORS;
+
+/** Returns a record's value for display: a mirror without its login, and any other unchanged. */
+export function withoutCredentials(value: Uint8Array): Uint8Array {
+  let record: MetadataRecord;
+  try {
+    record = decodeMetadataRecord(value);
+  } catch {
+    // The value belongs to another log, or to a control record.
+    return value;
+  }
+  if (record.kind !== "config" || !isMirrorRecord(record) || record.body.value === null) {
+    return value;
+  }
+  const mirror = parseEntry(mirrorSchema, record.body.value, "a mirror");
+  return encodeMetadataRecord(mirrorRecord(mirror.name, { ...mirror, credentials: null }));
+}

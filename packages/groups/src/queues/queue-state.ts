@@ -3,14 +3,20 @@
 // sequence number of the last write, which keep out former leaders and late requests.
 
 import type { Moment } from "@millrace/coordinator";
-import type { GroupRecordBody } from "@millrace/protocol";
+import { EARLIEST_TIMESTAMP, type GroupRecordBody } from "@millrace/protocol";
+import { queueStateSteps as steps } from "@millrace/protocol/internal";
 import { type CommandOf, type GroupDecision, refused } from "../command.js";
+import { kindProblem } from "../members/membership.js";
 import { groupRecord, type StateRecord } from "../state/apply.js";
 import { type CommittedOffset, type GroupState, memberCountOf } from "../state/group-state.js";
 import { freeBytes, sizeOfOffset } from "../state/size.js";
 
-const READ = 0;
-const CLAIM = 1;
+/** A mirrored queue skips no record of a partition that it had not read at the source. */
+const mirroredDefaults = {
+  startTimestamp: EARLIEST_TIMESTAMP,
+  isolationLevel: 1,
+  startOnlyFor: null,
+} as const;
 
 /** A reset stores no metadata, so no leader's state epoch fits afterwards. */
 function claimOf(stored: CommittedOffset | undefined): { stateEpoch: number; sequence: number } {
@@ -35,6 +41,9 @@ export function queueState(
   at: Moment,
 ): GroupDecision<"queueState"> {
   const { groupId, leaderEpoch, partition, step, topicId } = request;
+  if (step === steps.replace) {
+    return replaceState(state, request);
+  }
   const group = state.groups.get(groupId);
   if (group?.share === undefined) {
     return noShareGroup(groupId);
@@ -42,15 +51,15 @@ export function queueState(
   const stored = group.offsets.get(topicId)?.get(partition);
   const known = { defaults: group.share, formerLeaderEpoch: stored?.leaderEpoch ?? -1 };
   const { sequence, stateEpoch } = claimOf(stored);
-  const position = step === CLAIM ? (stored ?? request.position) : request.position;
-  if (step === READ || position === null) {
+  const position = step === steps.claim ? (stored ?? request.position) : request.position;
+  if (step === steps.read || position === null) {
     return { answer: { ...known, stateEpoch, position: stored ?? null } };
   }
   const recordOf = (metadata: string): StateRecord => {
     const body = { offset: position.offset, leaderEpoch, metadata, progress: position.progress };
     return { kind: "offset", groupId, topicId, partition, body };
   };
-  if (step === CLAIM) {
+  if (step === steps.claim) {
     if (leaderEpoch < known.formerLeaderEpoch) {
       return refused("FENCED_LEADER_EPOCH", "a newer leader of the partition holds the queue");
     }
@@ -73,6 +82,26 @@ export function queueState(
     answer: { ...known, stateEpoch, position: null },
     records: request.sequence > sequence ? [recordOf(`${stateEpoch}.${request.sequence}`)] : [],
   };
+}
+
+/** Stores the state that a mirror has copied from its source. Like a reset, it ends any claim. */
+function replaceState(
+  state: GroupState,
+  { groupId, partition, position, topicId }: CommandOf<"queueState">["request"],
+): GroupDecision<"queueState"> {
+  const group = state.groups.get(groupId);
+  if (group !== undefined && memberCountOf(group) > 0) {
+    return refused("NON_EMPTY_GROUP", `${groupId} has members; stop them first`);
+  }
+  const defaults = group?.share ?? mirroredDefaults;
+  const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
+  const body = position && { ...queueStart(position.offset), progress: position.progress };
+  return (
+    kindProblem(state, groupId, true) ?? {
+      answer: { defaults, formerLeaderEpoch: -1, stateEpoch: -1, position: null },
+      records: [...created, { kind: "offset", groupId, topicId, partition, body }],
+    }
+  );
 }
 
 export function queuePartitions(

@@ -9,7 +9,7 @@ export { joined } from "../joined.js";
 export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
-export { queueActions, queueProgress } from "../messages/queues.js";
+export { queueActions, queueProgress, queueStateSteps } from "../messages/queues.js";
 export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
 export { tokenRight } from "../messages/tokens.js";
 export { cutBatch } from "../record-batch/compacted-batch.js";

@@ -74,6 +74,8 @@ export const describeMirrorsResponse = map({
       bytesPerSecond: integer(0),
       /** A planned promotion has made the source's topics read-only. */
       isSourceBlocked: boolean,
+      /** The delayed records that a planned promotion has left at the source. */
+      delayedRecords: optional(integer(0), 0),
       topics: array(
         map({
           name: topicName,
@@ -120,6 +122,8 @@ export const describeMirrorSourceResponse = map({
       generation: count,
       /** The cluster whose promotion has made the topic read-only. */
       blockedBy: nullable(clusterId),
+      /** The topic's delayed records that wait on this broker. */
+      delayedRecords: optional(integer(0), 0),
       /** Present for a promoted topic. `cuts`: each partition's end at the promotion. */
       promotion: nullable(
         map({

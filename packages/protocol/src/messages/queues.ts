@@ -185,13 +185,15 @@ const queuePosition = map({
   progress: nullable(bytes(65536)),
 });
 
+export const queueStateSteps = { read: 0, claim: 1, write: 2, replace: 3 } as const;
+
 /** A partition's leader reads or writes a queue's durable state at the group's coordinator. */
 export const queueStateRequest = map({
   groupId,
   topicId,
   partition: count,
-  /** 0 reads. 1 claims the state under a new state epoch. 2 writes it. */
-  step: integer(0, 2),
+  /** 0 reads. 1 claims the state under a new state epoch. 2 writes it. 3 is a mirror's copy. */
+  step: integer(0, 3),
   leaderEpoch: int32,
   /** For a write: that of the claim. */
   stateEpoch: safeInteger,

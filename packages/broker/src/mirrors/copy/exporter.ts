@@ -135,7 +135,7 @@ export class Exporter implements Worker {
       const offsets = sent.map(({ cursor, nextOffset: offset }) => {
         cursor.position = offset;
         const { partition, topicId } = cursor.partition;
-        return { topicId, partition, offset, metadata: null };
+        return { topicId, partition, offset, metadata: null, progress: null };
       });
       await own.commit(exportGroup(mirror), offsets);
     }

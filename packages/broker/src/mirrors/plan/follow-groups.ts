@@ -3,16 +3,19 @@
 import { isMillraceError } from "@millrace/protocol";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { GroupOffset } from "../own-cluster.js";
+import { progressEnd } from "../progress-end.js";
 import type { Source, SourceGroup, SourceView } from "../remote/source.js";
 import type { Round } from "./round.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
 const REFRESH_MS = 86_400_000;
 
+const positionOf = ({ offset, progress }: GroupOffset): string => `${offset} ${progress?.join()}`;
+
 export class GroupFollower {
   readonly #source: Source;
-  /** The last copied offset by group, topic id and partition. */
-  readonly #copied = new Map<string, number>();
+  /** The last copied position by group, topic id and partition. */
+  readonly #copied = new Map<string, string>();
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(source: Source) {
@@ -44,7 +47,7 @@ export class GroupFollower {
     const keyOf = ({ partition, topicId }: GroupOffset): string =>
       `${topicId} ${partition} ${group.groupId}`;
     const changed = (await group.offsets(view))
-      .flatMap(({ metadata, offset, partition, topic }): GroupOffset[] => {
+      .flatMap(({ metadata, offset, partition, progress, topic }): GroupOffset[] => {
         const here = round.progressOf(topicIds.get(topic) ?? "", partition);
         // A group beyond the copied records would skip those written after a promotion.
         return here === undefined || offset < 0
@@ -55,15 +58,18 @@ export class GroupFollower {
                 partition,
                 metadata,
                 offset: Math.min(offset, here.endOffset),
+                progress: progressEnd({ offset, progress }) <= here.endOffset ? progress : null,
               },
             ];
       })
-      .filter((entry) => this.#copied.get(keyOf(entry)) !== entry.offset);
+      .filter((entry) => this.#copied.get(keyOf(entry)) !== positionOf(entry));
     if (changed.length === 0) {
       return;
     }
     try {
-      await round.own.commit(group.groupId, changed);
+      await (group.isQueue
+        ? round.own.replaceQueue(group.groupId, changed)
+        : round.own.commit(group.groupId, changed));
     } catch (error) {
       // A group with members here keeps its own offsets.
       if (!isMillraceError(error) || error.code !== "NON_EMPTY_GROUP") {
@@ -71,7 +77,7 @@ export class GroupFollower {
       }
     }
     for (const entry of changed) {
-      this.#copied.set(keyOf(entry), entry.offset);
+      this.#copied.set(keyOf(entry), positionOf(entry));
     }
   }
 }

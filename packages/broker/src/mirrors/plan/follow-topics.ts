@@ -3,17 +3,13 @@
 import { mirroredTopics } from "@millrace/controller/internal";
 import { NO_UUID } from "@millrace/kafka-protocol";
 import { MillraceError } from "@millrace/protocol";
-import { isCompacted } from "@millrace/storage";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import { checkSourceTopic } from "../copy/partition-copy.js";
-import { fault, startOver } from "../problems.js";
+import { fault } from "../problems.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../remote/source.js";
 import { blankEntry, copiedConfig, type OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
-
-/** The contact with the source is stored at most this often. */
-const CONTACT_INTERVAL_MS_MIN = 900_000;
 
 /** Returns whether all topics follow. */
 export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
@@ -118,28 +114,5 @@ async function followTopic(
   const refusal = results.find(({ error }) => error !== "NONE");
   if (refusal !== undefined) {
     throw new MillraceError(refusal.error, `the source's change fails here: ${refusal.message}`);
-  }
-  await checkContact(round, own);
-}
-
-/**
- * Compaction removes tombstones and transaction markers after `delete.retention.ms`. A mirror that
- * was away for longer may have missed some, and the logs do not show it.
- */
-async function checkContact(round: Round, own: OwnTopic): Promise<void> {
-  const { partitions, runtime } = round.broker;
-  const { entry, topic } = own;
-  const config = partitions.config(topic.name);
-  const intervalMs = Math.max(CONTACT_INTERVAL_MS_MIN, config.deleteRetentionMs / 8);
-  const nowMs = Math.floor(runtime.clock.nowMs());
-  const awayMs = nowMs - entry.contactMs;
-  if (!isCompacted(config)) {
-    // The time counts from the moment at which the topic becomes compacted.
-    await (entry.contactMs === 0 ? undefined : round.storeTopic(own, { contactMs: 0 }));
-  } else if (entry.contactMs > 0 && awayMs > Math.max(config.deleteRetentionMs, 2 * intervalMs)) {
-    const divergence = `the mirror was away for longer than delete.retention.ms, so it may have missed deleted keys; ${startOver(topic.name)}`;
-    await round.storeTopic(own, { divergence, contactMs: nowMs });
-  } else if (awayMs > intervalMs) {
-    await round.storeTopic(own, { contactMs: nowMs });
   }
 }

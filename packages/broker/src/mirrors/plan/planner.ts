@@ -6,6 +6,7 @@ import { Problems } from "../problems.js";
 import type { Source } from "../remote/source.js";
 import { isReversing } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
+import { checkTombstones } from "./check-tombstones.js";
 import { GroupFollower } from "./follow-groups.js";
 import { SchemaFollower } from "./follow-schemas.js";
 import { followTopics } from "./follow-topics.js";
@@ -72,6 +73,7 @@ export function inboundPlan(context: WorkerContext, source: Source) {
       }),
     );
     await round.readProgress();
+    done.push(await checkTombstones(round, view));
     // The last groups and schemas are read after the last records have arrived.
     done.push(
       isFinal && hasArrived(round, view),
@@ -79,7 +81,9 @@ export function inboundPlan(context: WorkerContext, source: Source) {
       !copiesGroups || (await problems.attempt("groups", () => groups.follow(round, view))),
     );
     if (done.every(Boolean)) {
-      await round.store({ state: isOnce ? "deleting" : "promoting" });
+      const sources = round.topics("copying").map(({ topic }) => view.topics.get(topic.name));
+      const delayedRecords = sources.reduce((sum, topic) => sum + (topic?.delayedRecords ?? 0), 0);
+      await round.store({ state: isOnce ? "deleting" : "promoting", delayedRecords });
     }
   };
   return async (round: Round): Promise<void> => {

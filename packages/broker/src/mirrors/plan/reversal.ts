@@ -5,6 +5,7 @@ import { isMillraceError } from "@millrace/protocol";
 import { isCompacted } from "@millrace/storage";
 import { LostRecords } from "../copy/lost-records.js";
 import type { PartitionProgress } from "../own-cluster.js";
+import { progressEnd } from "../progress-end.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
 
@@ -133,8 +134,9 @@ async function rewindGroups({ own }: Round, { entry, topic }: OwnTopic): Promise
   for (const nodeId of own.liveBrokers) {
     for (const { groupId } of (await own.request(nodeId, "listGroups", {})).body.groups) {
       const rewound = (await own.offsets(groupId)).flatMap((each) => {
-        const offset = entry.cuts[each.partition] ?? 0;
-        return each.topicId === topic.topicId && each.offset > offset ? [{ ...each, offset }] : [];
+        const cut = entry.cuts[each.partition] ?? 0;
+        const hasReadLost = each.topicId === topic.topicId && progressEnd(each) > cut;
+        return hasReadLost ? [{ ...each, offset: Math.min(each.offset, cut) }] : [];
       });
       if (rewound.length > 0) {
         await own.commit(groupId, rewound).catch((error: unknown) => {

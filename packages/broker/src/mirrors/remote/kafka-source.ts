@@ -54,6 +54,7 @@ export class KafkaSource implements Source {
         isMirror: false,
         generation: 0,
         blockedBy: null,
+        delayedRecords: 0,
         promotion: null,
         partitions: partitions.map((_, index) =>
           found.get(partitionName({ topic: name, partition: index })),
@@ -125,10 +126,11 @@ export class KafkaSource implements Source {
           partition: partitionIndex,
           offset,
           metadata,
+          progress: null,
         }));
       });
     };
-    return { groupId, offsets };
+    return { groupId, isQueue: false, offsets };
   }
 
   async #configs(

@@ -101,10 +101,11 @@ export class MillraceSource implements Source {
 
   async groups(): Promise<SourceGroup[]> {
     const client = this.#client;
-    const groupOf = (nodeId: NodeId, groupId: string): SourceGroup => ({
+    const groupOf = (nodeId: NodeId, groupId: string, isQueue: boolean): SourceGroup => ({
       groupId,
+      isQueue,
       async offsets(view) {
-        const request = { groupId, partitions: null, withProgress: false };
+        const request = { groupId, partitions: null, withProgress: isQueue };
         const { partitions } = (await client.request({ nodeId }, "offsetFetch", request)).body;
         demandSuccess(partitions);
         const names = new Map([...view.topics].map(([name, { topicId }]) => [topicId, name]));
@@ -116,7 +117,7 @@ export class MillraceSource implements Source {
     });
     const lists = client.metadata.brokers.map(async ({ nodeId }) => {
       const { groups } = (await client.request({ nodeId }, "listGroups", {})).body;
-      return groups.map(({ groupId }) => groupOf(nodeId, groupId));
+      return groups.map(({ groupId, type }) => groupOf(nodeId, groupId, type === "share"));
     });
     return (await Promise.all(lists)).flat();
   }
@@ -185,7 +186,7 @@ function mergeTopics(descriptions: readonly Description[]): Map<string, SourceTo
   const merged = new Map<string, SourceTopic>();
   for (const { nodeId, topics } of descriptions) {
     for (const { partitionCount, partitions: led, ...topic } of topics) {
-      const known = merged.get(topic.name) ?? { ...topic, partitions: [] };
+      const known = merged.get(topic.name) ?? { ...topic, delayedRecords: 0, partitions: [] };
       if (known.topicId !== topic.topicId) {
         continue;
       }
@@ -201,7 +202,8 @@ function mergeTopics(descriptions: readonly Description[]): Map<string, SourceTo
       }
       // A block counts only when every leader enforces it.
       const blockedBy = known.blockedBy === topic.blockedBy ? topic.blockedBy : null;
-      merged.set(topic.name, { ...known, blockedBy, partitions });
+      const delayedRecords = known.delayedRecords + topic.delayedRecords;
+      merged.set(topic.name, { ...known, blockedBy, delayedRecords, partitions });
     }
   }
   return merged;

@@ -42,6 +42,7 @@ export type SourceOffset = Omit<GroupOffset, "topicId"> & { readonly topic: stri
 
 export interface SourceGroup {
   readonly groupId: string;
+  readonly isQueue: boolean;
   /** Fetches the group's offsets in the topics of `view`. */
   offsets(view: SourceView): Promise<readonly SourceOffset[]>;
 }

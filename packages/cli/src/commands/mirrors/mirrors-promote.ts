@@ -17,6 +17,11 @@ function lossText({ missingMs, missingRecords }: MirrorPromotion): string {
   return `${period} may be missing${known}.`;
 }
 
+const completenessText = ({ mirror: { delayedRecords } }: MirrorPromotion): string =>
+  delayedRecords === 0
+    ? "No record is missing."
+    : `The source keeps ${counted(delayedRecords, "delayed record")}, which will not arrive here: run \`millrace scheduled list\` there.`;
+
 async function promote(
   context: CommandContext,
   name: string,
@@ -28,7 +33,7 @@ async function promote(
   );
   const lines = [
     `Promoted mirror ${name}: its topics are writable.`,
-    now ? lossText(result) : "No record is missing.",
+    now ? lossText(result) : completenessText(result),
     result.mirror.isSourceBlocked
       ? "The source's topics are read-only."
       : "The source is not blocked: keep producers away from it.",
