@@ -127,6 +127,11 @@ it.each([
   expect(await connect(us.url).admin().listOffsets("orders", "latest")).toMatchObject([
     { offset: 1 },
   ]);
+
+  const metadataLog = join(directory, "us", "__cluster_metadata-0", `${"0".repeat(20)}.log`);
+  const { stdout } = await runInProcess(["log", "dump", metadataLog, "--records"]);
+  expect(stdout).toContain("remoteClusterId");
+  expect(stdout).not.toContain("a long password");
 });
 
 it("copies schemas with their ids and levels, and names a conflict", async () => {

@@ -60,7 +60,9 @@ const decoder = new TextDecoder();
 const shown = (bytes: Uint8Array | null): string =>
   bytes === null ? "null" : JSON.stringify(escapeControls(decoder.decode(bytes)));
 
-export function recordLine(record: DecodedRecord): string {
+export function recordLine(
+  record: Pick<DecodedRecord, "headers" | "key" | "offset" | "timestamp" | "value">,
+): string {
   const headers = record.headers.map((header) => `${header.key}=${shown(header.value)}`);
   const parts = [
     `${" ".repeat(13)}offset ${record.offset}`,

@@ -5,6 +5,8 @@
 import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { jsonRecord } from "@millrace/client-core/internal";
+import { withoutCredentials } from "@millrace/controller/internal";
+import type { DecodedRecord } from "@millrace/protocol";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import {
   type DumpedBatch,
@@ -54,6 +56,13 @@ async function dumpBatches(
   });
 }
 
+/** Dumps end up in bug reports, and the metadata log holds the logins of mirrors. */
+function shownValue({ key, value }: DecodedRecord): Uint8Array | null {
+  const mayHoldLogin =
+    key === null && value !== null && Buffer.from(value).includes('"credentials":{');
+  return mayHoldLogin ? withoutCredentials(value) : value;
+}
+
 function jsonOf(batch: DumpedBatch | DumpedGap, options: DumpOptions): string {
   if (batch.kind === "gap") {
     const { position, sizeBytes, problem } = batch;
@@ -64,7 +73,8 @@ function jsonOf(batch: DumpedBatch | DumpedGap, options: DumpOptions): string {
     return `${jsonLine(head)}\n`;
   }
   const records = Array.from(batch.records, (record) => {
-    const { offset, timestamp, key, value, headers } = record;
+    const { offset, timestamp, key, headers } = record;
+    const value = shownValue(record);
     const whole = jsonRecord({ topic: "", partition: 0, offset, timestamp, key, value, headers });
     // The file, not the record, determines the topic and partition.
     const { topic: _topic, partition: _partition, ...rest } = whole;
@@ -82,7 +92,8 @@ function textOf(context: CommandContext, batch: DumpedBatch | DumpedGap): string
   const line = batchLine(batch);
   const lines = [batch.problem === undefined ? line : colors.red(line)];
   for (const record of batch.records) {
-    lines.push(recordLine(record));
+    const { headers, key, offset, timestamp } = record;
+    lines.push(recordLine({ offset, timestamp, key, value: shownValue(record), headers }));
   }
   return `${lines.join("\n")}\n`;
 }
