@@ -67,6 +67,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.group }} is more than ten minutes behind in {{ $labels.topic }}"
+      - alert: MillraceBackupFailing
+        expr: max(millrace_backup_failing) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Backups fail or are overdue; millrace cluster health has the cause"
       - alert: MillraceMirrorFailing
         expr: max by (mirror, cause) (millrace_mirror_problems) > 0
         for: 1m

@@ -23,6 +23,7 @@ import {
   type DeprecatedBrokerFields,
   deprecatedFieldsOf,
 } from "./deprecated.js";
+import { REMOTE_STORAGE_URL, remoteStorageUrlProblem } from "./remote-storage-url.js";
 import { brokerKeyHint, topicDefaultKeys } from "./topic-default-keys.js";
 
 export interface BrokerConfigKey extends ConfigKeyMeaning {
@@ -262,6 +263,21 @@ export const brokerConfigKeys = {
     },
     "A transactional id of a Kafka client is forgotten when it was not used for this long.",
   ),
+  "remote.storage.backup.interval.ms": number(
+    { default: 300_000, min: 1000, unit: "ms", example: 60_000 },
+    "The time between two backups to remote.storage.url. A restore loses the records since the last one.",
+  ),
+  "remote.storage.backup.retention.ms": {
+    ...number(
+      { default: 86_400_000, min: 1000, unit: "ms", example: 604_800_000 },
+      "How long a backup can be restored. The newest two and the last complete one always stay.",
+    ),
+    max: Number.MAX_SAFE_INTEGER,
+  },
+  "remote.storage.chunk.bytes": number(
+    { default: 16 * MIB, min: KIB, max: 32 * MIB, unit: "bytes", example: 4 * MIB },
+    "The size of a backup's objects. A broker uploads four at a time, from memory.",
+  ),
   "controlled.shutdown.timeout.ms": number(
     { default: 10_000, min: 0, unit: "ms", example: 30_000 },
     "How long a stopping broker waits for requests in flight.",
@@ -294,7 +310,11 @@ export interface BrokerConfig
 }
 
 export function isBrokerConfigKey(name: string): boolean {
-  return Object.hasOwn(brokerConfigKeys, name) || Object.hasOwn(topicDefaultKeys, name);
+  return (
+    name === REMOTE_STORAGE_URL ||
+    Object.hasOwn(brokerConfigKeys, name) ||
+    Object.hasOwn(topicDefaultKeys, name)
+  );
 }
 
 /**
@@ -315,8 +335,13 @@ export function parseBrokerConfig(given: Readonly<Record<string, string>> = {}):
     if (Object.hasOwn(topicDefaultKeys, name)) {
       const key = topicDefaultKeys[name as keyof typeof topicDefaultKeys];
       topicDefaults[key] = canonicalTopicConfigValue(key, value);
+    } else if (name === REMOTE_STORAGE_URL) {
+      const problem = remoteStorageUrlProblem(value);
+      if (problem !== undefined) {
+        throw invalid(name, problem);
+      }
     } else if (!Object.hasOwn(brokerConfigKeys, name)) {
-      const hint = brokerKeyHint(name, Object.keys(brokerConfigKeys));
+      const hint = brokerKeyHint(name, [...Object.keys(brokerConfigKeys), REMOTE_STORAGE_URL]);
       throw invalid(name, `unknown broker configuration key${hint}`);
     }
   }

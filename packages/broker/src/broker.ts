@@ -11,6 +11,7 @@ import type { BrokerOptions, MonitoredOptions } from "./broker-options.js";
 import type { BrokerServices } from "./broker-services.js";
 import { createServices, type Registered, register } from "./create-services.js";
 import { auditFeature } from "./features/audit.js";
+import { backupsFeature } from "./features/backups.js";
 import { clientsFeature } from "./features/clients.js";
 import type { Feature, WaitFor } from "./features/feature.js";
 import { groupsFeature } from "./features/groups.js";
@@ -77,6 +78,7 @@ export class Broker {
     this.#features = [
       clientsFeature(context, this.#connections, listener),
       mirrorsFeature(context, registry),
+      backupsFeature(context),
       groupsFeature(context),
       schemaRegistryFeature(context, registry),
       queuesFeature(context),

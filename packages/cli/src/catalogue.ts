@@ -5,6 +5,7 @@
 import type { CatalogueEntry } from "./catalogue-entry.js";
 import { aclsEntries } from "./commands/acls/entries.js";
 import { auditEntries } from "./commands/audit/entries.js";
+import { backupEntries } from "./commands/backup/entries.js";
 import { benchEntries } from "./commands/bench/entries.js";
 import { brokersEntries } from "./commands/brokers/entries.js";
 import { clusterEntries } from "./commands/cluster/entries.js";
@@ -43,6 +44,7 @@ export const groups: Readonly<Record<string, string>> = {
   brokers: "list, drain and remove brokers",
   partitions: "move replicas, and elect leaders",
   mirrors: "copy topics between clusters, and switch over",
+  backup: "make, list and verify backups in object storage",
   users: "manage users and passwords",
   tokens: "let web pages and programs in without a password",
   acls: "manage access control lists (ACLs)",
@@ -71,6 +73,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...brokersEntries,
   ...partitionsEntries,
   ...mirrorsEntries,
+  ...backupEntries,
   ...usersEntries,
   ...tokensEntries,
   ...auditEntries,

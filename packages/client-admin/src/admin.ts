@@ -6,6 +6,7 @@ import { MillraceError } from "@millrace/protocol";
 import { AclAdmin } from "./acls.js";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
 import * as takes from "./arguments.js";
+import { BackupAdmin } from "./backups.js";
 import { readCallOptions, warnIn } from "./call-options.js";
 import { type ClusterDescription, describeCluster } from "./cluster.js";
 import type { ClusterPort } from "./cluster-port.js";
@@ -41,6 +42,7 @@ export class Admin implements AsyncDisposable {
   readonly tokens = new TokenAdmin(() => this.#open);
   readonly acls = new AclAdmin(() => this.#open);
   readonly mirrors = new MirrorAdmin(() => this.#open);
+  readonly backups = new BackupAdmin(() => this.#open);
   readonly quotas = new QuotaAdmin(() => this.#open);
   readonly transactions = new TransactionAdmin(() => this.#open);
   readonly scheduled = new ScheduledAdmin(() => this.#open);

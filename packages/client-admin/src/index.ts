@@ -12,6 +12,8 @@ export {
 } from "./acls.js";
 export { Admin } from "./admin.js";
 export type { AdminConstructorOptions, AdminOptions } from "./admin-options.js";
+// Backups
+export { BackupAdmin, type BackupStatus, type CreateBackupOptions } from "./backups.js";
 // Cluster
 export type { BrokerDescription, ClusterDescription, ClusterProblem } from "./cluster.js";
 export type { ClusterPort } from "./cluster-port.js";

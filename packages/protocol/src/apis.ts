@@ -2,6 +2,7 @@
 
 import { direct } from "./cbor/direct.js";
 import * as acls from "./messages/acls.js";
+import * as backups from "./messages/backups.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
 import * as fetchMessages from "./messages/fetch.js";
@@ -219,6 +220,17 @@ export const apis = {
     1057,
     scheduling.cancelScheduledRequest,
     scheduling.cancelScheduledResponse,
+  ),
+  describeBackups: forClients(
+    1070,
+    backups.describeBackupsRequest,
+    backups.describeBackupsResponse,
+  ),
+  startBackup: forClients(1071, backups.startBackupRequest, backups.startBackupResponse),
+  uploadPartitions: forNodes(
+    1072,
+    backups.uploadPartitionsRequest,
+    backups.uploadPartitionsResponse,
   ),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),

@@ -55,6 +55,14 @@ export {
   type UpgradeRefusal,
 } from "./network.js";
 export {
+  type ByteRange,
+  type ObjectStore,
+  ObjectStoreError,
+  type ObjectStoreErrorCode,
+  type OpenObjectStore,
+  type StoredObject,
+} from "./object-store.js";
+export {
   type AbortControllerLike,
   type AbortSignalLike,
   createAbortController,

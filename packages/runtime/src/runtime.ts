@@ -7,6 +7,7 @@ import type { Diagnostics } from "./diagnostics.js";
 import type { FileSystem } from "./file-system.js";
 import type { Logger } from "./logger.js";
 import type { ListeningNetwork, Network } from "./network.js";
+import type { OpenObjectStore } from "./object-store.js";
 import type { Random } from "./random.js";
 import type { StallMonitor } from "./stall-monitor.js";
 
@@ -28,6 +29,8 @@ export interface ServerRuntime extends ClientRuntime {
   readonly network: ListeningNetwork;
   readonly compute: ServerCompute;
   readonly fileSystem: FileSystem;
+  /** Opens the object store of a URL. A runtime without it cannot make backups. */
+  readonly openObjectStore?: OpenObjectStore | undefined;
   /** @internal Collects background work that keeps failing. A node adds it when it starts. */
   readonly stalls?: StallMonitor | undefined;
 }

@@ -11,6 +11,7 @@ import { topicConfigKeys } from "@millrace/storage";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../broker-config.js";
 import type { BrokerServices } from "../broker-services.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
+import { remoteStorageUrlKey } from "../remote-storage-url.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../topic-default-keys.js";
 import { configResource } from "./alter-configs.js";
 import type { NativeOperation } from "./handler.js";
@@ -81,6 +82,7 @@ function brokerEntries({ config }: BrokerServices): Entry[] {
     ...Object.entries<BrokerConfigKey>(brokerConfigKeys).map(([key, definition]) =>
       entry(key, configText(definition, definition.default), definition.documentation),
     ),
+    entry(remoteStorageUrlKey.key, remoteStorageUrlKey.default, remoteStorageUrlKey.documentation),
     ...Object.entries(topicDefaultKeys).map(([key, topicKey]) =>
       entry(key, topicConfigKeys[topicKey].default, topicDefaultMeaning(topicKey)),
     ),

@@ -1,6 +1,7 @@
 // Topics in full: configuration with its sources, and every partition's state on this node.
 
 import { goalOf, type PartitionImage, type TopicImage } from "@millrace/controller";
+import { copyOf, roundsOf } from "@millrace/controller/internal";
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
@@ -48,7 +49,18 @@ function found(broker: BrokerServices, topic: TopicImage, access: Access): Descr
     replicationFactor: topic.partitions[0] === undefined ? 0 : goalOf(topic.partitions[0]).length,
     config: config.map(({ key, value, source }) => ({ key, value, source })),
     partitions: topic.partitions.map((image) => describePartition(broker, image)),
+    backup: backupOf(broker, topic),
   };
+}
+
+function backupOf(
+  { controller: { image } }: BrokerServices,
+  topic: TopicImage,
+): Described["backup"] {
+  const timeMs = roundsOf(image).completeMs;
+  const copies = timeMs < 0 ? [] : topic.partitions.flatMap((it) => copyOf(image, it) ?? []);
+  const sizeBytes = copies.reduce((sum, copy) => sum + copy.sizeBytes, 0);
+  return copies.length === 0 ? undefined : { sizeBytes, timeMs };
 }
 
 function describePartition(

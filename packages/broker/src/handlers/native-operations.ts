@@ -5,6 +5,7 @@ import { type ApiName, apis } from "@millrace/protocol";
 import * as acls from "./acls.js";
 import * as alterConfigs from "./alter-configs.js";
 import * as authenticate from "./authenticate.js";
+import * as backups from "./backups.js";
 import * as createPartitions from "./create-partitions.js";
 import * as createTopics from "./create-topics.js";
 import * as deleteRecords from "./delete-records.js";
@@ -59,6 +60,7 @@ const exported: Operations = {
   ...listOffsets,
   ...metadata,
   ...mirrors,
+  ...backups,
   ...nodes,
   ...produce,
   ...queues,

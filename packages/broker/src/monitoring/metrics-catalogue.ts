@@ -117,6 +117,10 @@ export const metricsCatalogue = {
   millrace_cleaner_last_pass_timestamp_seconds: gauge(
     "When the log cleaner last ended a pass; 0: not yet.",
   ),
+  millrace_backup_age_seconds: gauge(
+    "Time since the last complete backup began; without one, since the broker started.",
+  ),
+  millrace_backup_failing: gauge("1 if the last backup failed, is incomplete or is overdue."),
   millrace_mirror_problems: gauge("Lasting problems of a mirror on this node, by cause."),
   millrace_mirror_lag_records: gauge("Offsets that a mirror's partitions on this node lack."),
   millrace_mirror_lag_seconds: gauge(

@@ -54,6 +54,8 @@ test("every metric of the catalogue is there from the start, each with its help 
       "queue_full_partitions",
       "scheduled_records",
     );
+    // With remote.storage.url.
+    needMore.push("backup_age_seconds", "backup_failing");
     // For each mirror.
     needMore.push("mirror_problems", "mirror_lag_records", "mirror_lag_seconds");
     const expected = Object.entries(metricsCatalogue)

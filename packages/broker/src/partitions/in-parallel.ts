@@ -10,6 +10,7 @@ const PARALLEL_LOG_CHANGES = 16;
 export async function inParallel<T>(
   items: readonly T[],
   work: (item: T) => Promise<void>,
+  atOnce = PARALLEL_LOG_CHANGES,
 ): Promise<void> {
   const queue = items.values();
   const errors: unknown[] = [];
@@ -22,7 +23,7 @@ export async function inParallel<T>(
       }
     }
   };
-  await Promise.all(Array.from({ length: PARALLEL_LOG_CHANGES }, worker));
+  await Promise.all(Array.from({ length: atOnce }, worker));
   if (errors.length > 0) {
     throw errors[0];
   }

@@ -80,6 +80,7 @@ type NodeApi =
   | "replicaProgress"
   | "reportStalls"
   | "mirrorProgress"
+  | "uploadPartitions"
   | "coordinateTxn"
   | "queueState"
   | "writeTxnMarkers";
@@ -224,6 +225,8 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   upgradeCluster: () => ({ validateOnly: true, timeoutMs }),
   describeQuorum: () => ({}),
   describeCluster: () => ({}),
+  describeBackups: () => ({}),
+  startBackup: () => ({ isFull: false }),
   describeMirrors: () => ({}),
   alterMirror: () => apis.alterMirror.request.fromWire({ name: "none", action: "pause" }, ""),
   describeMirrorSource: () => ({ pattern: TOPIC }),

@@ -8,6 +8,7 @@ import { alterMirror } from "./alter-mirror.js";
 import { alterPartition, confirmLogs } from "./alter-partition.js";
 import { alterUsers } from "./alter-users.js";
 import { alterVoters, upgradeMetadata } from "./alter-voters.js";
+import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./backups.js";
 import {
   brokerHeartbeat,
   controlledShutdown,
@@ -59,6 +60,10 @@ export const commands = {
   alterAcls,
   alterClientQuotas,
   alterMirror,
+  commitCopy,
+  requestBackup,
+  claimSnapshot,
+  endBackup,
   allocateProducerIds,
 } as const;
 

@@ -3,6 +3,7 @@
 // data directory instead.
 
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { isBackupRecord } from "../backups/backup-entries.js";
 import { GROUP_RESOURCE_PREFIX, QUEUES_RESOURCE } from "../image/group-config.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -18,6 +19,7 @@ const KAFKA_TOPIC_SETTINGS = 4;
 const SCHEMA_REGISTRY = 5;
 const MIRRORS = 6;
 const QUEUES = 7;
+const BACKUPS = 8;
 
 const any = (): boolean => true;
 
@@ -72,6 +74,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (isMirrorRecord(record)) {
     return { level: MIRRORS, subject: "a mirror" };
+  }
+  if (isBackupRecord(record)) {
+    return { level: BACKUPS, subject: "a backup" };
   }
   if (needsQueues(record)) {
     return {

@@ -22,7 +22,7 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 7;
+export const NEWEST_KNOWN = 8;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

@@ -3,6 +3,14 @@
  * @packageDocumentation
  */
 
+export {
+  type BackupRounds,
+  copyOf,
+  objectRefFields,
+  type PartitionCopy,
+  partitionCopy,
+  roundsOf,
+} from "../backups/backup-entries.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export {
@@ -22,3 +30,10 @@ export {
   takesMarkers,
   withoutCredentials,
 } from "../mirrors/mirror-entries.js";
+export {
+  exportMetadata,
+  importMetadata,
+  RESTORED_EPOCH_STEP,
+  restoreMetadata,
+  withTopics,
+} from "../restore-metadata.js";

@@ -169,3 +169,6 @@ export function withoutCredentials(value: Uint8Array): Uint8Array {
   const mirror = parseEntry(mirrorSchema, record.body.value, "a mirror");
   return encodeMetadataRecord(mirrorRecord(mirror.name, { ...mirror, credentials: null }));
 }
+
+export const isMirroredTopicRecord = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" && body.resourceType === "cluster" && body.resourceName === TOPICS;

@@ -101,3 +101,6 @@ export const storedTokenRights = ({ kind, body }: MetadataRecord): readonly Toke
   body.resourceName.startsWith(NAME_PREFIX)
     ? (parseEntry(tokenSchema, body.value, "a token").rights ?? [])
     : [];
+
+export const isTokenRecord = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" && body.resourceType === "cluster" && body.resourceName.startsWith(NAME_PREFIX);

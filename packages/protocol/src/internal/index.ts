@@ -6,6 +6,8 @@
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
 export { provesNotAppended } from "../definite-errors.js";
 export { joined } from "../joined.js";
+export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
+export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
 export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";

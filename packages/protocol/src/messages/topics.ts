@@ -1,7 +1,19 @@
 // Topics: metadata, create, delete, describe, add partitions.
 
 import { NAMES_MAX } from "../limits.js";
-import { array, boolean, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  optional,
+  type Schema,
+  sparse,
+  text,
+  tuple,
+} from "../schema.js";
 import { textMap } from "../text-map.js";
 import {
   brokerEntry,
@@ -137,7 +149,14 @@ export const partitionDescription = tuple({
   ),
 });
 
-export const topicDescription = map({
+const topicBackup = map({
+  /** The size of the topic's copy in the object store. */
+  sizeBytes: integer(0),
+  /** The start of the last complete backup. */
+  timeMs: integer(0),
+});
+
+const topicFields = {
   name: topicName,
   topicId: nullable(topicId),
   errorCode: errorNumber,
@@ -147,7 +166,13 @@ export const topicDescription = map({
   /** `[key, value, source]` of every topic configuration; source: "topic", "broker" or "default". */
   config: array(tuple({ key: text(), value: text(), source: configSource })),
   partitions: array(partitionDescription),
-});
+};
+type TopicBackup = Infer<typeof topicBackup> | undefined;
+export const topicDescription = map({
+  ...topicFields,
+  /** Absent if the topic has no backup. */
+  backup: sparse<TopicBackup>(topicBackup, undefined),
+}) as Schema<Infer<ReturnType<typeof map<typeof topicFields>>> & { readonly backup?: TopicBackup }>;
 
 export const describeTopicsResponse = map({ topics: array(topicDescription) });
 

@@ -17,4 +17,5 @@ export {
 } from "./logger-contract.js";
 export { networkContract } from "./network-contract.js";
 export type { NetworkSubject } from "./network-subject.js";
+export { objectStoreContract } from "./object-store-contract.js";
 export { randomContract } from "./random-contract.js";

@@ -40,5 +40,7 @@ export function createNodeRuntime(options: NodeRuntimeOptions = {}): ServerRunti
     compute: nodeCompute,
     logger: options.logger ?? createStderrLogger(),
     diagnostics: nodeDiagnostics,
+    openObjectStore: async (url, signal) =>
+      (await import("./objects/open-object-store.js")).openObjectStore(url, { signal }),
   };
 }

@@ -25,6 +25,7 @@ export type {
 export type { SimHttpOptions } from "./sim-http.js";
 export type { MachineName, SimNetwork } from "./sim-network.js";
 export type { CrashOptions, SimNode, SimRuntimeOptions } from "./sim-node.js";
+export { type ObjectStoreFaults, SimObjectStore } from "./sim-object-store.js";
 export {
   createSimRuntime,
   Simulation,

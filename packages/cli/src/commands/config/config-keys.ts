@@ -8,6 +8,7 @@ import {
   topicDefaultKeys,
   topicDefaultMeaning,
 } from "@millrace/broker";
+import { remoteStorageUrlKey } from "@millrace/broker/internal";
 import { nearestOf } from "@millrace/client-core";
 import { type ConfigKeyMeaning, type TopicConfigKey, topicConfigKeys } from "@millrace/storage";
 
@@ -55,6 +56,13 @@ export const topicKeys: readonly DescribedKey[] =
 /** A broker's own keys, and those that set the default of a topic key for all its topics. */
 export const brokerKeys: readonly DescribedKey[] = [
   ...Object.entries<BrokerConfigKey>(brokerConfigKeys).map(describeBrokerKey),
+  {
+    scope: "broker",
+    ...remoteStorageUrlKey,
+    unit: undefined,
+    choices: undefined,
+    unlimited: undefined,
+  },
   ...Object.entries(topicDefaultKeys).flatMap(([key, topicKey]) =>
     topicKeys
       .filter((candidate) => candidate.key === topicKey)

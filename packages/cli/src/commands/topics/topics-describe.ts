@@ -14,7 +14,7 @@ import {
 } from "../../options.js";
 import { topicConfigText } from "../../terminal/config-text.js";
 import { jsonText } from "../../terminal/json.js";
-import { formatBytes, formatTimestamp } from "../../terminal/numbers.js";
+import { formatBytes, formatMs, formatTimestamp } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
 import { throwFirstFailure } from "./item-failures.js";
@@ -133,6 +133,11 @@ function printTopic(
   terminal.out(`  ${details.join("  ")}`);
   if (durability !== undefined) {
     terminal.out(`  ${cell("Durability", durability)}`);
+  }
+  if (topic.backup !== undefined) {
+    const { sizeBytes, timeMs } = topic.backup;
+    const age = formatMs(Math.max(0, Date.now() - timeMs));
+    terminal.out(`  ${cell("Backup", `${formatBytes(sizeBytes)} in object storage, ${age} old`)}`);
   }
   const { columns: width } = terminal;
   const table = renderTable(topic.partitions, partitionColumns(context, topic.partitions), {

@@ -1,0 +1,184 @@
+// One cluster's objects in a store: their keys, and reads that never return damaged bytes.
+
+import { isMillraceError, type TopicId } from "@millrace/protocol";
+import {
+  type ObjectStore,
+  ObjectStoreError,
+  randomUuid,
+  type ServerRuntime,
+} from "@millrace/runtime";
+import {
+  damaged,
+  decodeDocument,
+  encodeDocument,
+  type Format,
+  markerFormat,
+  type ObjectRef,
+  type Snapshot,
+  snapshotFormat,
+} from "./formats.js";
+
+export type ArchiveRuntime = Pick<ServerRuntime, "clock" | "compute" | "random">;
+
+/** A snapshot's key holds its cluster, its number and the start of its round. */
+export interface SnapshotName {
+  readonly key: string;
+  readonly cluster: string;
+  readonly number: number;
+  readonly timeMs: number;
+}
+
+/** The folder of one partition's objects. */
+export interface Place {
+  readonly generation: string;
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+/** A chunk or a manifest in a listing. */
+export interface ListedObject extends Place {
+  readonly key: string;
+  readonly name: string;
+  readonly commit: number;
+}
+
+const CHECKED_BYTES_PER_TURN = 1024 * 1024;
+
+const padded = (number: number): string => String(number).padStart(12, "0");
+
+/** Returns a cluster id as a segment of a key. */
+export const clusterSegment = (clusterId: string): string =>
+  clusterId.replace(/[^\w-]/g, (character) => `_${character.charCodeAt(0).toString(16)}`);
+
+/** Whether an object is missing or damaged, as opposed to a store that is unavailable. */
+export const isDamage = (error: unknown): boolean =>
+  isMillraceError(error) && error.code === "CORRUPT_MESSAGE";
+
+/** Lists the snapshots of one cluster or of all, each cluster's oldest first. */
+export async function listSnapshots(store: ObjectStore, cluster?: string): Promise<SnapshotName[]> {
+  const names: SnapshotName[] = [];
+  for await (const { key } of store.list(`snapshots/${cluster ? `${cluster}/` : ""}`)) {
+    const [, owner, number, timeMs] = /^snapshots\/([\w-]+)\/(\d{12})-(\d{1,15})$/.exec(key) ?? [];
+    if (owner !== undefined) {
+      names.push({ key, cluster: owner, number: Number(number), timeMs: Number(timeMs) });
+    }
+  }
+  return names.sort((one, other) => (one.key < other.key ? -1 : 1));
+}
+
+export class Archive {
+  readonly store: ObjectStore;
+  readonly runtime: ArchiveRuntime;
+  readonly #cluster: string;
+
+  constructor(store: ObjectStore, clusterId: string, runtime: ArchiveRuntime) {
+    this.store = store;
+    this.runtime = runtime;
+    this.#cluster = clusterSegment(clusterId);
+  }
+
+  /** Returns the generation in the cluster's marker; undefined without a readable marker. */
+  async generation(): Promise<string | undefined> {
+    try {
+      return (await this.#readDocument(`clusters/${this.#cluster}`, markerFormat)).generation;
+    } catch (error) {
+      if (isDamage(error)) {
+        return undefined;
+      }
+      throw error;
+    }
+  }
+
+  /** Writes a new marker. Copies of other generations do not count, and are uploaded again. */
+  async beginGeneration(): Promise<string> {
+    const generation = this.#randomName();
+    await this.#writeDocument(`clusters/${this.#cluster}`, markerFormat, { generation });
+    return generation;
+  }
+
+  snapshots(): Promise<SnapshotName[]> {
+    return listSnapshots(this.store, this.#cluster);
+  }
+
+  readSnapshot({ key }: SnapshotName): Promise<Snapshot> {
+    return this.#readDocument(key, snapshotFormat);
+  }
+
+  writeSnapshot(
+    { number, timeMs }: Pick<SnapshotName, "number" | "timeMs">,
+    snapshot: Snapshot,
+  ): Promise<void> {
+    const key = `snapshots/${this.#cluster}/${padded(number)}-${timeMs}`;
+    return this.#writeDocument(key, snapshotFormat, snapshot);
+  }
+
+  /** Stores an object of a partition under a new name, which no other writer can choose. */
+  async write(
+    place: Place & { readonly commit: number },
+    extension: "log" | "manifest",
+    bytes: Uint8Array,
+  ): Promise<ObjectRef> {
+    const name = `${padded(place.commit)}-${this.#randomName()}.${extension}`;
+    const crc = await this.#crc(bytes);
+    await this.store.put(this.keyOf(place, name), bytes);
+    return { name, sizeBytes: bytes.length, crc };
+  }
+
+  /** @throws MillraceError `CORRUPT_MESSAGE` if the object is missing or damaged */
+  async read(place: Place, { crc, name, sizeBytes }: ObjectRef): Promise<Uint8Array> {
+    const key = this.keyOf(place, name);
+    const bytes = await this.#get(key);
+    if (bytes.length !== sizeBytes || (await this.#crc(bytes)) !== crc) {
+      throw damaged(key, "is damaged");
+    }
+    return bytes;
+  }
+
+  /** Lists the objects of all partitions. Files that Millrace did not write are left out. */
+  async *objects(): AsyncIterable<ListedObject> {
+    const pattern = /^logs\/[\w-]+\/(\w+)\/([\w-]+)\/(\d+)\/((\d{12})-\w+\.(?:log|manifest))$/;
+    for await (const { key } of this.store.list(`logs/${this.#cluster}/`)) {
+      const [, generation = "", topicId = "", partition, name, commit] = pattern.exec(key) ?? [];
+      if (name !== undefined) {
+        const numbers = { partition: Number(partition), commit: Number(commit) };
+        yield { key, generation, topicId, name, ...numbers };
+      }
+    }
+  }
+
+  keyOf({ generation, partition, topicId }: Place, name: string): string {
+    return `logs/${this.#cluster}/${generation}/${topicId}/${partition}/${name}`;
+  }
+
+  async #get(key: string): Promise<Uint8Array> {
+    try {
+      return await this.store.get(key);
+    } catch (error) {
+      const isMissing = error instanceof ObjectStoreError && error.code === "NOT_FOUND";
+      throw isMissing ? damaged(key, "is missing") : error;
+    }
+  }
+
+  async #readDocument<T>(key: string, format: Format<T>): Promise<T> {
+    return decodeDocument(format, { key, document: await this.#get(key) }, this.runtime.compute);
+  }
+
+  #writeDocument<T>(key: string, format: Format<T>, value: T): Promise<void> {
+    return this.store.put(key, encodeDocument(format, value, this.runtime.compute));
+  }
+
+  /** Works in slices, so that a large chunk does not delay the broker's clients. */
+  async #crc(bytes: Uint8Array): Promise<number> {
+    const { clock, compute } = this.runtime;
+    let crc = compute.crc32c(bytes.subarray(0, CHECKED_BYTES_PER_TURN));
+    for (let at = CHECKED_BYTES_PER_TURN; at < bytes.length; at += CHECKED_BYTES_PER_TURN) {
+      await new Promise<void>((resolve) => clock.defer(resolve));
+      crc = compute.crc32c(bytes.subarray(at, at + CHECKED_BYTES_PER_TURN), crc);
+    }
+    return crc;
+  }
+
+  #randomName(): string {
+    return randomUuid(this.runtime.random).replaceAll("-", "").slice(-16);
+  }
+}

@@ -1,0 +1,131 @@
+// Finds and verifies backups in an object store, without a running cluster.
+
+import type { MetadataImage } from "@millrace/controller";
+import { importMetadata } from "@millrace/controller/internal";
+import { MillraceError, reasonOf } from "@millrace/protocol";
+import type { ObjectStore } from "@millrace/runtime";
+import { inParallel } from "../partitions/in-parallel.js";
+import {
+  Archive,
+  type ArchiveRuntime,
+  clusterSegment,
+  isDamage,
+  listSnapshots,
+  type SnapshotName,
+} from "./archive.js";
+import { chunksOf } from "./chunk-list.js";
+import type { Snapshot, SnapshotPartition } from "./formats.js";
+import { PARALLEL_TRANSFERS } from "./uploader.js";
+
+export interface BackupQuery {
+  /** Required if the store has the backups of several clusters. */
+  readonly clusterId?: string | undefined;
+  /** The newest backup that began at or before this time. Default: the newest. */
+  readonly atMs?: number | undefined;
+  /** The newest backup that has this topic. */
+  readonly topic?: string | undefined;
+}
+
+export interface Backup {
+  readonly archive: Archive;
+  readonly name: SnapshotName;
+  readonly snapshot: Snapshot;
+  readonly image: MetadataImage;
+}
+
+/** A partition that lacks records from before the backup's time. */
+export interface Shortfall {
+  readonly topic: string;
+  readonly partition: number;
+  /** The first missing offset. */
+  readonly offset: number;
+  readonly reason: string;
+}
+
+/** @throws MillraceError `CORRUPT_MESSAGE`, `UNSUPPORTED_VERSION` */
+export async function openBackup(archive: Archive, name: SnapshotName): Promise<Backup> {
+  const snapshot = await archive.readSnapshot(name);
+  return { archive, name, snapshot, image: importMetadata(snapshot.metadata) };
+}
+
+/** @throws MillraceError `RESOURCE_NOT_FOUND`, `INVALID_ARGUMENT`, and as `openBackup` */
+export async function findBackup(
+  store: ObjectStore,
+  runtime: ArchiveRuntime,
+  { atMs = Number.POSITIVE_INFINITY, clusterId, topic }: BackupQuery,
+): Promise<Backup> {
+  const names = await listSnapshots(store, clusterId && clusterSegment(clusterId));
+  const clusters = [...new Set(names.map(({ cluster }) => cluster))];
+  if (clusters.length > 1) {
+    const message = `the store has backups of the clusters ${clusters.join(", ")}: choose one with --cluster`;
+    throw new MillraceError("INVALID_ARGUMENT", message);
+  }
+  for (const name of names.filter(({ timeMs }) => timeMs <= atMs).reverse()) {
+    const backup = await openBackup(new Archive(store, name.cluster, runtime), name);
+    const wanted = backup.image.topicsByName.get(topic ?? "")?.topicId;
+    if (topic === undefined || backup.snapshot.partitions.some((it) => it.topicId === wanted)) {
+      return backup;
+    }
+  }
+  const subject = topic === undefined ? "" : ` of the topic ${topic}`;
+  const time = Number.isFinite(atMs) ? ` up to ${new Date(atMs).toISOString()}` : "";
+  const message = `there is no backup${subject}${time}: check the URL with millrace backup list`;
+  throw new MillraceError("RESOURCE_NOT_FOUND", message);
+}
+
+export const sizeOf = (partitions: readonly SnapshotPartition[]): number =>
+  partitions.reduce((sum, { copy }) => sum + (copy?.sizeBytes ?? 0), 0);
+
+const shortfall = (
+  { image }: Backup,
+  { partition, topicId }: SnapshotPartition,
+  details: Pick<Shortfall, "offset" | "reason">,
+): Shortfall => ({ topic: image.topicsById.get(topicId)?.name ?? topicId, partition, ...details });
+
+/** Returns the partitions that the round could not bring up to date. */
+export const incompleteOf = (backup: Backup, partitions = backup.snapshot.partitions) =>
+  partitions.flatMap((it) =>
+    it.problem === null
+      ? []
+      : [shortfall(backup, it, { offset: it.copy?.endOffset ?? 0, reason: it.problem })],
+  );
+
+/** Passes a partition's verified chunks to `consume`, up to the first damaged or missing object. */
+export async function readCopy(
+  backup: Backup,
+  entry: SnapshotPartition,
+  consume: (batches: Uint8Array) => Promise<void> | void,
+): Promise<Shortfall | undefined> {
+  const { copy, partition, topicId } = entry;
+  if (copy === null) {
+    return undefined;
+  }
+  const place = { ...copy, topicId, partition };
+  let offset = copy.startOffset;
+  try {
+    for await (const chunk of chunksOf(backup.archive, place)) {
+      await consume(await backup.archive.read(place, chunk));
+      offset = chunk.endOffset;
+    }
+    return undefined;
+  } catch (error) {
+    if (!isDamage(error)) {
+      throw error;
+    }
+    return shortfall(backup, entry, { offset, reason: reasonOf(error) });
+  }
+}
+
+/** Downloads every object of the backup, and returns each partition's first damage. */
+export async function verifyBackup(
+  backup: Backup,
+  onBytes: (count: number) => void = () => undefined,
+): Promise<Shortfall[]> {
+  const damage: Shortfall[] = [];
+  const verify = async (entry: SnapshotPartition): Promise<void> => {
+    const found = await readCopy(backup, entry, ({ length }) => onBytes(length));
+    damage.push(...(found === undefined ? [] : [found]));
+  };
+  await inParallel(backup.snapshot.partitions, verify, PARALLEL_TRANSFERS);
+  return damage;
+}

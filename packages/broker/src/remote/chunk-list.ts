@@ -1,0 +1,152 @@
+// A partition's chunks, as its manifest lists them. Old chunks move to pages, so that an upload
+// reads and writes about the same few objects however long the history is.
+
+import type { PartitionCopy } from "@millrace/controller/internal";
+import type { Offset } from "@millrace/protocol";
+import type { Archive, Place } from "./archive.js";
+import {
+  type Chunk,
+  decodeDocument,
+  encodeDocument,
+  type Manifest,
+  manifestFormat,
+  type ObjectRef,
+  type Page,
+} from "./formats.js";
+
+export const PAGE_CHUNKS = 256;
+
+const sum = <T>(items: readonly T[], valueOf: (item: T) => number): number =>
+  items.reduce((total, item) => total + valueOf(item), 0);
+
+export const bytesOf = (chunks: readonly Chunk[]): number => sum(chunks, (it) => it.sizeBytes);
+
+async function readManifest(archive: Archive, place: Place, ref: ObjectRef): Promise<Manifest> {
+  const stored = { key: archive.keyOf(place, ref.name), document: await archive.read(place, ref) };
+  return decodeDocument(manifestFormat, stored, archive.runtime.compute);
+}
+
+/**
+ * Yields the chunks in order. `onManifest` receives each manifest object on the way.
+ * @throws MillraceError `CORRUPT_MESSAGE`
+ */
+export async function* chunksOf(
+  archive: Archive,
+  place: Place & { readonly manifest: ObjectRef | null },
+  onManifest?: (manifest: ObjectRef) => void,
+): AsyncGenerator<Chunk> {
+  if (place.manifest !== null) {
+    onManifest?.(place.manifest);
+    const { chunks, pages } = await readManifest(archive, place, place.manifest);
+    for (const manifest of pages) {
+      yield* chunksOf(archive, { ...place, manifest }, onManifest);
+    }
+    yield* chunks;
+  }
+}
+
+/** A manifest that is being changed. Its methods throw `CORRUPT_MESSAGE` for a damaged page. */
+export class ChunkList {
+  /** The chunks after the pages. The list is empty only if there are no pages. */
+  recent: Chunk[] = [];
+  #pages: Page[] = [];
+  readonly #archive: Archive;
+  readonly #place: Place;
+  /** The number of the commit that the new objects belong to. */
+  #commit: number;
+
+  constructor(archive: Archive, place: Place, commit: number) {
+    this.#archive = archive;
+    this.#place = place;
+    this.#commit = commit;
+  }
+
+  get endOffset(): Offset | undefined {
+    return this.recent.at(-1)?.endOffset;
+  }
+
+  get sizeBytes(): number {
+    return sum(this.#pages, (page) => page.chunkBytes) + bytesOf(this.recent);
+  }
+
+  async load(manifest: ObjectRef): Promise<void> {
+    const { chunks, pages } = await readManifest(this.#archive, this.#place, manifest);
+    this.#pages = [...pages];
+    this.recent = [...chunks];
+  }
+
+  clear(): void {
+    this.#pages = [];
+    this.recent = [];
+  }
+
+  /** Removes the chunks that end at or before the offset. */
+  async dropBefore(offset: Offset): Promise<void> {
+    const remains = ({ endOffset }: Chunk | Page): boolean => endOffset > offset;
+    this.#pages = this.#pages.filter(remains);
+    this.recent = this.recent.filter(remains);
+    const [first] = this.#pages;
+    if (first !== undefined && first.firstEndOffset <= offset) {
+      this.#pages[0] = await this.#writePage((await this.#readPage(first)).filter(remains));
+    }
+  }
+
+  /** Removes the last chunk while it meets the condition. */
+  async dropLastWhile(condition: (chunk: Chunk) => boolean): Promise<void> {
+    while (this.recent.length > 0 && condition(this.recent.at(-1) as Chunk)) {
+      this.recent.pop();
+      if (this.recent.length === 0 && this.#pages.length > 0) {
+        this.recent = await this.#readPage(this.#pages.pop() as Page);
+      }
+    }
+  }
+
+  async append(batches: Uint8Array, range: Omit<Chunk, keyof ObjectRef>): Promise<void> {
+    this.recent.push({ ...(await this.#write("log", batches)), ...range });
+    if (this.recent.length >= 2 * PAGE_CHUNKS) {
+      this.#pages.push(await this.#writePage(this.recent.splice(0, PAGE_CHUNKS)));
+    }
+  }
+
+  /** Stores the manifest, and returns the copy to commit. Later objects belong to the next one. */
+  async save(startOffset: Offset): Promise<PartitionCopy> {
+    const [pages, chunks] = [this.#pages, this.recent];
+    const last = chunks.at(-1);
+    const manifest = last === undefined ? null : await this.#writeManifest({ pages, chunks });
+    return {
+      generation: this.#place.generation,
+      commit: this.#commit++,
+      startOffset,
+      endOffset: last?.endOffset ?? startOffset,
+      lastEpoch: last?.lastEpoch ?? -1,
+      sizeBytes: this.sizeBytes,
+      objectCount: sum(pages, (page) => page.chunkCount + 1) + chunks.length + (last ? 1 : 0),
+      manifest,
+    };
+  }
+
+  async #readPage(page: Page): Promise<Chunk[]> {
+    return [...(await readManifest(this.#archive, this.#place, page)).chunks];
+  }
+
+  async #writePage(chunks: readonly Chunk[]): Promise<Page> {
+    const [first, last] = [chunks[0] as Chunk, chunks.at(-1) as Chunk];
+    return {
+      ...(await this.#writeManifest({ pages: [], chunks })),
+      startOffset: first.startOffset,
+      firstEndOffset: first.endOffset,
+      endOffset: last.endOffset,
+      chunkCount: chunks.length,
+      chunkBytes: bytesOf(chunks),
+    };
+  }
+
+  #writeManifest(manifest: Manifest): Promise<ObjectRef> {
+    const { compute } = this.#archive.runtime;
+    return this.#write("manifest", encodeDocument(manifestFormat, manifest, compute));
+  }
+
+  #write(extension: "log" | "manifest", bytes: Uint8Array): Promise<ObjectRef> {
+    return this.#archive.write({ ...this.#place, commit: this.#commit }, extension, bytes);
+  }
+}

@@ -1,0 +1,6 @@
+// Everything that `loadBackups` loads.
+
+export { Archive, clusterSegment, isDamage, listSnapshots } from "./archive.js";
+export { BackupService } from "./backup-service.js";
+export { findBackup, incompleteOf, openBackup, sizeOf, verifyBackup } from "./backups.js";
+export { restoreBackup } from "./restore.js";

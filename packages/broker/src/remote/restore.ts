@@ -1,0 +1,196 @@
+// Writes the data directory of a new single-node cluster from a backup.
+
+import { type MetadataImage, type TopicImage, topicConfig } from "@millrace/controller";
+import {
+  mirrorsOf,
+  RESTORED_EPOCH_STEP,
+  restoreMetadata,
+  withTopics,
+} from "@millrace/controller/internal";
+import { MillraceError, readBatchHeader, transactionMarker } from "@millrace/protocol";
+import { joinPath, type ServerRuntime } from "@millrace/runtime";
+import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
+import { inParallel } from "../partitions/in-parallel.js";
+import { topicDefaultKeys } from "../topic-default-keys.js";
+import { type Backup, incompleteOf, readCopy, type Shortfall, sizeOf } from "./backups.js";
+import type { SnapshotPartition } from "./formats.js";
+import { flushed, type RestoredLog, repairState } from "./repair-state.js";
+import { PARALLEL_TRANSFERS } from "./uploader.js";
+
+export interface RestoreOptions {
+  readonly runtime: ServerRuntime;
+  /** A new or empty directory. */
+  readonly path: string;
+  /** Restores only this topic, beside the internal ones. */
+  readonly topic?: string | undefined;
+  /** A partition ends before its first damaged object. Default: damage fails the restore. */
+  readonly allowsDamage?: boolean | undefined;
+  /** Receives the bytes so far after each chunk. An exception ends the restore. */
+  readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
+}
+
+export interface RestoreReport {
+  readonly clusterId: string;
+  /** Records that were acknowledged after this time may be missing. */
+  readonly timeMs: number;
+  readonly topics: readonly string[];
+  readonly sizeBytes: number;
+  readonly missing: readonly Shortfall[];
+  readonly abortedTransactions: number;
+  /** The groups' offsets that were beyond the end of a restored log. */
+  readonly loweredOffsets: number;
+  readonly droppedMirrors: readonly string[];
+  /** The old broker configuration, which a data directory does not hold. */
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+/**
+ * A failed restore leaves the directory empty.
+ * @throws MillraceError `INVALID_ARGUMENT` (the directory is not empty), `CORRUPT_MESSAGE`
+ */
+export async function restoreBackup(
+  backup: Backup,
+  options: RestoreOptions,
+): Promise<RestoreReport> {
+  const { path, runtime } = options;
+  const { fileSystem } = runtime;
+  const contents = async () =>
+    (await fileSystem.readDirectory(path)).filter(({ name }) => name !== "lost+found");
+  await fileSystem.createDirectory(path);
+  if ((await contents()).length > 0) {
+    const message = `cannot restore into ${path}, which is not empty: name a new directory`;
+    throw new MillraceError("INVALID_ARGUMENT", message);
+  }
+  const logs = await LogManager.open({ runtime, path });
+  try {
+    const report = await new Restore(backup, logs, options).run();
+    await logs.close();
+    return report;
+  } catch (error) {
+    // The first error is the one to report.
+    await logs.close().catch(() => undefined);
+    for (const { kind, name } of await contents()) {
+      const entry = joinPath(path, name);
+      await (kind === "directory"
+        ? fileSystem.removeDirectory(entry)
+        : fileSystem.removeFile(entry));
+    }
+    throw error;
+  }
+}
+
+class Restore {
+  readonly #backup: Backup;
+  readonly #logs: LogManager;
+  readonly #options: RestoreOptions;
+  readonly #image: MetadataImage;
+  readonly #entries: readonly SnapshotPartition[];
+  readonly #totalBytes: number;
+  readonly #damage: Shortfall[] = [];
+  readonly #restored: RestoredLog[] = [];
+  #doneBytes = 0;
+  #abortedTransactions = 0;
+  #hasFailed = false;
+
+  constructor(backup: Backup, logs: LogManager, options: RestoreOptions) {
+    const { topic } = options;
+    this.#backup = backup;
+    this.#logs = logs;
+    this.#options = options;
+    this.#image =
+      topic === undefined ? backup.image : withTopics(backup.image, (name) => name === topic);
+    this.#entries = backup.snapshot.partitions.filter(({ topicId }) =>
+      this.#image.topicsById.has(topicId),
+    );
+    this.#totalBytes = sizeOf(this.#entries);
+  }
+
+  async run(): Promise<RestoreReport> {
+    const { runtime } = this.#options;
+    const { name, snapshot } = this.#backup;
+    const topics = [...this.#image.topicsById.values()];
+    const entries = new Map(this.#entries.map((it) => [`${it.topicId}-${it.partition}`, it]));
+    // A partition that was created during the round has no entry.
+    const partitions = topics.flatMap((topic) =>
+      topic.partitions.map(({ partition, topicId }) => {
+        const empty = { topicId, partition, copy: null, problem: null };
+        return { topic, entry: entries.get(`${topicId}-${partition}`) ?? empty };
+      }),
+    );
+    const restoreLog = async ({ entry, topic }: (typeof partitions)[number]): Promise<void> => {
+      try {
+        await (this.#hasFailed ? undefined : this.#restoreLog(topic, entry));
+      } catch (error) {
+        this.#hasFailed = true;
+        throw error;
+      }
+    };
+    await inParallel(partitions, restoreLog, PARALLEL_TRANSFERS);
+    const loweredOffsets = await repairState(this.#restored, runtime);
+    // The metadata comes last: a broker refuses a directory that has logs without it.
+    await restoreMetadata(this.#logs, this.#image, runtime);
+    return {
+      clusterId: this.#logs.clusterId,
+      timeMs: name.timeMs,
+      topics: topics.filter(({ isInternal }) => !isInternal).map((topic) => topic.name),
+      sizeBytes: this.#doneBytes,
+      missing: [...incompleteOf(this.#backup, this.#entries), ...this.#damage],
+      abortedTransactions: this.#abortedTransactions,
+      loweredOffsets,
+      droppedMirrors: [...mirrorsOf(this.#image).keys()],
+      settings: Object.fromEntries(snapshot.settings.map(({ key, value }) => [key, value])),
+    };
+  }
+
+  async #restoreLog(topic: TopicImage, entry: SnapshotPartition): Promise<void> {
+    const { copy, partition, problem, topicId } = entry;
+    const id = { topic: topic.name, topicId, partition };
+    const log = await this.#logs.createLog(id, this.#configOf(topic.name));
+    const leaderEpoch = (topic.partitions[partition]?.leaderEpoch ?? 0) + RESTORED_EPOCH_STEP;
+    let isEmpty = true;
+    const damage = await readCopy(this.#backup, entry, async (batches) => {
+      const { baseOffset } = readBatchHeader(batches, 0);
+      if (isEmpty && baseOffset > 0) {
+        await log.truncateFullyAndStartAt(baseOffset);
+      }
+      isEmpty = false;
+      await flushed(log, log.appendAsFollower(batches, { leaderEpoch }));
+      this.#doneBytes += batches.length;
+      this.#options.onProgress?.(this.#doneBytes, this.#totalBytes);
+    });
+    if (damage !== undefined && this.#options.allowsDamage !== true) {
+      const message = `cannot restore ${topic.name}-${partition} from offset ${damage.offset} on: ${damage.reason}. Choose an older backup with --at, or accept the loss with --allow-damage`;
+      throw new MillraceError("CORRUPT_MESSAGE", message);
+    }
+    this.#damage.push(...(damage === undefined ? [] : [damage]));
+    const startOffset = copy?.startOffset ?? 0;
+    if (startOffset > log.logStartOffset) {
+      await (isEmpty
+        ? log.truncateFullyAndStartAt(startOffset)
+        : log.deleteRecordsBefore(startOffset));
+    }
+    const isShort = problem !== null || damage !== undefined;
+    const { isInternal } = topic;
+    this.#restored.push({ log, leaderEpoch, isInternal, isShort, endOffset: log.logEndOffset });
+    await this.#abortOpenTransactions(log, leaderEpoch);
+  }
+
+  async #abortOpenTransactions(log: Log, leaderEpoch: number): Promise<void> {
+    const { clock, compute } = this.#options.runtime;
+    for (const [producerId, { producerEpoch }] of [...log.producers.transactions.open]) {
+      const end = { isCommit: false, coordinatorEpoch: leaderEpoch, timestampMs: clock.nowMs() };
+      const marker = transactionMarker({ ...end, producerId, producerEpoch }, compute);
+      await flushed(log, log.append(marker, { leaderEpoch }));
+      this.#abortedTransactions++;
+    }
+  }
+
+  #configOf(topic: string): ReturnType<typeof parseLogConfig> {
+    const defaults = this.#backup.snapshot.settings.flatMap(({ key, value }) =>
+      Object.hasOwn(topicDefaultKeys, key)
+        ? [[topicDefaultKeys[key as keyof typeof topicDefaultKeys], value] as const]
+        : [],
+    );
+    return parseLogConfig(Object.fromEntries([...defaults, ...topicConfig(this.#image, topic)]));
+  }
+}

@@ -1,0 +1,112 @@
+// A leader's part of a backup round: it uploads the partitions that the controller's node names.
+
+import { readBarrier } from "@millrace/controller/internal";
+import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
+import { type AbortSignalLike, ObjectStoreError } from "@millrace/runtime";
+import type { BrokerServices } from "../broker-services.js";
+import { inParallel } from "../partitions/in-parallel.js";
+import type { Partition } from "../partitions/partition.js";
+import { within } from "../within.js";
+import type { Archive } from "./archive.js";
+import { uploadPartition } from "./upload-partition.js";
+
+type Job = RequestOf<"uploadPartitions">;
+type Problems = readonly (string | null)[];
+
+/** Each of the partitions that are transferred at once holds a chunk in memory. */
+export const PARALLEL_TRANSFERS = 4;
+const RESPONSE_MS = 5_000;
+const SETTLE_MS = 3_000;
+const SETTLE_POLL_MS = 20;
+const PROBLEM_LENGTH_MAX = 500;
+
+export const problemText = (error: unknown): string => reasonOf(error).slice(0, PROBLEM_LENGTH_MAX);
+
+export interface BackupContext {
+  readonly broker: BrokerServices;
+  /** Aborts when the broker stops. */
+  readonly signal: AbortSignalLike;
+  openArchive(): Promise<Archive>;
+}
+
+export class Uploader {
+  readonly #context: BackupContext;
+  /** Jobs run one after the other. The promise never rejects. */
+  #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
+
+  constructor(context: BackupContext) {
+    this.#context = context;
+  }
+
+  /** Starts the job unless it is known, and waits a few seconds for its end. */
+  async upload(job: Job): Promise<ResponseOf<"uploadPartitions">> {
+    if (this.#newest.jobId !== job.jobId) {
+      const problems = this.#newest.problems
+        .then(() => this.#run(job))
+        .catch((error: unknown) => job.partitions.map(() => problemText(error)));
+      this.#newest = { jobId: job.jobId, problems };
+    }
+    const { clock } = this.#context.broker.runtime;
+    return { problems: await within(clock, RESPONSE_MS, this.#newest.problems).catch(() => null) };
+  }
+
+  async whenIdle(): Promise<void> {
+    await this.#newest.problems;
+  }
+
+  async #run({ generation, isFull, partitions }: Job): Promise<Problems> {
+    const { broker, signal } = this.#context;
+    const archive = await this.#context.openArchive();
+    if ((await archive.generation()) !== generation) {
+      const message = `broker ${broker.nodeId} does not see the controller's object store: give all brokers the same remote.storage.url, on shared storage`;
+      throw new MillraceError("INVALID_CONFIG", message);
+    }
+    // A commit that timed out may have happened.
+    await readBarrier(broker.controller);
+    const problems: (string | null)[] = partitions.map(() => null);
+    const led = partitions.flatMap(({ partition, topicId }, index) => {
+      const lookup = broker.partitions.find(topicId, partition);
+      problems[index] = lookup.ok ? null : `broker ${broker.nodeId} responds with ${lookup.error}`;
+      return lookup.ok ? [{ index, ...lookup, target: lookup.partition.log.logEndOffset }] : [];
+    });
+    await this.#settle(led);
+    let storeFailure: ObjectStoreError | undefined;
+    const upload = async ({ index, partition, target }: (typeof led)[number]): Promise<void> => {
+      try {
+        if (storeFailure !== undefined) {
+          throw storeFailure;
+        }
+        const { highWatermark, isLeading } = partition;
+        if (!isLeading) {
+          throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
+        }
+        await uploadPartition(partition, { archive, broker, generation, isFull, signal });
+        if (highWatermark < target) {
+          problems[index] = `the records from offset ${highWatermark} on are not replicated yet`;
+        }
+      } catch (error) {
+        // The remaining partitions would each wait for the same failure.
+        storeFailure ??= error instanceof ObjectStoreError ? error : undefined;
+        problems[index] = problemText(error);
+      }
+    };
+    await inParallel(led, upload, PARALLEL_TRANSFERS);
+    return problems;
+  }
+
+  /**
+   * Waits briefly until the records so far are replicated, and their transactions have markers. A
+   * restore aborts a transaction without one, even if its commit was acknowledged.
+   */
+  async #settle(led: readonly { partition: Partition; target: number }[]): Promise<void> {
+    const { broker, signal } = this.#context;
+    const { clock } = broker.runtime;
+    const untilMs = clock.monotonicMs() + SETTLE_MS;
+    while (
+      led.some(({ partition, target }) => partition.lastStableOffset < target) &&
+      clock.monotonicMs() < untilMs
+    ) {
+      await clock.sleep(SETTLE_POLL_MS, signal);
+    }
+  }
+}

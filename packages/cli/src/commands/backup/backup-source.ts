@@ -1,0 +1,81 @@
+// The parts that the commands which read an object store share.
+
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import type { Shortfall } from "@millrace/broker/internal";
+import { Admin } from "@millrace/client-admin";
+import {
+  type ObjectStore,
+  ObjectStoreError,
+  type OpenObjectStore,
+  type ServerRuntime,
+  silentLogger,
+} from "@millrace/runtime";
+import { createNodeRuntime } from "@millrace/runtime/node";
+import { Argument, InvalidArgumentError, Option } from "commander";
+import { CliError, usageError } from "../../cli-error.js";
+import { withClient } from "../../client.js";
+import type { CommandContext } from "../../context.js";
+import type { ClientOptions } from "../../options.js";
+import { escapeControls } from "../../terminal/text.js";
+
+export interface Source {
+  readonly store: ObjectStore;
+  readonly runtime: ServerRuntime;
+}
+
+export interface SourceOptions {
+  readonly cluster?: string | undefined;
+  readonly at?: number | undefined;
+}
+
+export const urlArgument = (): Argument =>
+  new Argument("[url]", "s3://BUCKET/PREFIX or a directory (default: ask the running broker)");
+
+export const clusterOption = (): Option =>
+  new Option("--cluster <id>", "the cluster, if the store has the backups of several");
+
+export const atOption = (): Option =>
+  new Option("--at <time>", "the newest backup up to this time (default: the newest)").argParser(
+    (text) => {
+      const timeMs = /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN;
+      if (Number.isNaN(timeMs)) {
+        throw new InvalidArgumentError("Expected a time with its zone, such as 2026-12-20T10:00Z.");
+      }
+      return timeMs;
+    },
+  );
+
+/** Asks the running cluster where its backups are. */
+export function ownStore(context: CommandContext, options: ClientOptions) {
+  return withClient(context, options, async (client) => {
+    const admin = new Admin({ client });
+    const { url } = await admin.backups.status({ signal: context.signal });
+    if (url === null) {
+      const hint = "Start it with --set remote.storage.url=URL, or name a store.";
+      throw usageError("The broker makes no backups.", hint);
+    }
+    return { url, cluster: (await admin.describeCluster({ signal: context.signal })).clusterId };
+  });
+}
+
+export async function withSource<T>(
+  { signal }: CommandContext,
+  url: string,
+  work: (source: Source) => Promise<T>,
+): Promise<T> {
+  const runtime = createNodeRuntime({ logger: silentLogger });
+  const open = runtime.openObjectStore as OpenObjectStore;
+  try {
+    const store = await open(url.includes("://") ? url : pathToFileURL(resolve(url)).href, signal);
+    return await work({ store, runtime });
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error instanceof ObjectStoreError ? new CliError(escapeControls(error.message)) : error;
+  }
+}
+
+export const shortfallText = ({ offset, partition, reason, topic }: Shortfall): string =>
+  escapeControls(`${topic}-${partition} lacks the records from offset ${offset} on: ${reason}`);
+
+export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();

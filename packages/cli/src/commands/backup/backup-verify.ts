@@ -1,0 +1,70 @@
+// `millrace backup verify [URL]`: downloads a backup, and checks every object.
+
+import { loadBackups } from "@millrace/broker/internal";
+import { Command } from "commander";
+import { CliError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import {
+  addClientOptions,
+  addExamples,
+  type ClientOptions,
+  type OutputOptions,
+} from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { counted, formatBytes } from "../../terminal/numbers.js";
+import { Progress } from "../../terminal/progress.js";
+import {
+  atOption,
+  clusterOption,
+  ownStore,
+  type SourceOptions,
+  shortfallText,
+  timeText,
+  urlArgument,
+  withSource,
+} from "./backup-source.js";
+
+type Options = ClientOptions & OutputOptions & SourceOptions;
+
+async function verify(context: CommandContext, given: string | undefined, options: Options) {
+  const { signal, terminal } = context;
+  const { findBackup, incompleteOf, sizeOf, verifyBackup } = await loadBackups();
+  const own = given === undefined ? await ownStore(context, options) : undefined;
+  const query = { clusterId: options.cluster ?? own?.cluster, atMs: options.at };
+  const result = await withSource(context, given ?? own?.url ?? "", async ({ runtime, store }) => {
+    const backup = await findBackup(store, runtime, query);
+    const total = sizeOf(backup.snapshot.partitions);
+    const progress = new Progress({ terminal, label: "Verifying", total, format: formatBytes });
+    let doneBytes = 0;
+    const damaged = await verifyBackup(backup, (count) => {
+      signal.throwIfAborted();
+      doneBytes += count;
+      progress.update(doneBytes);
+    }).finally(() => progress.stop());
+    const { timeMs } = backup.name;
+    return { timeMs, sizeBytes: total, damaged, incomplete: incompleteOf(backup) };
+  });
+  const subject = `The backup of ${timeText(result.timeMs)}`;
+  const faults = [...result.damaged, ...result.incomplete];
+  const intact = `${terminal.colors.green("✓")} ${subject} is complete and intact (${formatBytes(result.sizeBytes)}).`;
+  const lines = faults.length === 0 ? [intact] : faults.map(shortfallText);
+  terminal.out(options.json ? jsonText(result) : lines.join("\n"));
+  if (faults.length > 0) {
+    const hint = `millrace backup now${result.damaged.length > 0 ? " --full" : ""} makes a new one.`;
+    throw new CliError(`${subject} has ${counted(faults.length, "fault")}.`, { hint });
+  }
+}
+
+export function backupVerifyCommand(context: CommandContext): Command {
+  const command = new Command("verify")
+    .description("download a backup, and check every object")
+    .addArgument(urlArgument())
+    .addOption(atOption())
+    .addOption(clusterOption())
+    .action((url: string | undefined, options: Options) => verify(context, url, options));
+  addClientOptions(command, context);
+  return addExamples(command, [
+    "millrace backup verify",
+    "millrace backup verify s3://bucket/prod",
+  ]);
+}

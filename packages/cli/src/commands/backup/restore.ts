@@ -1,0 +1,97 @@
+// `millrace restore URL --data-dir DIR`: writes a new cluster's data directory from a backup.
+
+import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
+import { isMillraceError } from "@millrace/protocol";
+import { rememberOwner } from "@millrace/server/internal";
+import { Argument, Command } from "commander";
+import { CliError } from "../../cli-error.js";
+import type { CommandContext } from "../../context.js";
+import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
+import { jsonText } from "../../terminal/json.js";
+import { counted, formatBytes } from "../../terminal/numbers.js";
+import { Progress } from "../../terminal/progress.js";
+import { escapeControls } from "../../terminal/text.js";
+import {
+  atOption,
+  clusterOption,
+  type SourceOptions,
+  shortfallText,
+  timeText,
+  withSource,
+} from "./backup-source.js";
+
+interface Options extends OutputOptions, SourceOptions {
+  readonly dataDir: string;
+  readonly topic?: string;
+  readonly allowDamage?: boolean;
+}
+
+const shellWord = (word: string): string =>
+  /^[\w./=,:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+function describe({ terminal }: CommandContext, report: RestoreReport, path: string): void {
+  const { abortedTransactions: aborted, droppedMirrors, loweredOffsets: lowered } = report;
+  const done = `Restored ${counted(report.topics.length, "topic")} (${formatBytes(report.sizeBytes)}) as the new cluster ${report.clusterId}.`;
+  const missing = [
+    `Records acknowledged after ${timeText(report.timeMs)} may be missing.`,
+    ...report.missing.map(shortfallText),
+    ...(aborted > 0 ? [`Open transactions were aborted: ${aborted}.`] : []),
+    ...(lowered > 0 ? [`Group offsets were lowered to a partition's end: ${lowered}.`] : []),
+    ...droppedMirrors.map((name) => `The mirror ${name} is not restored; its topics are writable.`),
+    "Tokens are not restored, and each partition has one replica.",
+  ];
+  const settings = Object.entries(report.settings).flatMap((entry) => ["--set", entry.join("=")]);
+  const start = ["millrace", "start", "--data-dir", path, ...settings].map(shellWord).join(" ");
+  terminal.out(`${terminal.colors.green("✓")} ${done}`);
+  for (const line of [...missing, `Start it with the old settings: ${start}`]) {
+    terminal.out(`  ${escapeControls(line)}`);
+  }
+}
+
+async function restore(context: CommandContext, url: string, options: Options): Promise<void> {
+  const { signal, terminal } = context;
+  const { allowDamage: allowsDamage, at: atMs, cluster: clusterId, dataDir: path, topic } = options;
+  const { findBackup, restoreBackup } = await loadBackups();
+  const restoreOwner = await rememberOwner(path);
+  let progress: Progress | undefined;
+  const onProgress = (doneBytes: number, total: number): void => {
+    signal.throwIfAborted();
+    progress ??= new Progress({ terminal, label: "Restoring", total, format: formatBytes });
+    progress.update(doneBytes);
+  };
+  try {
+    const report = await withSource(context, url, async ({ runtime, store }) => {
+      const backup = await findBackup(store, runtime, { clusterId, atMs, topic });
+      return await restoreBackup(backup, { runtime, path, topic, allowsDamage, onProgress });
+    }).finally(() => progress?.stop());
+    if (options.json) {
+      terminal.out(jsonText(report));
+    } else {
+      describe(context, report, path);
+    }
+  } catch (error) {
+    // The usual hint for damage is about a broker's own logs.
+    const isDamage = isMillraceError(error) && error.code === "CORRUPT_MESSAGE";
+    const hint = "millrace backup list shows the older backups.";
+    throw isDamage ? new CliError(escapeControls(error.reason), { hint }) : error;
+  } finally {
+    await restoreOwner();
+  }
+}
+
+export function restoreCommand(context: CommandContext): Command {
+  const command = new Command("restore")
+    .description("write a new data directory from a backup")
+    .addArgument(new Argument("<url>", "s3://BUCKET/PREFIX or a directory"))
+    .requiredOption("--data-dir <dir>", "a new or empty directory")
+    .option("--topic <name>", "only this topic, from the newest backup that has it")
+    .addOption(atOption())
+    .addOption(clusterOption())
+    .option("--allow-damage", "end a partition before its first damaged or missing object")
+    .action((url: string, options: Options) => restore(context, url, options));
+  addJsonOption(command, context);
+  return addExamples(command, [
+    "millrace restore s3://bucket/prod --data-dir new",
+    "millrace restore s3://bucket/prod --data-dir new --topic orders --at 2026-12-20T10:00Z",
+  ]);
+}

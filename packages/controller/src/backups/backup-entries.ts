@@ -1,0 +1,101 @@
+// Backups in the metadata, as JSON entries of the cluster's configuration: one for the state of the
+// backup rounds, and one for each partition's copy. They do not grow with a partition's history.
+
+import { type Infer, integer, map, nullable, type TopicId } from "@millrace/protocol";
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { anyText, parseEntry } from "../security/stored-entry.js";
+
+const ROUNDS = "backups";
+const ROUNDS_ENTRY = "rounds";
+const COPIES_PREFIX = "backup:";
+
+/** Names an object, with what is needed to detect its damage. */
+export const objectRefFields = { name: anyText, sizeBytes: integer(0), crc: integer(0) } as const;
+
+/** A partition's copy in the object store. */
+export const partitionCopy = map({
+  /** The generation of the store that holds the objects. */
+  generation: anyText,
+  /** Grows by one with each commit. */
+  commit: integer(1),
+  startOffset: integer(0),
+  endOffset: integer(0),
+  /** The leader epoch of the last batch; -1 without one. */
+  lastEpoch: integer(-1),
+  /** The size of all chunks. */
+  sizeBytes: integer(0),
+  /** The number of chunks and manifest objects. */
+  objectCount: integer(0),
+  /** null: there are no chunks. */
+  manifest: nullable(map(objectRefFields)),
+});
+export type PartitionCopy = Infer<typeof partitionCopy>;
+
+const backupRounds = map({
+  /** The number of the last request for a round. */
+  requested: integer(0),
+  /** The number of the last request for a round that uploads everything again. */
+  fullRequested: integer(0),
+  /** The newest request that a finished round has covered, with or without success. */
+  served: integer(0),
+  /** The highest snapshot number that a round has claimed. */
+  claimed: integer(0),
+  /** The start of the last round that copied every partition; -1 for none. */
+  completeMs: integer(-1),
+  /** Why the last round failed or is incomplete. */
+  problem: nullable(anyText),
+});
+export type BackupRounds = Infer<typeof backupRounds>;
+
+const noRounds: BackupRounds = {
+  requested: 0,
+  fullRequested: 0,
+  served: 0,
+  claimed: 0,
+  completeMs: -1,
+  problem: null,
+};
+
+const entriesOf = (image: MetadataImage, name: string): ReadonlyMap<string, string> | undefined =>
+  image.configs.get(configResourceKey("cluster", name));
+
+export function roundsOf(image: MetadataImage): BackupRounds {
+  const stored = entriesOf(image, ROUNDS)?.get(ROUNDS_ENTRY);
+  return stored === undefined ? noRounds : parseEntry(backupRounds, stored, "the backup rounds");
+}
+
+export function copyOf(
+  image: MetadataImage,
+  { partition, topicId }: { readonly topicId: TopicId; readonly partition: number },
+): PartitionCopy | undefined {
+  const stored = entriesOf(image, COPIES_PREFIX + topicId)?.get(String(partition));
+  return stored === undefined ? undefined : parseEntry(partitionCopy, stored, "a backup");
+}
+
+const entryRecord = (resourceName: string, key: string, entry: object | null): MetadataRecord => ({
+  kind: "config",
+  body: { resourceType: "cluster", resourceName, key, value: entry && JSON.stringify(entry) },
+});
+
+export const roundsRecord = (rounds: BackupRounds): MetadataRecord =>
+  entryRecord(ROUNDS, ROUNDS_ENTRY, rounds);
+
+export const copyRecord = (topicId: TopicId, partition: number, copy: PartitionCopy) =>
+  entryRecord(COPIES_PREFIX + topicId, String(partition), copy);
+
+/** Returns the records that remove the entries of deleted topics. */
+export function staleCopyRecords(image: MetadataImage): MetadataRecord[] {
+  const prefix = configResourceKey("cluster", COPIES_PREFIX);
+  return [...image.configs].flatMap(([resource, entries]) => {
+    const topicId = resource.slice(prefix.length);
+    return resource.startsWith(prefix) && !image.topicsById.has(topicId)
+      ? Array.from(entries.keys(), (key) => entryRecord(COPIES_PREFIX + topicId, key, null))
+      : [];
+  });
+}
+
+export const isBackupRecord = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" &&
+  body.resourceType === "cluster" &&
+  (body.resourceName === ROUNDS || body.resourceName.startsWith(COPIES_PREFIX));

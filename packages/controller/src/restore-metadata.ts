@@ -1,0 +1,127 @@
+// The metadata of a backup: its export from an image, and its import as a new cluster of one node.
+
+import { MillraceError, type NodeId, RecordBatchBuilder } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
+import type { Compute, Random, ServerRuntime } from "@millrace/runtime";
+import type { LogManager } from "@millrace/storage";
+import { isBackupRecord } from "./backups/backup-entries.js";
+import { applyRecord, type NewConfigs } from "./image/apply.js";
+import { freezeImage, imageRecords } from "./image/image-records.js";
+import { copyImage, emptyImage, type MetadataImage } from "./image/metadata-image.js";
+import {
+  decodeMetadataRecord,
+  encodeMetadataRecord,
+  type MetadataRecord,
+} from "./image/metadata-record.js";
+import { foundingRecords } from "./image/metadata-version.js";
+import { openMetadataLog } from "./log/metadata-log.js";
+import { isMirroredTopicRecord, isMirrorRecord } from "./mirrors/mirror-entries.js";
+import { isTokenRecord } from "./security/tokens.js";
+
+/** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
+export const RESTORED_EPOCH_STEP = 1_000_000;
+const BATCH_BYTES = 1024 * 1024;
+
+/** Tokens stay out of a backup, because a restore must not revive a revoked one. */
+export function exportMetadata(image: MetadataImage): Uint8Array[] {
+  return [...imageRecords(freezeImage(image))]
+    .filter((record) => !isBackupRecord(record) && !isTokenRecord(record))
+    .map(encodeMetadataRecord);
+}
+
+/** @throws ProtocolError `UNSUPPORTED_VERSION`, `CORRUPT_MESSAGE` */
+export function importMetadata(records: readonly Uint8Array[]): MetadataImage {
+  const image = emptyImage();
+  const newConfigs: NewConfigs = new Set();
+  for (const bytes of records) {
+    applyRecord(image, decodeMetadataRecord(bytes), { newConfigs });
+  }
+  return image;
+}
+
+/** Returns the new cluster's form of a record; undefined if the record stays behind. */
+function restoredRecord(record: MetadataRecord, nodeId: NodeId): MetadataRecord | undefined {
+  switch (record.kind) {
+    case "registerBroker":
+    case "voters":
+    case "producerIds":
+      return undefined;
+    case "partition": {
+      const { leaderEpoch, partition, topicId } = record.body;
+      const self = [nodeId];
+      const body = {
+        topicId,
+        partition,
+        replicas: self,
+        isr: self,
+        replicasWithLog: self,
+        leader: nodeId,
+        leaderEpoch: leaderEpoch + RESTORED_EPOCH_STEP,
+        partitionEpoch: 0,
+        eligibleLeaderReplicas: [],
+        addingReplicas: [],
+        removingReplicas: [],
+      };
+      return { kind: "partition", body };
+    }
+    default:
+      // A mirror in a restore drill would act on other clusters.
+      return isMirrorRecord(record) || isMirroredTopicRecord(record) ? undefined : record;
+  }
+}
+
+function* restoredRecords(
+  image: MetadataImage,
+  { nodeId, random }: { readonly nodeId: NodeId; readonly random: Random },
+): Generator<MetadataRecord> {
+  for (const record of imageRecords(freezeImage(image))) {
+    const restored = restoredRecord(record, nodeId);
+    if (restored !== undefined) {
+      yield restored;
+    }
+  }
+  yield* foundingRecords(random).filter(({ kind }) => kind === "producerIds");
+}
+
+function inBatches(records: Iterable<MetadataRecord>, timestamp: number, compute: Compute) {
+  const batches: Uint8Array[] = [];
+  let builder = new RecordBatchBuilder();
+  let sizeBytes = 0;
+  for (const record of records) {
+    if (sizeBytes >= BATCH_BYTES) {
+      batches.push(builder.build({ compute }));
+      builder = new RecordBatchBuilder();
+      sizeBytes = 0;
+    }
+    const value = encodeMetadataRecord(record);
+    builder.append({ key: null, value, timestamp });
+    sizeBytes += value.length;
+  }
+  return joined([...batches, builder.build({ compute })]);
+}
+
+/** Returns a copy of the image without the topics that `keeps` refuses. */
+export function withTopics(image: MetadataImage, keeps: (name: string) => boolean): MetadataImage {
+  const copy = copyImage(image, () => new Map());
+  for (const { isInternal, name, topicId } of image.topicsById.values()) {
+    if (!isInternal && !keeps(name)) {
+      applyRecord(copy, { kind: "removeTopic", body: { topicId } });
+    }
+  }
+  return copy;
+}
+
+/** Writes the metadata log of a new data directory, whose node has every partition of the image. */
+export async function restoreMetadata(
+  logs: LogManager,
+  image: MetadataImage,
+  { clock, compute, random }: Pick<ServerRuntime, "clock" | "compute" | "random">,
+): Promise<void> {
+  const records = restoredRecords(image, { nodeId: logs.nodeId, random });
+  const log = await openMetadataLog(logs);
+  const outcome = log.append(inBatches(records, clock.nowMs(), compute), { leaderEpoch: 0 });
+  if (!outcome.ok) {
+    throw new MillraceError(outcome.error, outcome.message);
+  }
+  await log.whenFlushed(outcome.lastOffset);
+}

@@ -1,0 +1,44 @@
+// Backups in object storage: their administration, and the controller's request to the leaders.
+
+import { array, boolean, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import { count, safeInteger, topicId } from "./fields.js";
+
+/** The most partitions in one `uploadPartitions` request. */
+export const UPLOADED_PARTITIONS_MAX = 1000;
+
+export const describeBackupsRequest = map({});
+
+export const describeBackupsResponse = map({
+  /** This broker's `remote.storage.url`; null: backups are off. */
+  url: nullable(text()),
+  /** The start of the last complete backup; -1: there is none. */
+  completeMs: safeInteger,
+  /** Why the last round failed or is incomplete. */
+  problem: nullable(text()),
+  /** The newest `startBackup` request whose round has ended. */
+  served: integer(0),
+});
+
+export const startBackupRequest = map({
+  /** Uploads all records again, which replaces damaged objects. */
+  isFull: optional(boolean, false),
+});
+
+export const startBackupResponse = map({
+  /** The round has ended when `served` of `describeBackups` reaches this number. */
+  request: integer(0),
+});
+
+export const uploadPartitionsRequest = map({
+  /** A repeated request with the same id waits for the same work. */
+  jobId: text(64),
+  /** The store's generation, which the broker must find in the cluster's marker. */
+  generation: text(64),
+  isFull: boolean,
+  partitions: array(tuple({ topicId, partition: count }), UPLOADED_PARTITIONS_MAX),
+});
+
+export const uploadPartitionsResponse = map({
+  /** For each partition null, or why its copy is incomplete. No list: the work goes on. */
+  problems: nullable(array(nullable(text()), UPLOADED_PARTITIONS_MAX)),
+});

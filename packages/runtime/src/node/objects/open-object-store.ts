@@ -1,0 +1,86 @@
+// Turns a URL and the environment into an object store.
+
+import { readFile } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { DirectoryObjectStore } from "../../directory-object-store.js";
+import { toError } from "../../errors.js";
+import { checkPrefix, type ObjectStore, ObjectStoreError } from "../../object-store.js";
+import type { AbortSignalLike } from "../../platform.js";
+import { nodeFileSystem } from "../files/node-file-system.js";
+import { nodeClock } from "../node-clock.js";
+import { createNodeRandom } from "../node-random.js";
+import { type S3Credentials, S3ObjectStore } from "./s3-object-store.js";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface OpenOptions {
+  readonly signal?: AbortSignalLike | undefined;
+  readonly environment?: Environment;
+}
+
+/** The message omits the URL, which may hold a secret. */
+const invalid = (problem: string): ObjectStoreError =>
+  new ObjectStoreError("INVALID_REQUEST", `cannot open the object store: ${problem}`);
+
+/** @throws ObjectStoreError `INVALID_REQUEST` */
+export function openObjectStore(text: string, options: OpenOptions = {}): ObjectStore {
+  const { environment = process.env, signal } = options;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url !== undefined && text.startsWith("file:///")) {
+    const runtime = { clock: nodeClock, fileSystem: nodeFileSystem, random: createNodeRandom() };
+    return new DirectoryObjectStore(runtime, fileURLToPath(url));
+  }
+  if (url?.protocol !== "s3:" || url.host === "" || url.username + url.password !== "") {
+    throw invalid("expected s3://BUCKET/PREFIX or file:///PATH, without credentials");
+  }
+  const { host: bucket, pathname, searchParams } = url;
+  if ([...searchParams.keys()].some((name) => name !== "endpoint" && name !== "region")) {
+    throw invalid("the URL takes only the parameters endpoint and region");
+  }
+  const setting = (name: string, ...variables: string[]): string | undefined =>
+    [searchParams.get(name), ...variables.map((it) => environment[it])].find(Boolean) ?? undefined;
+  const region = setting("region", "AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1";
+  const endpoint = setting("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+  return new S3ObjectStore({
+    bucketUrl: bucketUrl(bucket, region, endpoint),
+    prefix: pathname.length > 1 ? checkPrefix(pathname.slice(1)) : "",
+    region,
+    credentials: () => readCredentials(environment),
+    signal,
+  });
+}
+
+/** Amazon's certificates do not cover a bucket name with dots, so such a name goes in the path. */
+export function bucketUrl(bucket: string, region: string, endpoint: string | undefined): string {
+  if (endpoint === undefined) {
+    const host = `s3.${region}.amazonaws.com`;
+    return bucket.includes(".") ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
+  }
+  if (!/^https?:\/\/[^@?#]+$/.test(endpoint) || !URL.canParse(endpoint)) {
+    throw invalid("expected an endpoint such as https://HOST:PORT");
+  }
+  return `${endpoint.replace(/\/$/, "")}/${bucket}`;
+}
+
+/** Files are read for each request, so that rotated secrets need no restart. */
+async function readCredentials(environment: Environment): Promise<S3Credentials> {
+  const read = async (name: string): Promise<string | undefined> => {
+    const path = environment[`${name}_FILE`];
+    try {
+      return (path ? await readFile(path, "utf8") : environment[name])?.trim() || undefined;
+    } catch (cause) {
+      const message = `cannot read ${name}_FILE: ${toError(cause).message}`;
+      throw new ObjectStoreError("ACCESS_DENIED", message, { cause });
+    }
+  };
+  const accessKeyId = await read("AWS_ACCESS_KEY_ID");
+  const secretAccessKey = await read("AWS_SECRET_ACCESS_KEY");
+  const sessionToken = await read("AWS_SESSION_TOKEN");
+  if (accessKeyId === undefined || secretAccessKey === undefined) {
+    throw new ObjectStoreError(
+      "ACCESS_DENIED",
+      "cannot log in to the object store: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+    );
+  }
+  return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
+}

@@ -1,0 +1,183 @@
+// An object store on S3's REST API. aws4fetch signs the requests.
+
+import { createHash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { AwsV4Signer } from "aws4fetch";
+import { toError } from "../../errors.js";
+import {
+  type ByteRange,
+  checkKey,
+  checkPrefix,
+  type ObjectStore,
+  ObjectStoreError,
+  type StoredObject,
+} from "../../object-store.js";
+import type { AbortSignalLike } from "../../platform.js";
+import { nodeClock } from "../node-clock.js";
+import { parseListing, responseError } from "./s3-responses.js";
+
+export interface S3Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+export interface S3Options {
+  /** The bucket's address, without a final slash. */
+  readonly bucketUrl: string;
+  /** Precedes every key; empty, or with a final slash. */
+  readonly prefix: string;
+  readonly region: string;
+  readonly credentials: () => Promise<S3Credentials>;
+  readonly signal?: AbortSignalLike | undefined;
+  /** The limit for one request with all its attempts. Default two minutes. */
+  readonly timeoutMs?: number;
+  /** The keys in one page of a listing. Default 1,000, which is S3's limit. */
+  readonly pageKeys?: number;
+}
+
+interface S3Request {
+  readonly method: "GET" | "PUT" | "DELETE";
+  readonly url: string;
+  readonly headers?: Record<string, string>;
+  readonly body?: Uint8Array;
+}
+
+const ATTEMPTS = 4;
+const BACKOFF_MS = 100;
+const HASHED_BYTES_PER_TURN = 256 * 1024;
+const PARTIAL_CONTENT = 206;
+const RANGE_NOT_SATISFIABLE = 416;
+
+const decoder = new TextDecoder();
+
+async function md5(bytes: Uint8Array): Promise<string> {
+  const hash = createHash("md5");
+  for (let at = 0; at < bytes.length; at += HASHED_BYTES_PER_TURN) {
+    hash.update(bytes.subarray(at, at + HASHED_BYTES_PER_TURN));
+    await nextTurn();
+  }
+  return hash.digest("base64");
+}
+
+export class S3ObjectStore implements ObjectStore {
+  readonly #options: S3Options;
+  readonly #signingKeys = new Map<string, ArrayBuffer>();
+  readonly #inFlight = new Set<AbortController>();
+
+  constructor(options: S3Options) {
+    this.#options = options;
+    const abortAll = (): void => {
+      for (const request of this.#inFlight) {
+        request.abort(options.signal?.reason);
+      }
+    };
+    options.signal?.addEventListener("abort", abortAll, { once: true });
+  }
+
+  /** Stores check `Content-MD5`; some of them accept a wrong signed SHA-256. */
+  async put(key: string, body: Uint8Array): Promise<void> {
+    const url = this.#urlOf(key);
+    await this.#send({ method: "PUT", url, body, headers: { "content-md5": await md5(body) } });
+  }
+
+  async get(key: string, range?: ByteRange): Promise<Uint8Array> {
+    const url = this.#urlOf(key);
+    if (range === undefined) {
+      return (await this.#send({ method: "GET", url })).bytes;
+    }
+    const end = range.position + range.length;
+    const headers = { range: `bytes=${range.position}-${end - 1}` };
+    const { bytes, status } = await this.#send({ method: "GET", url, headers });
+    if (status === RANGE_NOT_SATISFIABLE) {
+      return new Uint8Array(0);
+    }
+    return status === PARTIAL_CONTENT ? bytes : bytes.subarray(range.position, end);
+  }
+
+  async *list(prefix: string): AsyncIterable<StoredObject> {
+    const { bucketUrl, pageKeys = 1000, prefix: root } = this.#options;
+    const encoded = encodeURIComponent(root + checkPrefix(prefix));
+    const first = `${bucketUrl}/?list-type=2&max-keys=${pageKeys}&prefix=${encoded}`;
+    let url: string | undefined = first;
+    while (url !== undefined) {
+      const page = parseListing(decoder.decode((await this.#send({ method: "GET", url })).bytes));
+      const token = page?.nextToken;
+      const next = token && `${first}&continuation-token=${encodeURIComponent(token)}`;
+      if (page === undefined || next === url) {
+        const message = `cannot list ${bucketUrl}/${root}${prefix}: the response is not a listing`;
+        throw new ObjectStoreError("UNAVAILABLE", message);
+      }
+      yield* page.objects.map(({ key, sizeBytes }) => ({ key: key.slice(root.length), sizeBytes }));
+      url = next;
+    }
+  }
+
+  async delete(key: string): Promise<void> {
+    await this.#send({ method: "DELETE", url: this.#urlOf(key) }).catch((error: unknown) => {
+      if (!(error instanceof ObjectStoreError && error.code === "NOT_FOUND")) {
+        throw error;
+      }
+    });
+  }
+
+  #urlOf(key: string): string {
+    return `${this.#options.bucketUrl}/${checkKey(this.#options.prefix + key)}`;
+  }
+
+  /** Repeats a request that was throttled or lost, with exponential backoff. */
+  async #send(request: S3Request): Promise<{ status: number; bytes: Uint8Array }> {
+    const { signal, timeoutMs = 120_000 } = this.#options;
+    const controller = new AbortController();
+    const timer = nodeClock.setTimer(timeoutMs, () =>
+      controller.abort(new Error(`no response within ${timeoutMs} ms`)),
+    );
+    if (signal?.aborted) {
+      controller.abort(signal.reason);
+    }
+    this.#inFlight.add(controller);
+    try {
+      for (let attempt = 1; ; attempt++) {
+        try {
+          return await this.#attempt(request, controller.signal);
+        } catch (error) {
+          const isTransient = error instanceof ObjectStoreError && error.code === "UNAVAILABLE";
+          if (!isTransient || attempt === ATTEMPTS || controller.signal.aborted) {
+            throw error;
+          }
+        }
+        await nodeClock.sleep(BACKOFF_MS * 2 ** attempt * (0.5 + Math.random() / 2));
+      }
+    } finally {
+      timer.cancel();
+      this.#inFlight.delete(controller);
+    }
+  }
+
+  async #attempt(
+    { body, ...request }: S3Request,
+    signal: AbortSignal,
+  ): Promise<{ status: number; bytes: Uint8Array }> {
+    const { credentials, region } = this.#options;
+    const action = `cannot ${request.method} ${request.url.split("?")[0]}`;
+    const login = { ...(await credentials()), region, service: "s3", cache: this.#signingKeys };
+    const { headers, method, url } = await new AwsV4Signer({ ...request, ...login }).sign();
+    let status: number;
+    let bytes: Uint8Array;
+    try {
+      // A redirect would send the signed request to another host.
+      const init = { method, headers, body: body ?? null, signal, redirect: "manual" };
+      const response = await fetch(url, init as RequestInit);
+      status = response.status;
+      bytes = new Uint8Array(await response.arrayBuffer());
+    } catch (cause) {
+      const error = toError(toError(cause).cause ?? cause);
+      const reason = error.message || toError(cause).message;
+      throw new ObjectStoreError("UNAVAILABLE", `${action}: ${reason}`, { cause });
+    }
+    if (status >= 300 && !(status === RANGE_NOT_SATISFIABLE && headers.has("range"))) {
+      throw responseError(action, status, decoder.decode(bytes.subarray(0, 8192)));
+    }
+    return { status, bytes };
+  }
+}
