@@ -96,5 +96,6 @@ function describedTopic(topic: Topic, figures: Figures): Outcome<TopicDescriptio
     replicationFactor,
     config,
     partitions: partitions.map((partition) => figures.get(keyOf(topic, partition)) ?? partition),
+    ...(topic.backup && { backup: topic.backup }),
   }));
 }

@@ -64,9 +64,15 @@ function restoredRecord(record: MetadataRecord, nodeId: NodeId): MetadataRecord 
       };
       return { kind: "partition", body };
     }
+    case "config": {
+      // The only replica would refuse writes, and a mirror in a drill would act on other clusters.
+      const { key, resourceType } = record.body;
+      const needsReplicas = resourceType === "topic" && key === "min.insync.replicas";
+      const isMirror = isMirrorRecord(record) || isMirroredTopicRecord(record);
+      return needsReplicas || isMirror ? undefined : record;
+    }
     default:
-      // A mirror in a restore drill would act on other clusters.
-      return isMirrorRecord(record) || isMirroredTopicRecord(record) ? undefined : record;
+      return record;
   }
 }
 

@@ -14,10 +14,10 @@ import {
   type Page,
 } from "./formats.js";
 
-export const PAGE_CHUNKS = 256;
+const PAGE_CHUNKS = 256;
 
-const sum = <T>(items: readonly T[], valueOf: (item: T) => number): number =>
-  items.reduce((total, item) => total + valueOf(item), 0);
+const sum = <T>(items: readonly T[], measure: (item: T) => number): number =>
+  items.reduce((total, item) => total + measure(item), 0);
 
 export const bytesOf = (chunks: readonly Chunk[]): number => sum(chunks, (it) => it.sizeBytes);
 

@@ -17,10 +17,15 @@ import type { SnapshotPartition } from "./formats.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
+/** A single broker with the old values of these keys would refuse writes. */
+const REPLICATION_KEYS: readonly string[] = ["default.replication.factor", "min.insync.replicas"];
+
 export interface RestoreOptions {
   readonly runtime: ServerRuntime;
   /** A new or empty directory. */
   readonly path: string;
+  /** The new broker's id. Default 0. */
+  readonly nodeId?: number | undefined;
   /** Restores only this topic, beside the internal ones. */
   readonly topic?: string | undefined;
   /** A partition ends before its first damaged object. Default: damage fails the restore. */
@@ -52,7 +57,7 @@ export async function restoreBackup(
   backup: Backup,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
-  const { path, runtime } = options;
+  const { nodeId, path, runtime } = options;
   const { fileSystem } = runtime;
   const contents = async () =>
     (await fileSystem.readDirectory(path)).filter(({ name }) => name !== "lost+found");
@@ -61,7 +66,7 @@ export async function restoreBackup(
     const message = `cannot restore into ${path}, which is not empty: name a new directory`;
     throw new MillraceError("INVALID_ARGUMENT", message);
   }
-  const logs = await LogManager.open({ runtime, path });
+  const logs = await LogManager.open({ runtime, path, nodeId });
   try {
     const report = await new Restore(backup, logs, options).run();
     await logs.close();
@@ -138,7 +143,7 @@ class Restore {
       abortedTransactions: this.#abortedTransactions,
       loweredOffsets,
       droppedMirrors: [...mirrorsOf(this.#image).keys()],
-      settings: Object.fromEntries(snapshot.settings.map(({ key, value }) => [key, value])),
+      settings: Object.fromEntries(snapshot.settings.filter(({ key }) => !REPLICATION_KEYS.includes(key)).map(({ key, value }) => [key, value])),
     };
   }
 

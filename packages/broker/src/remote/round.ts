@@ -7,6 +7,7 @@ import {
   copyOf,
   exportMetadata,
   readBarrier,
+  roundsOf,
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
@@ -91,11 +92,15 @@ export class Round {
     if (found !== undefined && newestSnapshot <= this.claimed) {
       return found;
     }
-    this.#assertController();
+    const { controller, runtime } = this.#context.broker;
+    await readBarrier(controller);
+    if (roundsOf(controller.image).claimed !== this.claimed) {
+      throw new MillraceError("NOT_CONTROLLER", "another controller made a backup meanwhile");
+    }
     const generation = await archive.beginGeneration();
     if (this.claimed > 0 || newestSnapshot > 0) {
       const message = "the object store does not match the metadata; uploading everything again";
-      this.#context.broker.runtime.logger.warn({ generation }, message);
+      runtime.logger.warn({ generation }, message);
     }
     return generation;
   }

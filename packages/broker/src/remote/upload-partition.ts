@@ -4,7 +4,7 @@
 import { copyOf, type PartitionCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, Logger } from "@millrace/runtime";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
@@ -65,12 +65,7 @@ export async function uploadPartition(partition: Partition, context: UploadConte
       await list.load(previous.manifest);
       await keepValidChunks(list, log, { logStartOffset, chunkBytes });
     } catch (error) {
-      if (!isDamage(error)) {
-        throw error;
-      }
-      const fields = { topic: partition.topic, partition: id.partition, error };
-      broker.runtime.logger.error(fields, "a backup is damaged; uploading the partition again");
-      list.clear();
+      startOver(list, { error, partition, logger: broker.runtime.logger });
     }
   }
   const commit = async (): Promise<void> => {
@@ -95,6 +90,19 @@ export async function uploadPartition(partition: Partition, context: UploadConte
     }
   }
   await commit();
+}
+
+/** Replaces a copy whose manifest is damaged or missing. Any other error is thrown again. */
+function startOver(
+  list: ChunkList,
+  { error, logger, partition }: { error: unknown; logger: Logger; partition: Partition },
+): void {
+  if (!isDamage(error)) {
+    throw error;
+  }
+  const fields = { topic: partition.topic, partition: partition.partition, error };
+  logger.error(fields, "a backup is damaged; uploading the partition again");
+  list.clear();
 }
 
 /** Removes the chunks that the log has deleted or contradicts, and small ones to be merged. */

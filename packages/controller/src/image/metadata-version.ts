@@ -19,6 +19,7 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * 5: the schema registry has a topic, and ACLs and tokens may name subjects.
  * 6: mirrors, whose topics are read-only.
  * 7: share groups, group configurations, delayed records and the assignor `copartitioned`.
+ * 8: backups in object storage.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */

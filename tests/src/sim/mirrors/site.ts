@@ -4,7 +4,7 @@ import { Admin, type MirrorDescription } from "@millrace/client-admin";
 import { ClusterClient, errorFromItem } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
-import type { Logger } from "@millrace/runtime";
+import type { Logger, ObjectStore } from "@millrace/runtime";
 import type { SimNode, Simulation } from "@millrace/simulation";
 import { ClusterHost } from "../cluster/cluster-host.js";
 import type { Planted } from "../cluster/planted-bugs.js";
@@ -14,6 +14,8 @@ export interface SiteOptions {
   readonly broker?: Readonly<Record<string, string>>;
   readonly planted?: Planted;
   readonly logger?: Logger | undefined;
+  /** The store behind every `remote.storage.url`. */
+  readonly objectStore?: ObjectStore;
 }
 
 /** A committed record as `PARTITION@OFFSET TIMESTAMP KEY=VALUE`. */
@@ -30,7 +32,7 @@ export class Site {
   readonly #simulation: Simulation;
 
   private constructor(simulation: Simulation, name: string, options: SiteOptions) {
-    const { broker = {}, logger, nodes = 1, planted = {} } = options;
+    const { broker = {}, logger, nodes = 1, objectStore, planted = {} } = options;
     this.#simulation = simulation;
     this.host = new ClusterHost({
       simulation,
@@ -38,7 +40,7 @@ export class Site {
       nodes,
       broker,
       planted,
-      decorate: (runtime) => ({ ...runtime, logger: logger ?? runtime.logger }),
+      decorate: (runtime) => ({ ...runtime, logger: logger ?? runtime.logger, openObjectStore: objectStore && (() => Promise.resolve(objectStore)) }),
     });
     this.machines = this.host.urls.map((_, index) => simulation.node(`${name}-${index + 1}`));
     const runtime = simulation.node(`${name}-client`).runtime();

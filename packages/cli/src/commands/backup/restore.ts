@@ -3,7 +3,7 @@
 import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { rememberOwner } from "@millrace/server/internal";
-import { Argument, Command } from "commander";
+import { Argument, Command, InvalidArgumentError } from "commander";
 import { CliError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
@@ -22,8 +22,16 @@ import {
 
 interface Options extends OutputOptions, SourceOptions {
   readonly dataDir: string;
+  readonly nodeId?: number;
   readonly topic?: string;
   readonly allowDamage?: boolean;
+}
+
+function parseNodeId(text: string): number {
+  if (!/^\d{1,9}$/.test(text)) {
+    throw new InvalidArgumentError("Expected a broker's id, such as 1.");
+  }
+  return Number(text);
 }
 
 const shellWord = (word: string): string =>
@@ -38,7 +46,7 @@ function describe({ terminal }: CommandContext, report: RestoreReport, path: str
     ...(aborted > 0 ? [`Open transactions were aborted: ${aborted}.`] : []),
     ...(lowered > 0 ? [`Group offsets were lowered to a partition's end: ${lowered}.`] : []),
     ...droppedMirrors.map((name) => `The mirror ${name} is not restored; its topics are writable.`),
-    "Tokens are not restored, and each partition has one replica.",
+    "Each partition has one replica; min.insync.replicas and tokens are not restored.",
   ];
   const settings = Object.entries(report.settings).flatMap((entry) => ["--set", entry.join("=")]);
   const start = ["millrace", "start", "--data-dir", path, ...settings].map(shellWord).join(" ");
@@ -62,7 +70,7 @@ async function restore(context: CommandContext, url: string, options: Options): 
   try {
     const report = await withSource(context, url, async ({ runtime, store }) => {
       const backup = await findBackup(store, runtime, { clusterId, atMs, topic });
-      return await restoreBackup(backup, { runtime, path, topic, allowsDamage, onProgress });
+      return await restoreBackup(backup, { runtime, path, nodeId: options.nodeId, topic, allowsDamage, onProgress });
     }).finally(() => progress?.stop());
     if (options.json) {
       terminal.out(jsonText(report));
@@ -85,6 +93,7 @@ export function restoreCommand(context: CommandContext): Command {
     .addArgument(new Argument("<url>", "s3://BUCKET/PREFIX or a directory"))
     .requiredOption("--data-dir <dir>", "a new or empty directory")
     .option("--topic <name>", "only this topic, from the newest backup that has it")
+    .option("--node-id <id>", "the new broker's id (default: 0)", parseNodeId)
     .addOption(atOption())
     .addOption(clusterOption())
     .option("--allow-damage", "end a partition before its first damaged or missing object")

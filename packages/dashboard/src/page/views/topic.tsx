@@ -4,7 +4,7 @@ import { type ConsumerRecord, isMillraceError, type TopicDescription } from "mil
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
-import { bytes, count, plural } from "../data/format.js";
+import { ago, bytes, count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { client } from "../data/records.js";
 import { go, link } from "../data/router.js";
@@ -109,12 +109,13 @@ function Tab({
   }
 }
 
-function factsOf({ partitions }: TopicDescription): string {
+function factsOf({ backup, partitions }: TopicDescription): string {
   const led = partitions.filter(({ highWatermark }) => highWatermark >= 0);
   const records = led.reduce((sum, each) => sum + each.highWatermark - each.logStartOffset, 0);
   const size = led.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const counted = led.length < partitions.length ? `${count(led.length)} of ` : "";
-  return `${plural(records, "record")} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}`;
+  const remote = backup ? `; ${bytes(backup.sizeBytes)} in object storage, backed up ${ago(backup.timeMs, Date.now())}` : "";
+  return `${plural(records, "record")} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
 }
 
 function MissingTopic({

@@ -1,0 +1,146 @@
+// The contract on all three stores, and S3's errors against a scripted server on loopback.
+// `npm run test:s3` adds a real S3 server.
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { objectStoreContract } from "../../contract/index.js";
+import type { ObjectStore } from "../../object-store.js";
+import { SimObjectStore } from "../../sim/index.js";
+import { createNodeRuntime } from "../node-runtime.js";
+import { bucketUrl, openObjectStore } from "./open-object-store.js";
+import { S3ObjectStore, type S3Options } from "./s3-object-store.js";
+
+const framework = { describe, it, expect };
+const root = mkdtempSync(join(tmpdir(), "millrace-objects-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const s3 = (url: string, options: Partial<S3Options> = {}, secretAccessKey = "testsecret") =>
+  new S3ObjectStore({
+    bucketUrl: url,
+    prefix: "",
+    region: "us-east-1",
+    credentials: async () => ({ accessKeyId: "testkey", secretAccessKey }),
+    ...options,
+  });
+
+async function keysOf(store: ObjectStore): Promise<string[]> {
+  const keys = [];
+  for await (const { key } of store.list("a/")) {
+    keys.push(key);
+  }
+  return keys;
+}
+
+describe("simulated", () => {
+  objectStoreContract(framework, { create: () => new SimObjectStore(createNodeRuntime()) });
+});
+
+describe("a directory", () => {
+  const create = () => openObjectStore(pathToFileURL(mkdtempSync(join(root, "a b"))).href);
+  objectStoreContract(framework, { create });
+});
+
+const realEndpoint = process.env["MILLRACE_TEST_S3_ENDPOINT"];
+if (realEndpoint !== undefined) {
+  describe("a real S3 server", () => {
+    const url = `${realEndpoint}/millrace`;
+    const create = () => s3(url, { prefix: `${crypto.randomUUID()}/`, pageKeys: 2 });
+    objectStoreContract(framework, { create });
+
+    it("refuses a wrong secret", async () => {
+      await expect(s3(url, {}, "wrong").get("a")).rejects.toMatchObject({ code: "ACCESS_DENIED" });
+    });
+  });
+}
+
+type Reply = [status: number, body: string] | ((response: ServerResponse) => void);
+
+/** Sends the replies in turn, and repeats the last. */
+async function serve(...replies: Reply[]) {
+  const requests: IncomingMessage[] = [];
+  const server = createServer((request, response) => {
+    const reply = replies[requests.push(request) - 1] ?? (replies.at(-1) as Reply);
+    request.resume().on("end", () => {
+      typeof reply === "function" ? reply(response) : response.writeHead(reply[0]).end(reply[1]);
+    });
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  onTestFinished(() => server.close().closeAllConnections());
+  return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
+
+const error = (status: number, code: string): Reply => [status, `<Error><Code>${code}</Code></Error>`];
+const page = (key: string, rest = ""): Reply => [
+  200,
+  `<ListBucketResult><Contents><Key>${key}</Key><Size>1</Size></Contents>${rest}</ListBucketResult>`,
+];
+
+describe("the S3 client", () => {
+  it("repeats a throttled or broken request, with the body's MD5 signed", async () => {
+    const broken: Reply = (response) => response.destroy();
+    const { requests, url } = await serve(error(503, "SlowDown"), broken, [200, ""]);
+    await s3(url).put("a", new TextEncoder().encode("abc"));
+    expect(requests).toHaveLength(3);
+    expect(requests[2]?.headers["content-md5"]).toBe("kAFQmDzST7DWlj99KOF/cg==");
+    expect(requests[2]?.headers.authorization).toContain("SignedHeaders=content-md5;host");
+  });
+
+  it.each([
+    [404, "NoSuchKey", "NOT_FOUND", 1],
+    [404, "NoSuchBucket", "INVALID_REQUEST", 1],
+    [403, "SignatureDoesNotMatch", "ACCESS_DENIED", 1],
+    [400, "ExpiredToken", "ACCESS_DENIED", 1],
+    [400, "EntityTooLarge", "INVALID_REQUEST", 1],
+    [301, "PermanentRedirect", "INVALID_REQUEST", 1],
+    [507, "InsufficientStorage", "STORAGE_FULL", 1],
+    [400, "RequestTimeout", "UNAVAILABLE", 4],
+  ])("reports %i %s as %s after %i requests", async (status, name, code, count) => {
+    const { requests, url } = await serve(error(status, name));
+    const message = expect.stringContaining(name);
+    await expect(s3(url).get("a")).rejects.toMatchObject({ code, message });
+    expect(requests).toHaveLength(count);
+  });
+
+  it("ends a request without a response at its timeout, or by the signal", async () => {
+    const { url } = await serve(() => undefined);
+    const unavailable = { code: "UNAVAILABLE" };
+    await expect(s3(url, { timeoutMs: 50 }).get("a")).rejects.toMatchObject(unavailable);
+    const signal = AbortSignal.timeout(50);
+    await expect(s3(url, { signal }).get("a")).rejects.toMatchObject(unavailable);
+  });
+
+  it("follows continuation tokens, and refuses a listing that is cut", async () => {
+    const more = "<IsTruncated>true</IsTruncated>";
+    const token = "<NextContinuationToken>1+&amp;&#x3D;</NextContinuationToken>";
+    const { requests, url } = await serve(page("a/1", more + token), page("a/2"), page("a/3", more), [200, "<ListBucketResult>"]);
+    expect(await keysOf(s3(url))).toEqual(["a/1", "a/2"]);
+    expect(new URL(requests[1]?.url ?? "", url).searchParams.get("continuation-token")).toBe("1+&=");
+    await expect(keysOf(s3(url))).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    await expect(keysOf(s3(url))).rejects.toMatchObject({ code: "UNAVAILABLE" });
+  });
+
+  it("takes its place from the URL, and its login from the environment or files", async () => {
+    const { requests, url } = await serve([200, ""]);
+    const open = (environment: Record<string, string>) =>
+      openObjectStore(`s3://b/p/q?endpoint=${url}&region=eu-west-1`, { environment });
+    await expect(open({}).get("a")).rejects.toMatchObject({ code: "ACCESS_DENIED" });
+    const path = join(root, "key");
+    writeFileSync(path, "from-file\n");
+    await open({ AWS_ACCESS_KEY_ID_FILE: path, AWS_SECRET_ACCESS_KEY: "s" }).get("a");
+    expect(requests.map((request) => request.url)).toEqual(["/b/p/q/a"]);
+    expect(requests[0]?.headers.authorization).toMatch(/Credential=from-file\/\d+\/eu-west-1\/s3/);
+  });
+
+  it("builds Amazon's addresses, and refuses other URLs", () => {
+    expect(bucketUrl("b", "eu-west-1", undefined)).toBe("https://b.s3.eu-west-1.amazonaws.com");
+    expect(bucketUrl("b.c", "eu-west-1", undefined)).toBe("https://s3.eu-west-1.amazonaws.com/b.c");
+    for (const url of ["b", "ftp://b", "s3://k:secret@b", "s3://b?key=secret", "s3://b?endpoint=x"]) {
+      expect(() => openObjectStore(url, { environment: {} })).toThrow(/^cannot open(?!.*secret)/);
+    }
+  });
+});

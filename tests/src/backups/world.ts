@@ -1,0 +1,101 @@
+// A simulated cluster "prod" that makes backups in a simulated object store.
+
+import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
+import { SimObjectStore } from "@millrace/runtime/sim";
+import { Simulation } from "@millrace/simulation";
+import { Site } from "../sim/mirrors/site.js";
+
+const backups = await loadBackups();
+
+export interface WorldOptions {
+  readonly seed?: number;
+  readonly nodes?: number;
+  readonly broker?: Readonly<Record<string, string>>;
+}
+
+interface RestoreOptions {
+  readonly topic?: string;
+  readonly atMs?: number;
+  readonly allowsDamage?: boolean;
+  readonly nodes?: number;
+}
+
+export class World {
+  readonly simulation: Simulation;
+  readonly store: SimObjectStore;
+  readonly prod: Site;
+  #restores = 0;
+
+  private constructor(simulation: Simulation, store: SimObjectStore, prod: Site) {
+    this.simulation = simulation;
+    this.store = store;
+    this.prod = prod;
+  }
+
+  /** Runs a test's body in virtual time. */
+  static run(body: (world: World) => Promise<void>, options: WorldOptions = {}): Promise<void> {
+    const { nodes = 1, seed = 1 } = options;
+    const simulation = new Simulation({ seed, maxVirtualMs: 36_000_000 });
+    return simulation.run(async () => {
+      const objectStore = new SimObjectStore(simulation.node("bucket").runtime());
+      const broker = { "remote.storage.url": "s3://bucket/prod", ...options.broker };
+      const prod = await Site.start(simulation, "prod", { nodes, broker, objectStore });
+      await body(new World(simulation, objectStore, prod));
+    });
+  }
+
+  /** Returns the keys in the store that match. */
+  keys(pattern: RegExp): string[] {
+    return [...this.store.objects.keys()].filter((key) => pattern.test(key)).sort();
+  }
+
+  /** Returns the chunks and manifests of a topic. */
+  async keysOf(topic: string, extension = "(log|manifest)"): Promise<string[]> {
+    const { topicId } = await this.prod.admin.describeTopic(topic);
+    return this.keys(new RegExp(`/${topicId}/.*\\.${extension}$`));
+  }
+
+  /** Opens every backup in the store, oldest first. */
+  async all(store: SimObjectStore = this.store) {
+    const runtime = this.simulation.node("operator").runtime();
+    const names = await backups.listSnapshots(store);
+    return await Promise.all(
+      names.map((name) => backups.openBackup(new backups.Archive(store, name.cluster, runtime), name)),
+    );
+  }
+
+  /** Returns the damage in all backups, as of now. */
+  async damage(): Promise<unknown[]> {
+    const frozen = new SimObjectStore(this.simulation.node("bucket").runtime());
+    for (const [key, bytes] of this.store.objects) {
+      frozen.objects.set(key, bytes);
+    }
+    const all = await this.all(frozen);
+    return (await Promise.all(all.map((backup) => backups.verifyBackup(backup)))).flat();
+  }
+
+  /** Restores onto new machines, and starts them. */
+  async restore(options: RestoreOptions = {}): Promise<{ site: Site; report: RestoreReport }> {
+    const name = `new${++this.#restores}`;
+    const runtime = this.simulation.node(`${name}-1`).runtime();
+    const backup = await backups.findBackup(this.store, runtime, options);
+    const target = { runtime, path: "/data", nodeId: 1 };
+    const report = await backups.restoreBackup(backup, { ...options, ...target });
+    return { report, site: await Site.start(this.simulation, name, { nodes: options.nodes ?? 1 }) };
+  }
+
+  async metrics(): Promise<string> {
+    const { body } = await this.simulation.node("prometheus").request("http://prod-1:9092/metrics");
+    return String(body);
+  }
+
+  get stalls(): string {
+    return this.prod.host.hosts.flatMap(({ node }) => node?.health().stalls ?? []).join("\n");
+  }
+}
+
+export const numbered = (count: number, from = 0): string[] =>
+  Array.from({ length: count }, (_, index) => `v${from + index}`);
+
+export const valuesOf = (lines: readonly string[]): string[] =>
+  lines.map((line) => line.split("=")[1] ?? "");

@@ -1,0 +1,58 @@
+// Backups in a storm: lost responses, late writes, former leaders and former controllers.
+// BACKUP_SEEDS=100 runs more seeds.
+
+import { expect, it } from "vitest";
+import { valuesOf, World } from "../backups/world.js";
+import { drawSchedule, type FaultKind } from "./cluster/faults.js";
+import { PARTITIONS, TOPIC, Writers } from "./mirrors/writers.js";
+
+const STORM_MS = 30_000;
+const kinds: FaultKind[] = ["kill", "power loss", "freeze", "isolation", "cut off from nodes"];
+const broker = {
+  "remote.storage.backup.interval.ms": "1000",
+  "remote.storage.backup.retention.ms": "12000",
+  "remote.storage.chunk.bytes": "1024",
+};
+const seeds = Array.from({ length: Number(process.env["BACKUP_SEEDS"] ?? 2) }, (_, at) => at + 1);
+
+it.each(seeds)("seed %i: no gap, no aborted record, no needed object deleted, no orphan", (seed) =>
+  World.run(
+    async (world) => {
+      const { prod, simulation, store } = world;
+      const backUp = () => prod.until(() => prod.admin.backups.create().catch(() => false));
+      await prod.admin.createTopic(TOPIC, { partitions: PARTITIONS, replicationFactor: 3 });
+      const writers = new Writers(simulation, prod, "prod");
+      store.faults = { lostResponseRate: 0.02, lateRate: 0.02, delayMaxMs: 60 };
+      const schedule = drawSchedule(simulation.random, { nodes: 3, stormMs: STORM_MS, kinds });
+      const storm = prod.host.unleash(schedule, () => undefined);
+      for (let elapsedMs = 0; elapsedMs < STORM_MS; elapsedMs += 5000) {
+        await simulation.sleep(5000);
+        expect(await world.damage()).toEqual([]);
+      }
+      await storm;
+      prod.host.calm();
+      store.faults = {};
+
+      // The writers go on, so this backup ends within transactions.
+      const acknowledged = [...writers.acknowledged];
+      await backUp();
+      const { site } = await world.restore();
+      await writers.stop();
+      const [restored, original] = [await site.read(TOPIC), await prod.read(TOPIC)];
+      const [values, committed] = [new Set(valuesOf(restored)), new Set(original)];
+      expect(acknowledged.length).toBeGreaterThan(20);
+      expect(acknowledged.filter((value) => !values.has(value))).toEqual([]);
+      expect(restored.filter((line) => !committed.has(line))).toEqual([]);
+      const successors = new Writers(simulation, site, "new");
+      await site.until(() => successors.acknowledged.length > 20);
+      await successors.stop();
+
+      await simulation.sleep(30_000);
+      expect(await world.damage()).toEqual([]);
+      const { partitions = [] } = (await world.all()).at(-1)?.snapshot ?? {};
+      const needed = partitions.reduce((sum, { copy }) => sum + (copy?.objectCount ?? 0), 0);
+      expect(world.keys(/^logs\//)).toHaveLength(needed);
+    },
+    { seed, nodes: 3, broker },
+  ),
+);
