@@ -44,7 +44,11 @@ async function freePorts(count) {
 async function isWritable(endpoint) {
   const client = new AwsClient({ ...login, service: "s3", region: "us-east-1", retries: 0 });
   const put = (path, body) =>
-    client.fetch(`${endpoint}/${path}`, { method: "PUT", body, signal: AbortSignal.timeout(20_000) });
+    client.fetch(`${endpoint}/${path}`, {
+      method: "PUT",
+      body,
+      signal: AbortSignal.timeout(20_000),
+    });
   try {
     await put("millrace");
     return (await put("millrace/ready", "x".repeat(100_000))).ok;
@@ -62,7 +66,10 @@ async function runWithServer(directory) {
   const identity = { name: "test", credentials, actions: ["Admin", "Read", "Write", "List"] };
   const [config, logPath] = [join(directory, "s3.json"), join(directory, "weed.log")];
   writeFileSync(config, JSON.stringify({ identities: [identity] }));
-  const flags = ["s3", "master", "volume", "filer"].flatMap((it) => [`${it}.port`, `${it}.port.grpc`]);
+  const flags = ["s3", "master", "volume", "filer"].flatMap((it) => [
+    `${it}.port`,
+    `${it}.port.grpc`,
+  ]);
   const ports = await freePorts(flags.length);
   const endpoint = `http://127.0.0.1:${ports[0]}`;
   const log = openSync(logPath, "w");

@@ -16,6 +16,7 @@ import {
   errorMessageOf,
 } from "./frame.js";
 import * as acls from "./messages/acls.js";
+import * as backups from "./messages/backups.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
 import * as fetchMessages from "./messages/fetch.js";
@@ -98,6 +99,7 @@ function modules(): MessageModule[] {
     stats,
     "schema-registry": schemaRegistry,
     mirrors,
+    backups,
     users,
     tokens,
     acls,

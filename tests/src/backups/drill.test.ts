@@ -5,8 +5,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { silentLogger } from "@millrace/runtime";
+import { startServer } from "@millrace/server";
 import { createTestBroker, createTestCluster } from "@millrace/testing";
-import { afterAll, expect, it } from "vitest";
+import { Millrace } from "millrace";
+import { afterAll, expect, it, onTestFinished } from "vitest";
 import { runInProcess } from "../cli/in-process.js";
 
 const root = mkdtempSync(join(tmpdir(), "millrace-backups-"));
@@ -28,7 +31,10 @@ const schema = JSON.stringify({ type: "record", name: "Order", fields: [] });
 
 it.each(stores)("restores a loaded cluster from %s after it lost all disks", async (name, url) => {
   const config = { "remote.storage.url": url, "remote.storage.chunk.bytes": "65536" };
-  const topics = [{ name: "orders", partitions: 3 }, { name: "jobs", partitions: 1 }];
+  const topics = [
+    { name: "orders", partitions: 3 },
+    { name: "jobs", partitions: 1 },
+  ];
   await using cluster = await createTestCluster({ config, topics });
   const at = ["-b", cluster.urls.join()];
   const client = cluster.client();
@@ -61,7 +67,9 @@ it.each(stores)("restores a loaded cluster from %s after it lost all disks", asy
   await expect.poll(backUp).toBeUndefined();
   isLoaded = false;
   await load;
-  expect(await run("topics", "describe", "orders", ...at)).toMatch(/Backup: .*iB in object storage/);
+  expect(await run("topics", "describe", "orders", ...at)).toMatch(
+    /Backup: .*iB in object storage/,
+  );
   expect(await run("backup", "list", ...at)).toMatch(/ 2 +[\d.]+ \wiB +complete/);
   const acls = await admin.acls.list();
   await cluster.close();
@@ -73,13 +81,31 @@ it.each(stores)("restores a loaded cluster from %s after it lost all disks", asy
   expect(again.error).toMatchObject({ code: "INVALID_ARGUMENT" });
   await run("log", "verify", dataDirectory);
 
-  await using broker = await createTestBroker({ dataDirectory });
-  const restored = broker.client();
+  const broker = await startServer({
+    dataDirectory,
+    host: "127.0.0.1",
+    port: 0,
+    logger: silentLogger,
+  });
+  onTestFinished(() => broker.stop());
+  await using restored = new Millrace(broker.url);
   const there = ["-b", broker.url];
-  const records = await broker.records("orders");
-  const found = new Set(records.map((it) => `${it.partition}@${it.offset}=${it.text()}`));
+  const lines = await run(
+    "consume",
+    "orders",
+    "--from",
+    "earliest",
+    "--until-end",
+    "--json",
+    ...there,
+  );
+  const records = lines
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  const found = new Set(records.map((it) => `${it.partition}@${it.offset}=${it.value}`));
   expect(before.filter((line) => !found.has(line))).toEqual([]);
-  expect(records.map((record) => record.text())).toContain("transactional");
+  expect(records.map((record) => record.value)).toContain("transactional");
   expect(await restored.admin().users.list()).toMatchObject([{ name: "ada" }]);
   expect(await restored.admin().acls.list()).toEqual(acls);
   expect(JSON.parse(await run("schemas", "get", "s", ...there))).toEqual(JSON.parse(schema));
@@ -92,7 +118,9 @@ it.each(stores)("restores a loaded cluster from %s after it lost all disks", asy
 
 it("refuses an invalid URL at the start, without showing it", async () => {
   for (const url of ["bucket", "file://relative", "s3://key:secret@bucket", "s3://b?key=secret"]) {
-    const error = await createTestBroker({ config: { "remote.storage.url": url } }).catch((it) => it);
+    const error = await createTestBroker({ config: { "remote.storage.url": url } }).catch(
+      (it) => it,
+    );
     expect(error).toMatchObject({ code: "INVALID_CONFIG" });
     expect(error.message).not.toContain("secret");
   }

@@ -19,7 +19,10 @@ describe("a restore", () => {
     World.run(
       async (world) => {
         const { admin } = world.prod;
-        await admin.createTopic("orders", { partitions: 3, config: { "min.insync.replicas": "2", "retention.ms": "-1" } });
+        await admin.createTopic("orders", {
+          partitions: 3,
+          config: { "min.insync.replicas": "2", "retention.ms": "-1" },
+        });
         await admin.createTopic("empty");
         await world.prod.write("orders", numbered(20));
         await world.prod.write("orders", numbered(5), 2);
@@ -44,7 +47,9 @@ describe("a restore", () => {
         await site.write("orders", ["new"]);
         await site.admin.alterReplicationFactor("orders", 3);
         await site.until(async () =>
-          (await site.admin.describeTopic("orders")).partitions.every(({ isr }) => isr.length === 3),
+          (await site.admin.describeTopic("orders")).partitions.every(
+            ({ isr }) => isr.length === 3,
+          ),
         );
         expect(await site.endOffsets("orders")).toEqual([21, 0, 5]);
       },
@@ -65,7 +70,9 @@ describe("a restore", () => {
 
       await withOrders(world, ["second"]);
       expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(["second"]);
-      expect(valuesOf(await (await world.restore({ atMs })).site.read("orders"))).toEqual(["first"]);
+      expect(valuesOf(await (await world.restore({ atMs })).site.read("orders"))).toEqual([
+        "first",
+      ]);
       const unknown = world.restore({ topic: "never" });
       await expect(unknown).rejects.toMatchObject({ code: "RESOURCE_NOT_FOUND" });
     }));
@@ -88,7 +95,12 @@ describe("a restore", () => {
         const shortfall = { topic: "orders", offset: 2, reason: expect.stringContaining(key) };
         expect(await world.damage()).toMatchObject([shortfall]);
         await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
-        expect(simulation.node("new1-1").disk.paths().filter((it) => /^\/data\/./.test(it))).toEqual([]);
+        expect(
+          simulation
+            .node("new1-1")
+            .disk.paths()
+            .filter((it) => /^\/data\/./.test(it)),
+        ).toEqual([]);
 
         const { report, site } = await world.restore({ allowsDamage: true });
         expect(report).toMatchObject({ missing: [shortfall], loweredOffsets: 1 });
@@ -113,7 +125,9 @@ describe("a partition's copy", () => {
       expect(store.requests.filter((request) => request.includes(" logs/"))).toEqual([]);
       await prod.write("orders", ["v1"]);
       await prod.admin.backups.create();
-      const verbs = store.requests.filter((it) => it.includes(" logs/")).map((it) => it.slice(0, 3));
+      const verbs = store.requests
+        .filter((it) => it.includes(" logs/"))
+        .map((it) => it.slice(0, 3));
       expect(verbs).toEqual(["get", "put", "put"]);
       for (const value of numbered(68, 2)) {
         await prod.write("orders", [value]);
@@ -160,7 +174,11 @@ describe("a partition's copy", () => {
           "min.cleanable.dirty.ratio": "0",
         };
         await withOrders(world, ["gone=1", `kept=${"2".repeat(500)}`], config);
-        await new Producer({ client: prod.client }).send({ topic: "orders", key: "gone", value: null });
+        await new Producer({ client: prod.client }).send({
+          topic: "orders",
+          key: "gone",
+          value: null,
+        });
         for (const value of numbered(6)) {
           await simulation.sleep(1000);
           await prod.write("orders", [`${value}=x`]);
@@ -235,30 +253,32 @@ describe("a fault", () => {
     [{ outage: "STORAGE_FULL" }, "STORAGE_FULL"],
     [{ outage: "ACCESS_DENIED" }, "ACCESS_DENIED"],
     [{ delayMaxMs: 600_000 }, "slow"],
-  ] as const)("of the store (%o) delays no producer for ten minutes, and is named", (faults, word) =>
-    World.run(
-      async (world) => {
-        const { prod, simulation, store } = world;
-        await withOrders(world, ["v0"]);
-        expect(await world.metrics()).toContain("millrace_backup_failing 0");
-        store.faults = faults;
-        for (const value of numbered(20, 1)) {
-          const startMs = simulation.nowMs;
-          await prod.write("orders", [value]);
-          expect(simulation.nowMs - startMs).toBeLessThan(200);
-          await simulation.sleep(30_000);
-        }
-        expect(world.stalls).toContain(word);
-        const metrics = await world.metrics();
-        expect(metrics).toContain("millrace_backup_failing 1");
-        expect(metrics).toMatch(/millrace_backup_age_seconds 60\d/);
-        store.faults = {};
-        await prod.admin.backups.create();
-        await prod.until(() => world.stalls === "");
-        expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(21));
-      },
-      { broker: { "remote.storage.backup.interval.ms": "60000" } },
-    ),
+  ] as const)(
+    "of the store (%o) delays no producer for ten minutes, and is named",
+    (faults, word) =>
+      World.run(
+        async (world) => {
+          const { prod, simulation, store } = world;
+          await withOrders(world, ["v0"]);
+          expect(await world.metrics()).toContain("millrace_backup_failing 0");
+          store.faults = faults;
+          for (const value of numbered(20, 1)) {
+            const startMs = simulation.nowMs;
+            await prod.write("orders", [value]);
+            expect(simulation.nowMs - startMs).toBeLessThan(200);
+            await simulation.sleep(30_000);
+          }
+          expect(world.stalls).toContain(word);
+          const metrics = await world.metrics();
+          expect(metrics).toContain("millrace_backup_failing 1");
+          expect(metrics).toMatch(/millrace_backup_age_seconds 60\d/);
+          store.faults = {};
+          await prod.admin.backups.create();
+          await prod.until(() => world.stalls === "");
+          expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(21));
+        },
+        { broker: { "remote.storage.backup.interval.ms": "60000" } },
+      ),
   );
 
   it("of one partition is named, and does not stop the others", () =>
@@ -269,7 +289,9 @@ describe("a fault", () => {
         const { partitions } = await admin.describeTopic("orders");
         await world.prod.write("orders", ["v0"], 1);
         await admin.backups.create();
-        host.hosts.find(({ node }) => node?.nodeId === partitions[1]?.leaderId)?.crash({}, 3_600_000);
+        host.hosts
+          .find(({ node }) => node?.nodeId === partitions[1]?.leaderId)
+          ?.crash({}, 3_600_000);
         await world.prod.write("orders", ["v1"], 2);
         await expect(admin.backups.create()).rejects.toThrow("orders-1");
         const { report, site } = await world.restore();
@@ -283,7 +305,11 @@ describe("a fault", () => {
     World.run(
       async ({ prod, store }) => {
         await expect(prod.admin.backups.create()).rejects.toMatchObject({ code: "INVALID_CONFIG" });
-        expect(await prod.admin.backups.status()).toEqual({ url: null, timeMs: null, problem: null });
+        expect(await prod.admin.backups.status()).toEqual({
+          url: null,
+          timeMs: null,
+          problem: null,
+        });
         expect(store.requests).toEqual([]);
       },
       { broker: { "remote.storage.url": "" } },

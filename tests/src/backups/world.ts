@@ -60,7 +60,9 @@ export class World {
     const runtime = this.simulation.node("operator").runtime();
     const names = await backups.listSnapshots(store);
     return await Promise.all(
-      names.map((name) => backups.openBackup(new backups.Archive(store, name.cluster, runtime), name)),
+      names.map((name) =>
+        backups.openBackup(new backups.Archive(store, name.cluster, runtime), name),
+      ),
     );
   }
 

@@ -143,7 +143,11 @@ class Restore {
       abortedTransactions: this.#abortedTransactions,
       loweredOffsets,
       droppedMirrors: [...mirrorsOf(this.#image).keys()],
-      settings: Object.fromEntries(snapshot.settings.filter(({ key }) => !REPLICATION_KEYS.includes(key)).map(({ key, value }) => [key, value])),
+      settings: Object.fromEntries(
+        snapshot.settings
+          .filter(({ key }) => !REPLICATION_KEYS.includes(key))
+          .map(({ key, value }) => [key, value]),
+      ),
     };
   }
 

@@ -163,13 +163,14 @@ const topicFields = {
   errorMessage,
   isInternal: boolean,
   replicationFactor: int32,
-  /** `[key, value, source]` of every topic configuration; source: "topic", "broker" or "default". */
   config: array(tuple({ key: text(), value: text(), source: configSource })),
   partitions: array(partitionDescription),
 };
 type TopicBackup = Infer<typeof topicBackup> | undefined;
 export const topicDescription = map({
   ...topicFields,
+  /** `[key, value, source]` of every topic configuration; source: "topic", "broker" or "default". */
+  config: topicFields.config,
   /** Absent if the topic has no backup. */
   backup: sparse<TopicBackup>(topicBackup, undefined),
 }) as Schema<Infer<ReturnType<typeof map<typeof topicFields>>> & { readonly backup?: TopicBackup }>;

@@ -40,7 +40,11 @@ export class Site {
       nodes,
       broker,
       planted,
-      decorate: (runtime) => ({ ...runtime, logger: logger ?? runtime.logger, openObjectStore: objectStore && (() => Promise.resolve(objectStore)) }),
+      decorate: (runtime) => ({
+        ...runtime,
+        logger: logger ?? runtime.logger,
+        openObjectStore: objectStore && (() => Promise.resolve(objectStore)),
+      }),
     });
     this.machines = this.host.urls.map((_, index) => simulation.node(`${name}-${index + 1}`));
     const runtime = simulation.node(`${name}-client`).runtime();

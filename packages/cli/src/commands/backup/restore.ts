@@ -70,7 +70,14 @@ async function restore(context: CommandContext, url: string, options: Options): 
   try {
     const report = await withSource(context, url, async ({ runtime, store }) => {
       const backup = await findBackup(store, runtime, { clusterId, atMs, topic });
-      return await restoreBackup(backup, { runtime, path, nodeId: options.nodeId, topic, allowsDamage, onProgress });
+      return await restoreBackup(backup, {
+        runtime,
+        path,
+        nodeId: options.nodeId,
+        topic,
+        allowsDamage,
+        onProgress,
+      });
     }).finally(() => progress?.stop());
     if (options.json) {
       terminal.out(jsonText(report));

@@ -114,7 +114,9 @@ function factsOf({ backup, partitions }: TopicDescription): string {
   const records = led.reduce((sum, each) => sum + each.highWatermark - each.logStartOffset, 0);
   const size = led.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const counted = led.length < partitions.length ? `${count(led.length)} of ` : "";
-  const remote = backup ? `; ${bytes(backup.sizeBytes)} in object storage, backed up ${ago(backup.timeMs, Date.now())}` : "";
+  const remote = backup
+    ? `; ${bytes(backup.sizeBytes)} in object storage, backed up ${ago(backup.timeMs, Date.now())}`
+    : "";
   return `${plural(records, "record")} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
 }
 

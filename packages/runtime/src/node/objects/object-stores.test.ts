@@ -74,7 +74,10 @@ async function serve(...replies: Reply[]) {
   return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-const error = (status: number, code: string): Reply => [status, `<Error><Code>${code}</Code></Error>`];
+const error = (status: number, code: string): Reply => [
+  status,
+  `<Error><Code>${code}</Code></Error>`,
+];
 const page = (key: string, rest = ""): Reply => [
   200,
   `<ListBucketResult><Contents><Key>${key}</Key><Size>1</Size></Contents>${rest}</ListBucketResult>`,
@@ -117,9 +120,16 @@ describe("the S3 client", () => {
   it("follows continuation tokens, and refuses a listing that is cut", async () => {
     const more = "<IsTruncated>true</IsTruncated>";
     const token = "<NextContinuationToken>1+&amp;&#x3D;</NextContinuationToken>";
-    const { requests, url } = await serve(page("a/1", more + token), page("a/2"), page("a/3", more), [200, "<ListBucketResult>"]);
+    const { requests, url } = await serve(
+      page("a/1", more + token),
+      page("a/2"),
+      page("a/3", more),
+      [200, "<ListBucketResult>"],
+    );
     expect(await keysOf(s3(url))).toEqual(["a/1", "a/2"]);
-    expect(new URL(requests[1]?.url ?? "", url).searchParams.get("continuation-token")).toBe("1+&=");
+    expect(new URL(requests[1]?.url ?? "", url).searchParams.get("continuation-token")).toBe(
+      "1+&=",
+    );
     await expect(keysOf(s3(url))).rejects.toMatchObject({ code: "UNAVAILABLE" });
     await expect(keysOf(s3(url))).rejects.toMatchObject({ code: "UNAVAILABLE" });
   });
@@ -139,7 +149,13 @@ describe("the S3 client", () => {
   it("builds Amazon's addresses, and refuses other URLs", () => {
     expect(bucketUrl("b", "eu-west-1", undefined)).toBe("https://b.s3.eu-west-1.amazonaws.com");
     expect(bucketUrl("b.c", "eu-west-1", undefined)).toBe("https://s3.eu-west-1.amazonaws.com/b.c");
-    for (const url of ["b", "ftp://b", "s3://k:secret@b", "s3://b?key=secret", "s3://b?endpoint=x"]) {
+    for (const url of [
+      "b",
+      "ftp://b",
+      "s3://k:secret@b",
+      "s3://b?key=secret",
+      "s3://b?endpoint=x",
+    ]) {
       expect(() => openObjectStore(url, { environment: {} })).toThrow(/^cannot open(?!.*secret)/);
     }
   });
