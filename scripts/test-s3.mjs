@@ -74,7 +74,7 @@ async function runWithServer(directory) {
   const endpoint = `http://127.0.0.1:${ports[0]}`;
   const log = openSync(logPath, "w");
   const weed = spawn(
-    process.env.WEED ?? "weed",
+    environment.WEED ?? "weed",
     [
       ...["server", `-dir=${directory}`, "-ip=127.0.0.1", "-master.telemetry=false"],
       ...["-master.volumeSizeLimitMB=256", "-volume.max=50", "-volume.minFreeSpace=100MiB"],

@@ -1,6 +1,6 @@
 // A simulated cluster "prod" that makes backups in a simulated object store.
 
-import { loadBackups, type RestoreReport } from "@millrace/broker/internal";
+import { type Backup, loadBackups, type RestoreReport } from "@millrace/broker/internal";
 import { SimObjectStore } from "@millrace/runtime/sim";
 import { Simulation } from "@millrace/simulation";
 import { Site } from "../sim/mirrors/site.js";
@@ -56,7 +56,7 @@ export class World {
   }
 
   /** Opens every backup in the store, oldest first. */
-  async all(store: SimObjectStore = this.store) {
+  async all(store: SimObjectStore = this.store): Promise<Backup[]> {
     const runtime = this.simulation.node("operator").runtime();
     const names = await backups.listSnapshots(store);
     return await Promise.all(

@@ -6,6 +6,6 @@ export { effectiveBrokerConfig } from "../broker-config.js";
 export { loadBackups } from "../features/backups.js";
 export { loadMirrors } from "../features/mirrors.js";
 export { verifierToKeep } from "../handlers/users.js";
-export type { Shortfall } from "../remote/backups.js";
+export type { Backup, Shortfall } from "../remote/backups.js";
 export type { RestoreReport } from "../remote/restore.js";
 export { remoteStorageUrlKey } from "../remote-storage-url.js";
