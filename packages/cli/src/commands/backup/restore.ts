@@ -108,6 +108,7 @@ export function restoreCommand(context: CommandContext): Command {
   addJsonOption(command, context);
   return addExamples(command, [
     "millrace restore s3://bucket/prod --data-dir new",
-    "millrace restore s3://bucket/prod --data-dir new --topic orders --at 2026-12-20T10:00Z",
+    "millrace restore s3://bucket/prod --data-dir new --topic orders",
+    "millrace restore /mnt/backups --data-dir new --at 2026-12-20T10:00Z",
   ]);
 }
