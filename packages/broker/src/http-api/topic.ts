@@ -4,6 +4,7 @@ import type { TopicImage } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
+import { groupBy } from "../group-by.js";
 
 /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
 export async function topicNamed(
@@ -37,15 +38,8 @@ export function assertPartition({ name, partitions }: TopicImage, partition: num
 export function byLeader<Item extends { readonly partition: number }>(
   topic: TopicImage,
   items: readonly Item[],
-): Map<number, Item[]> {
-  const groups = new Map<number, Item[]>();
-  for (const item of items) {
-    const leader = topic.partitions[item.partition]?.leader ?? -1;
-    const group = groups.get(leader) ?? [];
-    group.push(item);
-    groups.set(leader, group);
-  }
-  return groups;
+): [leader: number, items: Item[]][] {
+  return groupBy(items, ({ partition }) => topic.partitions[partition]?.leader ?? -1);
 }
 
 export const noLeader = (topic: string, partition: number | undefined): MillraceError =>

@@ -3,8 +3,8 @@
 import type { MetadataImage } from "@millrace/controller";
 import type { Mirror } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
+import { groupBy } from "../group-by.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
-import { groupBy } from "./group-by.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { causes, type Problem } from "./problems.js";
 import { blankEntry, isReversing, matchingTopics, topicsOf } from "./topics.js";

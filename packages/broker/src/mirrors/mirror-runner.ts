@@ -2,12 +2,12 @@
 
 import { AbortSource } from "@millrace/client-core";
 import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
+import { groupBy } from "../group-by.js";
 import type { Partition } from "../partitions/partition.js";
 import { Copier } from "./copy/copier.js";
 import { Exporter } from "./copy/exporter.js";
 import { unknownLag } from "./copy/lag.js";
 import { SwitchDuties } from "./copy/switch-duties.js";
-import { groupBy } from "./group-by.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { pause } from "./pacing.js";
 import { followTarget } from "./plan/follow-target.js";

@@ -85,11 +85,11 @@ export function describeLedQueues(
   places: readonly QueuePlace[],
 ): Promise<QueueFigures[]> {
   return Promise.all(
-    places.map((place) => {
+    places.map(async (place) => {
       // Nothing is thrown for an unknown partition: a request can name very many of them.
       const lookup = broker.partitions.find(place.topicId, place.partition);
       return lookup.ok
-        ? describe(broker, groupId, place, lookup.partition).catch((error: unknown) =>
+        ? await describe(broker, groupId, place, lookup.partition).catch((error: unknown) =>
             failed(broker, place, error),
           )
         : { ...nameOf(broker, place), ...nothing, errorCode: errorCode(lookup.error) };

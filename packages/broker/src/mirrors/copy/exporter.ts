@@ -5,9 +5,9 @@
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, type NodeId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
+import { groupBy } from "../../group-by.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
-import { groupBy } from "../group-by.js";
 import { demandSuccess } from "../own-cluster.js";
 import { Throttle } from "../pacing.js";
 import { fault, Problems } from "../problems.js";
