@@ -382,3 +382,11 @@ it.each<[string, (app: Streams) => unknown]>([
     expect.objectContaining({ code: expect.stringMatching(/^INVALID_/) }),
   );
 });
+
+it("refuses to read a topic that the application cannot write", () => {
+  const app = appWith({ deadLetter: "dead" });
+  numbers(app).count("n").updates().to("out");
+  const tester = testStreams(app);
+  expect([tester.read("out"), tester.read("dead")]).toEqual([[], []]);
+  expect(() => tester.read("uot")).toThrow(failing("INVALID_ARGUMENT"));
+});

@@ -42,6 +42,8 @@ export class StreamsTester {
   readonly #budget = { bytes: BUDGET_BYTES };
   readonly #offsets = new Map<string, number>();
   readonly #unread = new Map<string, ConsumerRecord[]>();
+  /** Undefined if the application has a `process`, which can send to any topic. */
+  readonly #outputs: readonly string[] | undefined;
   #nowMs = 0;
 
   /** @internal */
@@ -53,6 +55,9 @@ export class StreamsTester {
     );
     const now = (): number => this.#nowMs;
     this.#graph = graph;
+    this.#outputs = graph.nodes.some(({ store }) => store?.kind === "process")
+      ? undefined
+      : [...graph.sinks.keys(), ...(config.deadLetter === undefined ? [] : [config.deadLetter])];
     this.#counters = { processed: 0, late: 0, deadLetters: 0 };
     this.#idleMs = config.idleMs;
     this.#task = new Task({
@@ -79,7 +84,9 @@ export class StreamsTester {
   write(topic: string, { key = null, value, ...rest }: TestRecord): void {
     const input = this.#graph.inputs.find((each) => each.topic === topic);
     if (input === undefined) {
-      const topics = this.#graph.inputs.map((each) => each.topic).join(", ");
+      const topics = this.#graph.inputs
+        .flatMap((each) => (each.role === "keyBy" ? [] : each.topic))
+        .join(", ");
       throw new MillraceError("INVALID_ARGUMENT", `the application reads ${topics}, not ${topic}`);
     }
     const serialize = (serde: Serde<unknown>, data: unknown) =>
@@ -106,11 +113,16 @@ export class StreamsTester {
   /**
    * Returns the records that the application has written to a topic since the last `read`. They are
    * decoded with the serdes of `to`, or else as a text key and a JSON value, unless `types` is given.
+   * @throws MillraceError `INVALID_ARGUMENT` for a topic that the application cannot write
    */
   read<Value = unknown, Key = string | null>(
     topic: string,
     types: SourceTypes<Key, Value> = {},
   ): StreamRecord<Key, Value>[] {
+    if (this.#outputs?.includes(topic) === false) {
+      const topics = this.#outputs.join(", ") || "no topic";
+      throw new MillraceError("INVALID_ARGUMENT", `the application writes ${topics}, not ${topic}`);
+    }
     const sink = this.#graph.sinks.get(topic) ?? { key: defaultKey, value: defaultValue };
     const key = toSerde((types.key ?? sink.key) as SerdeLike<Untyped, Key>);
     const value = toSerde((types.value ?? sink.value) as SerdeLike<Untyped, Value>);
