@@ -155,8 +155,8 @@ it("dead-letters a record whose send cannot be stored, and keeps no state of it"
   }
   await runUntil(app, 2);
   expect(await output()).toEqual([1, 2]);
-  expect((await output("small")).sort()).toEqual([8, 9]);
-  expect(await output("dead")).toEqual([0, 1, 2, 3, 4]);
+  await expect.poll(async () => (await output("small")).sort()).toEqual([8, 9]);
+  await expect.poll(() => output("dead")).toEqual([0, 1, 2, 3, 4]);
 });
 
 it("stops when the memory store is full, and loses nothing", async () => {
