@@ -45,7 +45,7 @@ export class DirectoryObjectStore implements ObjectStore {
 
   put(key: string, bytes: Uint8Array): Promise<void> {
     const { fileSystem, random } = this.#runtime;
-    return this.#run("write", key, async () => {
+    return this.#run(async () => {
       const folders = checkKey(key).split("/").slice(0, -1);
       const incoming = joinPath(this.#root, INCOMING, randomUuid(random));
       await this.#prepareIncoming();
@@ -65,7 +65,7 @@ export class DirectoryObjectStore implements ObjectStore {
   }
 
   get(key: string, range?: ByteRange): Promise<Uint8Array> {
-    return this.#run("read", key, async () => {
+    return this.#run(async () => {
       const file = await this.#runtime.fileSystem.open(joinPath(this.#root, checkKey(key)), "read");
       try {
         const { position = 0, length = Number.POSITIVE_INFINITY } = range ?? {};
@@ -80,15 +80,13 @@ export class DirectoryObjectStore implements ObjectStore {
   async *list(prefix: string): AsyncIterable<StoredObject> {
     const { fileSystem } = this.#runtime;
     const path = joinPath(this.#root, checkPrefix(prefix)).slice(0, -1);
-    const entries = await this.#run("list", prefix, () =>
-      fileSystem.readDirectory(path).catch(ignoreMissing),
-    );
+    const entries = await this.#run(() => fileSystem.readDirectory(path).catch(ignoreMissing));
     for (const { kind, name } of entries ?? []) {
       const key = prefix + name;
       if (kind === "directory" && !name.startsWith(".")) {
         yield* this.list(`${key}/`);
       } else if (kind === "file") {
-        const status = await this.#run("list", key, () =>
+        const status = await this.#run(() =>
           fileSystem.status(joinPath(path, name)).catch(ignoreMissing),
         );
         yield* status === undefined ? [] : [{ key, sizeBytes: status.size }];
@@ -97,7 +95,7 @@ export class DirectoryObjectStore implements ObjectStore {
   }
 
   delete(key: string): Promise<void> {
-    return this.#run("delete", key, () =>
+    return this.#run(() =>
       this.#runtime.fileSystem.removeFile(joinPath(this.#root, checkKey(key))).catch(ignoreMissing),
     );
   }
@@ -106,7 +104,7 @@ export class DirectoryObjectStore implements ObjectStore {
     const file = await this.#runtime.fileSystem.open(path, "createNew");
     try {
       if (bytes.length > 0 && (await file.write([bytes], 0)) < bytes.length) {
-        throw new FileError("STORAGE_FULL", path, "the disk is full");
+        throw new FileError("STORAGE_FULL", path, `cannot write ${path}: the disk is full`);
       }
       await file.sync();
     } finally {
@@ -128,13 +126,12 @@ export class DirectoryObjectStore implements ObjectStore {
   }
 
   /** Runs one request at a time, so that a hanging mount blocks only one of the I/O threads. */
-  #run<T>(verb: string, key: string, work: () => Promise<T>): Promise<T> {
+  #run<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#last.then(work).catch((cause: unknown) => {
       if (!(cause instanceof FileError)) {
         throw cause;
       }
-      const message = `cannot ${verb} ${joinPath(this.#root, key)}: ${cause.message}`;
-      throw new ObjectStoreError(codes[cause.code] ?? "UNAVAILABLE", message, { cause });
+      throw new ObjectStoreError(codes[cause.code] ?? "UNAVAILABLE", cause.message, { cause });
     });
     this.#last = result.then(
       () => undefined,
