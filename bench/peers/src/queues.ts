@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { type JobQueue, jobQueues } from "./drivers/queues.js";
 import { Medians } from "./medians.js";
 import { cpuSeconds } from "./proc.js";
-import { type JobQueue, jobQueues } from "./queue-drivers.js";
 import { startServer } from "./servers/start.js";
 import { percentile } from "./statistics.js";
 
