@@ -1,7 +1,8 @@
 // The parts that the commands which read an object store share.
 
+import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Shortfall } from "@millrace/broker/internal";
 import { Admin } from "@millrace/client-admin";
 import {
@@ -13,9 +14,10 @@ import {
 } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { Argument, InvalidArgumentError, Option } from "commander";
-import { CliError, usageError } from "../../cli-error.js";
+import { CliError, systemErrorCode, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
+import { exitCodes } from "../../exit-codes.js";
 import type { ClientOptions } from "../../options.js";
 import { escapeControls } from "../../terminal/text.js";
 
@@ -35,11 +37,14 @@ export const urlArgument = (): Argument =>
 export const clusterOption = (): Option =>
   new Option("--cluster <id>", "the cluster, if the store has the backups of several");
 
+/** `Date` reads February 31 as a day in March. */
+const isCalendarDay = (day: string): boolean => new Date(day).toJSON()?.startsWith(day) === true;
+
 export const atOption = (): Option =>
   new Option("--at <time>", "the newest backup up to this time (default: the newest)").argParser(
     (text) => {
       const timeMs = /^\d{4}-\d\d-\d\d[T ].*(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN;
-      if (Number.isNaN(timeMs)) {
+      if (Number.isNaN(timeMs) || !isCalendarDay(text.slice(0, 10))) {
         throw new InvalidArgumentError("Expected a time with its zone, such as 2026-12-20T10:00Z.");
       }
       return timeMs;
@@ -59,6 +64,21 @@ export function ownStore(context: CommandContext, options: ClientOptions) {
   });
 }
 
+/** A store lists a missing directory as empty, which would hide a typo or a missing mount. */
+async function requireDirectory(path: string): Promise<void> {
+  try {
+    await stat(path);
+  } catch (error) {
+    if (systemErrorCode(error) !== "ENOENT") {
+      throw error;
+    }
+    throw new CliError(`cannot read backups: ${escapeControls(path)} does not exist`, {
+      exitCode: exitCodes.NO_INPUT,
+      hint: "Name a directory on this machine, file:///PATH or s3://BUCKET/PREFIX.",
+    });
+  }
+}
+
 export async function withSource<T>(
   { signal }: CommandContext,
   url: string,
@@ -67,7 +87,11 @@ export async function withSource<T>(
   const runtime = createNodeRuntime({ logger: silentLogger });
   const open = runtime.openObjectStore as OpenObjectStore;
   try {
-    const store = await open(url.includes("://") ? url : pathToFileURL(resolve(url)).href, signal);
+    const storeUrl = url.includes("://") ? url : pathToFileURL(resolve(url)).href;
+    const store = await open(storeUrl, signal);
+    if (storeUrl.startsWith("file:")) {
+      await requireDirectory(fileURLToPath(storeUrl));
+    }
     return await work({ store, runtime });
   } catch (error) {
     signal.throwIfAborted();

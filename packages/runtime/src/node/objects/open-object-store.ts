@@ -28,7 +28,7 @@ export function openObjectStore(text: string, options: OpenOptions = {}): Object
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url !== undefined && text.startsWith("file:///")) {
     const runtime = { clock: nodeClock, fileSystem: nodeFileSystem, random: createNodeRandom() };
-    return new DirectoryObjectStore(runtime, fileURLToPath(url));
+    return new DirectoryObjectStore(runtime, directoryOf(text));
   }
   if (url?.protocol !== "s3:" || url.host === "" || url.username + url.password !== "") {
     throw invalid("expected s3://BUCKET/PREFIX or file:///PATH, without credentials");
@@ -48,6 +48,19 @@ export function openObjectStore(text: string, options: OpenOptions = {}): Object
     credentials: () => readCredentials(environment),
     signal,
   });
+}
+
+/** A URL parser drops all text from `?` or `#` on, which would name another directory. */
+function directoryOf(url: string): string {
+  const problem = "a file URL needs %23 for #, %3F for ? and %25 for %, and cannot hold %2F";
+  if (/[?#]/.test(url)) {
+    throw invalid(problem);
+  }
+  try {
+    return fileURLToPath(url);
+  } catch {
+    throw invalid(problem);
+  }
 }
 
 /** Amazon's certificates do not cover a bucket name with dots, so such a name goes in the path. */
