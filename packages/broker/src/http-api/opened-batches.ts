@@ -9,9 +9,10 @@ import {
   readBatch,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
+import { DECOMPRESSED_BYTES_MAX } from "../partitions/compressed-contents.js";
 
-/** The limit of a batch's records, and of all kept batches together. */
-const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
+/** The cache has room for the largest batch. */
+const KEPT_BYTES_MAX = DECOMPRESSED_BYTES_MAX;
 const KEPT_MAX = 1_000;
 
 export class OpenedBatches {
@@ -63,7 +64,7 @@ export class OpenedBatches {
     this.#kept.set(key, batch);
     this.#keptBytes += batch.payload.length;
     for (const [oldest, { payload }] of this.#kept) {
-      if (this.#keptBytes <= DECOMPRESSED_BYTES_MAX && this.#kept.size <= KEPT_MAX) {
+      if (this.#keptBytes <= KEPT_BYTES_MAX && this.#kept.size <= KEPT_MAX) {
         return;
       }
       this.#kept.delete(oldest);

@@ -12,14 +12,13 @@ import { SchemaImport } from "@millrace/schema-registry";
 import type { BrokerServices } from "../broker-services.js";
 import { json } from "../http/responses.js";
 import { operationRoute, type Route } from "../http/route.js";
+import { DECOMPRESSED_BYTES_MAX } from "../partitions/compressed-contents.js";
 import type { Partition } from "../partitions/partition.js";
 import { topicText } from "../requests/audit-texts.js";
 import { clusterResource, topicResource } from "../requests/authorization.js";
 import type { Steps } from "../requests/caller.js";
 import type { RegistryHost } from "./registry-host.js";
 import { encodeError } from "./registry-routes.js";
-
-const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 const cannotImport = (topic: string, problem: string): MillraceError =>
   new MillraceError("INVALID_REQUEST", `cannot import the topic ${topic}: ${problem}`);

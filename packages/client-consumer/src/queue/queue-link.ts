@@ -1,4 +1,4 @@
-// What the parts of a queue's worker share: its name, its connection, and the leaders.
+// The shared context of a queue's worker: its name, its connection, and the leaders.
 
 import type { Backoff } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";

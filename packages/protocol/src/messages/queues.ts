@@ -158,7 +158,7 @@ export const describeQueueResponse = map({
       delayed: count,
       /** The timestamp of the oldest unfinished record; -1 for none. */
       oldestTimestamp: safeInteger,
-      /** Whether so many records are running or released that no new one is handed out. */
+      /** Whether the partition is at its limit of unfinished records, and hands out no new one. */
       isFull: boolean,
     }),
   ),

@@ -72,7 +72,7 @@ export async function provision(
       const value = JSON.stringify(current());
       await producer.send({ topic, partition: 0, key: MANIFEST_KEY, value }, { signal });
     }
-    // Of the processes that start at the same time, the first manifest wins.
+    // When several processes start at the same time, the first manifest wins.
     stored = await readManifest(client, application, signal);
     if (stored === undefined) {
       throw refusal(
