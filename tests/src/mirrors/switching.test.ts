@@ -127,10 +127,10 @@ it("continues a queue after a promotion, with exactly its unfinished jobs", () =
           topics: "orders",
           mode: "queue",
         });
-        const running = worker.run((record) => {
+        const running = worker.run(async (record) => {
           seen.push(record.text());
           if (record.text() === postponed) {
-            record.release({ delayMs: 12_000 });
+            await record.release({ delayMs: 12_000 });
           }
         });
         await simulation.sleep(postponed === undefined ? 20_000 : 8_000);
