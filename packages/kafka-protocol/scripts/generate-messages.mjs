@@ -7,65 +7,79 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The APIs and their highest versions; the lowest is Kafka's own. */
+/** The APIs and their highest versions, by folder. The lowest version is Kafka's own. */
 const served = {
-  Produce: 13,
-  Fetch: 13,
-  ListOffsets: 11,
-  Metadata: 13,
-  OffsetCommit: 9,
-  OffsetFetch: 9,
-  FindCoordinator: 6,
-  JoinGroup: 9,
-  Heartbeat: 4,
-  LeaveGroup: 5,
-  SyncGroup: 5,
-  DescribeGroups: 6,
-  ListGroups: 5,
-  SaslHandshake: 1,
-  ApiVersions: 5,
-  CreateTopics: 7,
-  DeleteTopics: 6,
-  DeleteRecords: 2,
-  InitProducerId: 5,
-  OffsetForLeaderEpoch: 4,
-  AddPartitionsToTxn: 5,
-  AddOffsetsToTxn: 4,
-  EndTxn: 5,
-  TxnOffsetCommit: 5,
-  DescribeAcls: 3,
-  CreateAcls: 3,
-  DeleteAcls: 3,
-  DescribeConfigs: 4,
-  AlterConfigs: 2,
-  AlterReplicaLogDirs: 2,
-  DescribeLogDirs: 4,
-  SaslAuthenticate: 2,
-  CreatePartitions: 3,
-  DeleteGroups: 2,
-  ElectLeaders: 2,
-  IncrementalAlterConfigs: 1,
-  AlterPartitionReassignments: 1,
-  ListPartitionReassignments: 0,
-  OffsetDelete: 0,
-  DescribeClientQuotas: 1,
-  AlterClientQuotas: 1,
-  DescribeUserScramCredentials: 0,
-  AlterUserScramCredentials: 0,
-  DescribeQuorum: 2,
-  DescribeCluster: 2,
-  DescribeProducers: 0,
-  DescribeTransactions: 0,
-  ListTransactions: 2,
-  ConsumerGroupHeartbeat: 1,
-  ConsumerGroupDescribe: 1,
-  ShareGroupHeartbeat: 1,
-  ShareGroupDescribe: 1,
-  ShareFetch: 2,
-  ShareAcknowledge: 2,
-  DescribeShareGroupOffsets: 1,
-  AlterShareGroupOffsets: 0,
-  DeleteShareGroupOffsets: 0,
+  records: {
+    Produce: 13,
+    Fetch: 13,
+    ListOffsets: 11,
+    DeleteRecords: 2,
+    OffsetForLeaderEpoch: 4,
+  },
+  cluster: {
+    Metadata: 13,
+    ApiVersions: 5,
+    AlterReplicaLogDirs: 2,
+    DescribeLogDirs: 4,
+    ElectLeaders: 2,
+    AlterPartitionReassignments: 1,
+    ListPartitionReassignments: 0,
+    DescribeQuorum: 2,
+    DescribeCluster: 2,
+  },
+  admin: {
+    CreateTopics: 7,
+    DeleteTopics: 6,
+    DescribeConfigs: 4,
+    AlterConfigs: 2,
+    CreatePartitions: 3,
+    IncrementalAlterConfigs: 1,
+  },
+  groups: {
+    OffsetCommit: 9,
+    OffsetFetch: 9,
+    FindCoordinator: 6,
+    JoinGroup: 9,
+    Heartbeat: 4,
+    LeaveGroup: 5,
+    SyncGroup: 5,
+    DescribeGroups: 6,
+    ListGroups: 5,
+    DeleteGroups: 2,
+    OffsetDelete: 0,
+    ConsumerGroupHeartbeat: 1,
+    ConsumerGroupDescribe: 1,
+  },
+  "share-groups": {
+    ShareGroupHeartbeat: 1,
+    ShareGroupDescribe: 1,
+    ShareFetch: 2,
+    ShareAcknowledge: 2,
+    DescribeShareGroupOffsets: 1,
+    AlterShareGroupOffsets: 0,
+    DeleteShareGroupOffsets: 0,
+  },
+  transactions: {
+    InitProducerId: 5,
+    AddPartitionsToTxn: 5,
+    AddOffsetsToTxn: 4,
+    EndTxn: 5,
+    TxnOffsetCommit: 5,
+    DescribeProducers: 0,
+    DescribeTransactions: 0,
+    ListTransactions: 2,
+  },
+  security: {
+    SaslHandshake: 1,
+    DescribeAcls: 3,
+    CreateAcls: 3,
+    DeleteAcls: 3,
+    SaslAuthenticate: 2,
+    DescribeClientQuotas: 1,
+    AlterClientQuotas: 1,
+    DescribeUserScramCredentials: 0,
+    AlterUserScramCredentials: 0,
+  },
 };
 
 const scalars = new Set([
@@ -218,7 +232,7 @@ function printApi(name, highest) {
   const places = { api: "api", field: "struct", struct: "struct", tagged: "struct" };
   const imports = ["api", "struct", "types"].map((place) => {
     const names = [...printer.used].filter((used) => (places[used] ?? "types") === place);
-    return names.length === 0 ? "" : `import { ${names.join(", ")} } from "../${place}.js";\n`;
+    return names.length === 0 ? "" : `import { ${names.join(", ")} } from "../../${place}.js";\n`;
   });
   return [
     banner,
@@ -230,18 +244,23 @@ function printApi(name, highest) {
 
 const folder = join(source, "src", "messages");
 rmSync(folder, { recursive: true, force: true });
-mkdirSync(folder);
-const names = Object.keys(served);
-for (const name of names) {
-  writeFileSync(join(folder, `${kebab(name)}.ts`), printApi(name, served[name]));
+const written = [];
+for (const [subject, apis] of Object.entries(served)) {
+  mkdirSync(join(folder, subject), { recursive: true });
+  for (const [name, highest] of Object.entries(apis)) {
+    const path = `${subject}/${kebab(name)}`;
+    writeFileSync(join(folder, `${path}.ts`), printApi(name, highest));
+    written.push({ name: camel(name), path, key: definition(`${name}Request`).apiKey });
+  }
 }
+written.sort((a, b) => a.key - b.key);
 writeFileSync(
   join(source, "src", "apis.ts"),
   [
     banner,
-    ...names.map((name) => `import { ${camel(name)} } from "./messages/${kebab(name)}.js";\n`),
+    ...written.map(({ name, path }) => `import { ${name} } from "./messages/${path}.js";\n`),
     "\n/** Every API that this package knows, in the order of their keys. */\n",
-    `export const apis = { ${names.map(camel).join(", ")} } as const;\n`,
+    `export const apis = { ${written.map(({ name }) => name).join(", ")} } as const;\n`,
   ].join(""),
 );
 execFileSync("npx", ["biome", "check", "--write", folder, join(source, "src", "apis.ts")], {

@@ -1,0 +1,36 @@
+// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka 4.4.0. Do not
+// edit.
+
+import { api } from "../../api.js";
+import { field, struct } from "../../struct.js";
+import { array, int8, int16, int32, string } from "../../types.js";
+
+export const describeAcls = api({
+  key: 29,
+  versions: { min: 1, max: 3 },
+  flexibleFrom: 2,
+  request: struct({
+    resourceTypeFilter: int8,
+    resourceNameFilter: string.orNull,
+    patternTypeFilter: field(int8, "1+", 3),
+    principalFilter: string.orNull,
+    hostFilter: string.orNull,
+    operation: int8,
+    permissionType: int8,
+  }),
+  response: struct({
+    throttleTimeMs: field(int32, "0+", 0),
+    errorCode: int16,
+    errorMessage: string.orNull,
+    resources: array(
+      struct({
+        resourceType: int8,
+        resourceName: string,
+        patternType: field(int8, "1+", 3),
+        acls: array(
+          struct({ principal: string, host: string, operation: int8, permissionType: int8 }),
+        ),
+      }),
+    ),
+  }),
+});

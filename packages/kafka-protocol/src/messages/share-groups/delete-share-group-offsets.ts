@@ -1,0 +1,26 @@
+// Made by scripts/generate-messages.mjs from the message definitions of Apache Kafka 4.4.0. Do not
+// edit.
+
+import { api } from "../../api.js";
+import { field, struct } from "../../struct.js";
+import { array, int16, int32, string, uuid } from "../../types.js";
+
+export const deleteShareGroupOffsets = api({
+  key: 92,
+  versions: { min: 0, max: 0 },
+  flexibleFrom: 0,
+  request: struct({ groupId: string, topics: array(struct({ topicName: string })) }),
+  response: struct({
+    throttleTimeMs: field(int32, "0+", 0),
+    errorCode: int16,
+    errorMessage: field(string.orNull, "0+", null),
+    responses: array(
+      struct({
+        topicName: string,
+        topicId: uuid,
+        errorCode: int16,
+        errorMessage: field(string.orNull, "0+", null),
+      }),
+    ),
+  }),
+});
