@@ -3,8 +3,8 @@
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { problemOf } from "./errors.js";
-import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./handler.js";
+import { problemOf } from "./translation/errors.js";
+import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./translation/handler.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 type Lists = Readonly<Record<string, readonly unknown[] | null>>;

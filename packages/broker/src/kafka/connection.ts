@@ -17,9 +17,9 @@ import type { Held } from "../network/outstanding.js";
 import { wireErrorOf } from "../wire-error.js";
 import { type Admitted, admit } from "./admission.js";
 import { type Answered, serve } from "./dispatch.js";
-import type { KafkaCall } from "./handler.js";
-import { loginStep } from "./sasl.js";
-import { cut, NAME_LENGTH_MAX } from "./text-limits.js";
+import { loginStep } from "./security/sasl.js";
+import type { KafkaCall } from "./translation/handler.js";
+import { cut, NAME_LENGTH_MAX } from "./translation/text-limits.js";
 import { clientIdBytes } from "./unserved.js";
 
 /**

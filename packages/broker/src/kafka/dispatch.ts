@@ -12,10 +12,10 @@ import type { BrokerServices } from "../broker-services.js";
 import { sizeOf } from "../network/dispatch.js";
 import { execute } from "../requests/execute.js";
 import { withEntryChecks } from "./allowed-entries.js";
-import { problemOf } from "./errors.js";
-import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./handler.js";
 import { kafkaOperations } from "./kafka-operations.js";
-import { identifierProblem } from "./text-limits.js";
+import { problemOf } from "./translation/errors.js";
+import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./translation/handler.js";
+import { identifierProblem } from "./translation/text-limits.js";
 
 const names = Object.keys(kafkaOperations) as ApiName[];
 const namesByKey = new Map(names.map((name) => [apis[name].key, name]));

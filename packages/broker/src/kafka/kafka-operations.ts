@@ -1,48 +1,57 @@
 // The operations of Kafka's protocol. ApiVersions advertises exactly these.
 
 import type { ApiName } from "@millrace/kafka-protocol";
-import { createAcls, deleteAcls, describeAcls } from "./acls.js";
-import { alterConfigs, incrementalAlterConfigs } from "./alter-configs.js";
-import { apiVersions } from "./api-versions.js";
-import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./classic-groups.js";
-import { describeCluster } from "./cluster.js";
-import { consumerGroupHeartbeat } from "./consumer-groups.js";
-import { findCoordinator } from "./coordinators.js";
-import { describeConfigs } from "./describe-configs.js";
-import { fetch } from "./fetch.js";
+import { alterConfigs, incrementalAlterConfigs } from "./admin/alter-configs.js";
+import { describeConfigs } from "./admin/describe-configs.js";
+import { createPartitions, createTopics, deleteTopics } from "./admin/topic-admin.js";
+import { apiVersions } from "./cluster/api-versions.js";
+import { describeCluster } from "./cluster/cluster.js";
+import { alterReplicaLogDirs, describeLogDirs } from "./cluster/log-directories.js";
+import { metadata } from "./cluster/metadata.js";
+import { describeQuorum } from "./cluster/quorum.js";
+import {
+  alterPartitionReassignments,
+  electLeaders,
+  listPartitionReassignments,
+} from "./cluster/replicas.js";
+import { heartbeat, joinGroup, leaveGroup, syncGroup } from "./groups/classic-groups.js";
+import { consumerGroupHeartbeat } from "./groups/consumer-groups.js";
+import { findCoordinator } from "./groups/coordinators.js";
 import {
   consumerGroupDescribe,
   deleteGroups,
   describeGroups,
   listGroups,
   offsetDelete,
-} from "./group-admin.js";
-import type { KafkaOperation } from "./handler.js";
-import { alterReplicaLogDirs, describeLogDirs } from "./log-directories.js";
-import { metadata } from "./metadata.js";
-import { offsetCommit, offsetFetch } from "./offsets.js";
-import { deleteRecords, listOffsets, offsetForLeaderEpoch } from "./offsets-in-logs.js";
-import { describeProducers, describeTransactions, listTransactions } from "./open-transactions.js";
-import { produce } from "./produce.js";
-import { initProducerId } from "./producer-ids.js";
-import { describeQuorum } from "./quorum.js";
-import { alterClientQuotas, describeClientQuotas } from "./quotas.js";
-import {
-  alterPartitionReassignments,
-  electLeaders,
-  listPartitionReassignments,
-} from "./replicas.js";
-import { saslAuthenticate, saslHandshake } from "./sasl.js";
-import { shareAcknowledge, shareFetch } from "./share-fetch.js";
-import { shareGroupDescribe, shareGroupHeartbeat } from "./share-groups.js";
+} from "./groups/group-admin.js";
+import { offsetCommit, offsetFetch } from "./groups/offsets.js";
+import { fetch } from "./records/fetch.js";
+import { deleteRecords, listOffsets, offsetForLeaderEpoch } from "./records/offsets-in-logs.js";
+import { produce } from "./records/produce.js";
+import { createAcls, deleteAcls, describeAcls } from "./security/acls.js";
+import { alterClientQuotas, describeClientQuotas } from "./security/quotas.js";
+import { saslAuthenticate, saslHandshake } from "./security/sasl.js";
+import { alterUserScramCredentials, describeUserScramCredentials } from "./security/users.js";
+import { shareAcknowledge, shareFetch } from "./share-groups/share-fetch.js";
+import { shareGroupDescribe, shareGroupHeartbeat } from "./share-groups/share-groups.js";
 import {
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
   describeShareGroupOffsets,
-} from "./share-offsets.js";
-import { createPartitions, createTopics, deleteTopics } from "./topic-admin.js";
-import { addOffsetsToTxn, addPartitionsToTxn, endTxn, txnOffsetCommit } from "./transactions.js";
-import { alterUserScramCredentials, describeUserScramCredentials } from "./users.js";
+} from "./share-groups/share-offsets.js";
+import {
+  describeProducers,
+  describeTransactions,
+  listTransactions,
+} from "./transactions/open-transactions.js";
+import { initProducerId } from "./transactions/producer-ids.js";
+import {
+  addOffsetsToTxn,
+  addPartitionsToTxn,
+  endTxn,
+  txnOffsetCommit,
+} from "./transactions/transactions.js";
+import type { KafkaOperation } from "./translation/handler.js";
 
 export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N> } = {
   produce,

@@ -1,0 +1,228 @@
+// Configuration keys as Kafka's tools expect them: with Kafka's types, sources and synonyms.
+
+import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
+import {
+  type GroupConfigKeyName,
+  groupConfig,
+  groupConfigKeys,
+} from "@millrace/controller/internal";
+import { topicConfigKeys } from "@millrace/storage";
+import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../broker-config.js";
+import type { BrokerServices } from "../../broker-services.js";
+import { topicConfigValues } from "../../partitions/topic-config-values.js";
+import { clusterResource, groupResource, topicResource } from "../../requests/authorization.js";
+import type { Resource } from "../../security/access.js";
+import { topicDefaultKeys, topicDefaultMeaning } from "../../topic-default-keys.js";
+import { LOG_DIRECTORY } from "../cluster/log-directories.js";
+import { brokerAddresses } from "../translation/addresses.js";
+import type { KafkaCall } from "../translation/handler.js";
+
+/** Kafka's `ConfigResource.Type`. */
+export const resourceTypes = {
+  topic: 2,
+  broker: 4,
+  brokerLogger: 8,
+  clientMetrics: 16,
+  group: 32,
+} as const;
+
+/** Returns the resource whose ACLs cover a configuration. */
+export const configResource = (entry: {
+  readonly resourceType: number;
+  readonly resourceName: string;
+}): Resource =>
+  entry.resourceType === resourceTypes.topic
+    ? topicResource(entry.resourceName)
+    : entry.resourceType === resourceTypes.group
+      ? groupResource(entry.resourceName)
+      : clusterResource;
+
+/** Kafka's `ConfigSource`. Its clients fail on a number that they do not know. */
+const sources = { topic: 1, broker: 4, default: 5, group: 8 } as const;
+/** Kafka's `ConfigType`. */
+const types = { boolean: 1, string: 2, int: 3, short: 4, long: 5, double: 6, list: 7 } as const;
+const INT32_MAX = 2 ** 31 - 1;
+
+interface Synonym {
+  readonly name: string;
+  readonly value: string;
+  readonly source: number;
+}
+
+export interface ConfigEntry {
+  readonly name: string;
+  readonly value: string;
+  readonly readOnly: boolean;
+  readonly configSource: number;
+  readonly isSensitive: boolean;
+  readonly configType: number;
+  /** The places that set the value, from the one that counts to the default. */
+  readonly synonyms: readonly Synonym[];
+  readonly documentation: string;
+}
+
+const LARGEST = String(Number.MAX_SAFE_INTEGER);
+
+/**
+ * "Never" is the largest number there is, which is another one for Kafka. Tools compare the texts.
+ */
+const synonym = (name: string, value: string, source: number): Synonym => ({
+  name,
+  value: value === LARGEST ? "9223372036854775807" : value,
+  source,
+});
+
+/** The first synonym gives the entry its value and source. */
+function entryOf(
+  fields: Pick<ConfigEntry, "configType" | "documentation" | "name" | "readOnly">,
+  synonyms: readonly Synonym[],
+): ConfigEntry {
+  const { source = sources.default, value = "" } = synonyms[0] ?? {};
+  return { ...fields, value, configSource: source, isSensitive: false, synonyms };
+}
+
+function topicKeyType(name: keyof typeof topicConfigKeys): number {
+  const key: { readonly type: string; readonly max?: number } = topicConfigKeys[name];
+  if (name === "cleanup.policy" || name.endsWith(".throttled.replicas")) {
+    return types.list;
+  }
+  if (key.type === "integer") {
+    return (key.max ?? Number.POSITIVE_INFINITY) <= INT32_MAX ? types.int : types.long;
+  }
+  return { boolean: types.boolean, number: types.double }[key.type] ?? types.string;
+}
+
+const brokerKeyOf: ReadonlyMap<string, string> = new Map(
+  Object.entries(topicDefaultKeys).map(([brokerKey, topicKey]) => [topicKey, brokerKey]),
+);
+
+/** Returns the broker's setting of a key, if it has one, and the default. */
+function brokerSynonyms(name: string, given: string | undefined, standard: string): Synonym[] {
+  const own = given === undefined ? [] : [synonym(name, given, sources.broker)];
+  return [...own, synonym(name, standard, sources.default)];
+}
+
+/** `planned`: the own entries of a topic that does not exist yet. */
+export const topicConfigEntries = (
+  broker: BrokerServices,
+  topic: string,
+  planned?: ReadonlyMap<string, string>,
+): ConfigEntry[] =>
+  topicConfigValues(broker, topic).map(({ documentation, key, source, value }) => {
+    const own = planned?.get(key) ?? (source === "topic" ? value : undefined);
+    return entryOf({ name: key, readOnly: false, configType: topicKeyType(key), documentation }, [
+      ...(own === undefined ? [] : [synonym(key, own, sources.topic)]),
+      ...brokerSynonyms(
+        brokerKeyOf.get(key) ?? key,
+        broker.config.topicDefaults[key],
+        topicConfigKeys[key].default,
+      ),
+    ]);
+  });
+
+function brokerKeyType({ max, words }: BrokerConfigKey): number {
+  if (words !== undefined) {
+    return words.includes("true") ? types.boolean : types.string;
+  }
+  return max <= INT32_MAX ? types.int : types.long;
+}
+
+/** Returns an entry that cannot be set under this name, and follows from how the broker runs. */
+const derived = (name: string, configType: number, value: string | number): ConfigEntry =>
+  entryOf({ name, readOnly: true, configType, documentation: "Derived by the broker." }, [
+    synonym(name, String(value), sources.default),
+  ]);
+
+const HOUR_MS = 3_600_000;
+const REPLICAS_USUAL = 3;
+
+/** Returns the keys of Kafka that programs read to size their topics or to identify a broker. */
+function derivedEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] {
+  const { config, controller, nodeId } = broker;
+  const brokerCount = controller.image.brokers.size;
+  const automatic = brokerCount >= REPLICAS_USUAL ? REPLICAS_USUAL : 1;
+  const internal =
+    controller.image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.partitions[0]?.replicas.length ??
+    automatic;
+  const retentionMs = Number(
+    config.topicDefaults["retention.ms"] ?? topicConfigKeys["retention.ms"].default,
+  );
+  const retentionHours = Math.min(INT32_MAX, Math.ceil(retentionMs / HOUR_MS));
+  const { host = "", port } =
+    brokerAddresses(broker, call).find((one) => one.nodeId === nodeId) ?? {};
+  const transport = call.caller.security === undefined ? "PLAINTEXT" : "SSL";
+  const protocol = broker.logins.isRequired ? `SASL_${transport}` : transport;
+  const listener = `${protocol}://${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return [
+    derived("broker.id", types.int, nodeId),
+    derived("node.id", types.int, nodeId),
+    derived("log.dirs", types.list, LOG_DIRECTORY),
+    derived("listeners", types.list, listener),
+    derived("advertised.listeners", types.list, listener),
+    derived("log.retention.hours", types.int, retentionMs < 0 ? -1 : retentionHours),
+    derived("delete.topic.enable", types.boolean, "true"),
+    derived("offsets.topic.replication.factor", types.short, internal),
+    derived("transaction.state.log.replication.factor", types.short, internal),
+    ...(config["default.replication.factor"] === -1
+      ? [derived("default.replication.factor", types.int, automatic)]
+      : []),
+  ];
+}
+
+export function brokerConfigEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] {
+  const given = broker.config.entries;
+  const entries = [
+    ...Object.entries<BrokerConfigKey>(brokerConfigKeys).map(([name, key]) =>
+      entryOf(
+        { name, readOnly: true, configType: brokerKeyType(key), documentation: key.documentation },
+        brokerSynonyms(name, given[name], configText(key, key.default)),
+      ),
+    ),
+    ...Object.entries(topicDefaultKeys).map(([name, topicKey]) =>
+      entryOf(
+        {
+          name,
+          readOnly: true,
+          configType: topicKeyType(topicKey),
+          documentation: topicDefaultMeaning(topicKey),
+        },
+        brokerSynonyms(name, given[name], topicConfigKeys[topicKey].default),
+      ),
+    ),
+    ...derivedEntries(broker, call),
+  ];
+  // A derived entry replaces the one of the same name.
+  return [...new Map(entries.map((entry) => [entry.name, entry])).values()];
+}
+
+/** Every group has these settings of the broker. */
+const fixedGroupEntries = ({ config }: BrokerServices): ConfigEntry[] =>
+  (["consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"] as const).map((name) => {
+    const brokerKey = `group.${name}` as const;
+    const { default: standard, documentation } = brokerConfigKeys[brokerKey];
+    return entryOf(
+      { name, readOnly: true, configType: types.int, documentation },
+      brokerSynonyms(brokerKey, config.entries[brokerKey], String(standard)),
+    );
+  });
+
+export function groupConfigEntries(broker: BrokerServices, groupId: string): ConfigEntry[] {
+  const own = groupConfig(broker.controller.image, groupId);
+  const inherited = (name: GroupConfigKeyName): Synonym[] => {
+    if (name === "share.auto.offset.reset" || name === "share.isolation.level") {
+      const standard = name === "share.isolation.level" ? "read_uncommitted" : "latest";
+      return [synonym(name, standard, sources.default)];
+    }
+    const key = `group.${name}` as const;
+    return brokerSynonyms(key, broker.config.entries[key], String(brokerConfigKeys[key].default));
+  };
+  const shareEntries = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).map((name) => {
+    const { documentation, isNumber } = groupConfigKeys[name];
+    const value = own?.get(name);
+    return entryOf(
+      { name, readOnly: false, configType: isNumber ? types.int : types.string, documentation },
+      [...(value === undefined ? [] : [synonym(name, value, sources.group)]), ...inherited(name)],
+    );
+  });
+  return [...fixedGroupEntries(broker), ...shareEntries];
+}

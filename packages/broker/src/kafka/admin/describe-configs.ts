@@ -1,0 +1,110 @@
+// DescribeConfigs. Each resource of a request succeeds or fails alone.
+
+import type { RequestOf } from "@millrace/kafka-protocol";
+import { MillraceError, NAMES_MAX, topicNameProblem } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { problemOf } from "../translation/errors.js";
+import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
+import { topicOf } from "../translation/topics.js";
+import {
+  brokerConfigEntries,
+  type ConfigEntry,
+  configResource,
+  groupConfigEntries,
+  resourceTypes,
+  topicConfigEntries,
+} from "./config-entries.js";
+
+type Resource = RequestOf<"describeConfigs">["resources"][number];
+
+/** @throws MillraceError */
+function entriesOf(
+  broker: BrokerServices,
+  { resourceName: name, resourceType }: Resource,
+  call: KafkaCall,
+): readonly ConfigEntry[] {
+  switch (resourceType) {
+    case resourceTypes.topic: {
+      const problem = topicNameProblem(name);
+      if (problem !== undefined) {
+        throw new MillraceError("INVALID_TOPIC_EXCEPTION", problem);
+      }
+      if (topicOf(broker, name) === undefined) {
+        throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", `there is no topic ${name}`);
+      }
+      return topicConfigEntries(broker, name);
+    }
+    case resourceTypes.broker:
+      if (name !== "" && name !== String(broker.nodeId)) {
+        const message = `this is broker ${broker.nodeId}: send the request to the broker itself`;
+        throw new MillraceError("INVALID_REQUEST", message);
+      }
+      // The empty name stands for defaults that were set while the cluster ran.
+      return name === "" ? [] : brokerConfigEntries(broker, call);
+    case resourceTypes.group:
+      return groupConfigEntries(broker, name);
+    case resourceTypes.brokerLogger:
+    case resourceTypes.clientMetrics:
+      return [];
+    default:
+      throw new MillraceError("INVALID_REQUEST", `there is no resource type ${resourceType}`);
+  }
+}
+
+/** Returns the entries in the order of the keys: some clients take them by their place. */
+function selected(
+  entries: readonly ConfigEntry[],
+  keys: readonly string[] | null,
+): readonly ConfigEntry[] {
+  const byName = new Map(entries.map((entry) => [entry.name, entry]));
+  return keys?.length ? [...new Set(keys)].flatMap((key) => byName.get(key) ?? []) : entries;
+}
+
+const nothing = ({ resourceName, resourceType }: Resource) => ({
+  resourceType,
+  resourceName,
+  configs: [],
+});
+
+export const describeConfigs: KafkaOperation<"describeConfigs"> = {
+  authorize: {
+    topic: "describeConfigs",
+    group: "describeConfigs",
+    cluster: "describeConfigs",
+    entries: [{ list: "resources", answers: "results", resource: configResource }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { includeDocumentation, includeSynonyms, resources }, call) {
+    const describe = (resource: Resource) => {
+      try {
+        const entries = selected(entriesOf(broker, resource, call), resource.configurationKeys);
+        const configs = entries.map((entry) => ({
+          ...entry,
+          synonyms: includeSynonyms ? entry.synonyms : [],
+          documentation: includeDocumentation ? entry.documentation : null,
+        }));
+        return { ...nothing(resource), errorCode: 0, errorMessage: null, configs };
+      } catch (error) {
+        return { ...nothing(resource), ...problemOf(error) };
+      }
+    };
+    // Each resource is answered once, so a short request cannot ask for a huge response.
+    const distinct = new Map(
+      resources.map((resource) => [`${resource.resourceType} ${resource.resourceName}`, resource]),
+    );
+    if (distinct.size > NAMES_MAX) {
+      throw new MillraceError("INVALID_REQUEST", `describe at most ${NAMES_MAX} resources at once`);
+    }
+    const steps = call.caller.steps();
+    const results = [];
+    for (const resource of distinct.values()) {
+      results.push(describe(resource));
+      await steps.next();
+    }
+    return { results };
+  },
+  refuse: ({ resources }, problem) => ({
+    results: resources.map((resource) => ({ ...nothing(resource), ...problem })),
+  }),
+};

@@ -1,0 +1,187 @@
+// Creating, deleting and extending topics.
+
+import type { ChosenReplicas } from "@millrace/controller";
+import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
+import { MillraceError, type TopicId } from "@millrace/protocol";
+import { randomUuid } from "@millrace/runtime";
+import { settingsText, topicIdText, topicText } from "../../requests/audit-texts.js";
+import { namedTopic, topicResource } from "../../requests/authorization.js";
+import { kafkaCode, problemOf } from "../translation/errors.js";
+import type { KafkaOperation, Problem } from "../translation/handler.js";
+import { ask } from "../translation/native.js";
+import { topicConfigEntries } from "./config-entries.js";
+
+type Wished = RequestOf<"createTopics">["topics"][number];
+
+/** The brokers of each partition, where the client chose them. */
+function chosenReplicas(assignments: Wished["assignments"]): ChosenReplicas | undefined {
+  const sorted = [...assignments].sort((one, other) => one.partitionIndex - other.partitionIndex);
+  if (sorted.some(({ partitionIndex }, index) => partitionIndex !== index)) {
+    throw new MillraceError(
+      "INVALID_REPLICA_ASSIGNMENT",
+      "the assignments must name each partition once, from 0 on",
+    );
+  }
+  return sorted.length === 0 ? undefined : sorted.map(({ brokerIds }) => brokerIds);
+}
+
+function nativeTopic({ assignments, configs, ...topic }: Wished) {
+  return {
+    name: topic.name,
+    partitions: topic.numPartitions,
+    replicationFactor: topic.replicationFactor,
+    replicas: chosenReplicas(assignments),
+    config: Object.fromEntries(
+      configs.flatMap((entry) => (entry.value === null ? [] : [[entry.name, entry.value]])),
+    ),
+  };
+}
+
+type NativeTopic = ReturnType<typeof nativeTopic>;
+
+/** Returns each name once, with the topic to create or with the reason why it is not. */
+function byName(topics: readonly Wished[]): Map<string, NativeTopic | Problem> {
+  const found = new Map<string, NativeTopic | Problem>();
+  for (const topic of topics) {
+    try {
+      if (found.has(topic.name)) {
+        throw new MillraceError("INVALID_REQUEST", "the request names this topic more than once");
+      }
+      found.set(topic.name, nativeTopic(topic));
+    } catch (error) {
+      found.set(topic.name, problemOf(error));
+    }
+  }
+  return found;
+}
+
+export const createTopics: KafkaOperation<"createTopics"> = {
+  authorize: {
+    topic: "create",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly
+      ? []
+      : topics.map(({ configs, name }) =>
+          settingsText(
+            topicText(name),
+            configs.map(({ name: key, value }) => ({ key, value })),
+          ),
+        ),
+  quota: "time",
+  async handle(broker, { topics, timeoutMs, validateOnly }, call) {
+    const wishes = byName(topics);
+    const valid = [...wishes.values()].filter((wish) => "name" in wish);
+    const request = { topics: valid, validateOnly, timeoutMs };
+    const created =
+      valid.length === 0 ? [] : (await ask(broker, "createTopics", request, call)).topics;
+    const results = new Map(created.map((topic) => [topic.name, topic]));
+    return {
+      topics: [...wishes].map(([name, wish]) => {
+        const topic = results.get(name);
+        if (topic === undefined || !("name" in wish)) {
+          return { name, ...(wish as Problem), configs: [] };
+        }
+        const isAccepted = topic.errorCode === 0;
+        const planned = validateOnly ? new Map(Object.entries<string>(wish.config)) : undefined;
+        // Kafka draws an id for a topic that it only validates, too.
+        const topicId = topic.topicId ?? (isAccepted ? randomUuid(broker.runtime.random) : NO_UUID);
+        return {
+          name,
+          topicId,
+          errorCode: kafkaCode(topic.errorCode),
+          errorMessage: topic.errorMessage,
+          numPartitions: topic.partitions,
+          replicationFactor: topic.replicationFactor,
+          configs: isAccepted ? topicConfigEntries(broker, name, planned) : [],
+        };
+      }),
+    };
+  },
+  refuse: ({ topics }, problem) => ({
+    topics: topics.map(({ name }) => ({ name, ...problem, configs: [] })),
+  }),
+};
+
+export const deleteTopics: KafkaOperation<"deleteTopics"> = {
+  authorize: {
+    topic: "delete",
+    entries: [
+      { list: "topicNames", answers: "responses", resource: topicResource },
+      {
+        list: "topics",
+        answers: "responses",
+        resource: (entry: { readonly name: string | null; readonly topicId: string }) =>
+          entry.name === null ? { topicId: entry.topicId } : topicResource(entry.name),
+      },
+    ],
+  },
+  audit: ({ topicNames, topics }, image) => [
+    ...topicNames.map(topicText),
+    ...topics.map(({ name, topicId }) =>
+      name === null ? topicIdText(image, topicId) : topicText(name),
+    ),
+  ],
+  quota: "time",
+  async handle(broker, { topicNames, topics, timeoutMs }, call) {
+    const names = topics.flatMap(({ name }) => name ?? []);
+    const topicIds = topics.flatMap(({ name, topicId }): TopicId[] =>
+      name === null ? [topicId] : [],
+    );
+    const request = { topics: [...topicNames, ...names], topicIds, timeoutMs };
+    const { topics: deleted } = await ask(broker, "deleteTopics", request, call);
+    // In the order asked. The next one is the last.
+    const byName = deleted.slice(0, request.topics.length).reverse();
+    const byId = deleted.slice(request.topics.length).reverse();
+    const inOrder = [...topicNames, ...topics].flatMap((wanted) =>
+      (typeof wanted === "string" || wanted.name !== null ? byName : byId).splice(-1),
+    );
+    return {
+      responses: inOrder.map(({ name, topicId, errorCode: code, errorMessage }) => ({
+        name,
+        topicId: topicId ?? NO_UUID,
+        errorCode: name === null ? code : kafkaCode(code),
+        errorMessage,
+      })),
+    };
+  },
+  refuse: ({ topicNames, topics }, problem) => ({
+    responses: [
+      ...topicNames.map((name) => ({ name, ...problem })),
+      ...topics.map(({ name, topicId }) => ({ name, topicId, ...problem })),
+    ],
+  }),
+};
+
+export const createPartitions: KafkaOperation<"createPartitions"> = {
+  authorize: {
+    topic: "alter",
+    entries: [{ list: "topics", answers: "results", resource: namedTopic }],
+  },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly ? [] : topics.map(({ count, name }) => `${topicText(name)} to ${count}`),
+  quota: "time",
+  async handle(broker, { topics, timeoutMs, validateOnly }, call) {
+    const request = {
+      topics: topics.map(({ assignments, count, name }) => ({
+        name,
+        totalCount: count,
+        replicas: assignments?.map(({ brokerIds }) => brokerIds),
+      })),
+      validateOnly,
+      timeoutMs,
+    };
+    const { topics: extended } = await ask(broker, "createPartitions", request, call);
+    return {
+      results: extended.map(({ name, errorCode: code, errorMessage }) => ({
+        name: name ?? "",
+        errorCode: kafkaCode(code),
+        errorMessage,
+      })),
+    };
+  },
+  refuse: ({ topics }, problem) => ({
+    results: topics.map(({ name }) => ({ name, ...problem })),
+  }),
+};

@@ -1,0 +1,86 @@
+// Log directories for Kafka's tools. A broker has exactly one.
+
+import { onCluster } from "../../requests/authorization.js";
+import type { KafkaOperation } from "../translation/handler.js";
+import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+/** The directory's name for clients. They are not told its path. */
+export const LOG_DIRECTORY = "data";
+const REPLICA_NOT_AVAILABLE = 9;
+const LOG_DIR_NOT_FOUND = 57;
+
+export const describeLogDirs: KafkaOperation<"describeLogDirs"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle(broker, { topics }) {
+    const wanted =
+      topics && new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
+    const found = new Map<string, { partitionIndex: number; partitionSize: number }[]>();
+    for (const { log, partition, topic } of broker.partitions) {
+      if (wanted === null || wanted.get(topic)?.has(partition)) {
+        const sizes = found.get(topic) ?? [];
+        sizes.push({ partitionIndex: partition, partitionSize: log.sizeBytes });
+        found.set(topic, sizes);
+      }
+    }
+    const { diskCapacityBytes, diskFreeBytes } = broker.figures.platform;
+    return {
+      results: [
+        {
+          errorCode: 0,
+          logDir: LOG_DIRECTORY,
+          totalBytes: diskCapacityBytes,
+          usableBytes: diskFreeBytes,
+          topics: [...found].map(([name, partitions]) => ({
+            name,
+            partitions: partitions.map((size) => ({ ...size, offsetLag: 0, isFutureKey: false })),
+          })),
+        },
+      ],
+    };
+  },
+  refuse: (_, problem) => ({
+    errorCode: problem.errorCode,
+    results: [{ errorCode: problem.errorCode, logDir: LOG_DIRECTORY, topics: [] }],
+  }),
+};
+
+/** Moves nothing. The rollback file of `kafka-reassign-partitions` names the one directory. */
+export const alterReplicaLogDirs: KafkaOperation<"alterReplicaLogDirs"> = {
+  authorize: onCluster("alter"),
+  audit: "none",
+  quota: "time",
+  handle: (broker, { dirs }) => ({
+    results: dirs.flatMap(({ path, topics }) =>
+      topics.map(({ name, partitions }) => {
+        const topicId = topicOf(broker, name)?.topicId;
+        const codeOf = (partition: number): number => {
+          if (path !== LOG_DIRECTORY) {
+            return LOG_DIR_NOT_FOUND;
+          }
+          if (topicId === undefined) {
+            return UNKNOWN_TOPIC;
+          }
+          // Tools ask again until the replica has arrived.
+          return broker.partitions.hosted(topicId, partition) ? 0 : REPLICA_NOT_AVAILABLE;
+        };
+        return {
+          topicName: name,
+          partitions: partitions.map((index) => ({
+            partitionIndex: index,
+            errorCode: codeOf(index),
+          })),
+        };
+      }),
+    ),
+  }),
+  refuse: ({ dirs }, { errorCode }) => ({
+    results: dirs.flatMap(({ topics }) =>
+      topics.map(({ name, partitions }) => ({
+        topicName: name,
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode })),
+      })),
+    ),
+  }),
+};

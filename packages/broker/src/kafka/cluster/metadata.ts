@@ -1,0 +1,154 @@
+// Where topics are. Unlike a Millrace client, a Kafka client may create a topic by asking for it.
+
+import type { TopicImage } from "@millrace/controller";
+import { NO_UUID } from "@millrace/kafka-protocol";
+import { errorCode, topicNameProblem } from "@millrace/protocol";
+import { printable } from "@millrace/runtime";
+import type { BrokerServices } from "../../broker-services.js";
+import { createTopics } from "../../handlers/create-topics.js";
+import type { CallConnection } from "../../handlers/handler.js";
+import { topicText } from "../../requests/audit-texts.js";
+import { brokerAddresses } from "../translation/addresses.js";
+import { authorizedOperations } from "../translation/authorized-operations.js";
+import { kafkaCode } from "../translation/errors.js";
+import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
+import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+const CREATION_TIMEOUT_MS = 10_000;
+const LEADER_NOT_AVAILABLE = errorCode("LEADER_NOT_AVAILABLE");
+
+function describe({ name, topicId, isInternal, partitions }: TopicImage) {
+  return {
+    errorCode: 0,
+    name,
+    topicId,
+    isInternal,
+    partitions: partitions.map(({ partition, leader, leaderEpoch, replicas, isr }) => ({
+      errorCode: leader < 0 ? LEADER_NOT_AVAILABLE : 0,
+      partitionIndex: partition,
+      leaderId: leader,
+      leaderEpoch,
+      replicaNodes: replicas,
+      isrNodes: isr,
+    })),
+  };
+}
+
+const missing = (name: string | null, code: number, topicId = NO_UUID) => ({
+  errorCode: code,
+  name,
+  topicId,
+  partitions: [],
+});
+
+/** The result names the reason for each topic that could not be created. */
+async function create(
+  broker: BrokerServices,
+  names: readonly string[],
+  call: KafkaCall,
+): Promise<Map<string, number>> {
+  const topics = names.map((name) => ({
+    name,
+    partitions: -1,
+    replicationFactor: -1,
+    config: {},
+  }));
+  const request = { topics, validateOnly: false, timeoutMs: CREATION_TIMEOUT_MS };
+  // A metadata request has no audit entry of its own, so this change gets that of `createTopics`.
+  const { body } = await broker.audit.watch(() => createTopics.handle(broker, request, call), {
+    name: "createTopics",
+    asking: call.caller,
+    changes: () => names.map(topicText),
+    bodyOf: (response) => response.body,
+  });
+  return new Map(body.topics.map((topic) => [topic.name, kafkaCode(topic.errorCode)]));
+}
+
+/** Connections about which the log has a line. */
+const explained = new WeakSet<CallConnection>();
+
+/** The client only learns that the topic does not exist, and retries for a while. */
+function explainMissing({ runtime }: BrokerServices, topic: string, { caller }: KafkaCall): void {
+  if (!explained.has(caller)) {
+    explained.add(caller);
+    const { clientId } = caller;
+    runtime.logger.warn(
+      { topic: printable(topic), clientId: printable(clientId ?? "") },
+      "a Kafka client expects a topic that does not exist to be created: create it, or start the broker with --set auto.create.topics.enable=true",
+    );
+  }
+}
+
+export const metadata: KafkaOperation<"metadata"> = {
+  authorize: { topic: "describe" },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const { image } = broker.controller;
+    const wantsAll = request.topics === null || (call.version === 0 && request.topics.length === 0);
+    const { access } = call;
+    const asked = new Set(request.topics?.flatMap(({ name }) => name ?? []));
+    const names = [...asked].filter((name) => access.problem("topic", name) === undefined);
+    if (names.some((name) => topicOf(broker, name) === undefined)) {
+      await broker.freshMetadata.whenCurrent();
+    }
+    const unknown = names.filter((name) => topicOf(broker, name) === undefined);
+    const creatable = unknown.filter(
+      (name) =>
+        topicNameProblem(name) === undefined &&
+        access.problemOf("create", "topic", name) === undefined,
+    );
+    const mayCreate =
+      broker.config["auto.create.topics.enable"] === 1 && request.allowAutoTopicCreation;
+    const problems =
+      mayCreate && creatable.length > 0 ? await create(broker, creatable, call) : new Map();
+    const [first] = creatable;
+    if (first !== undefined && !mayCreate && request.allowAutoTopicCreation) {
+      explainMissing(broker, first, call);
+    }
+    const forbidden = [...asked]
+      .filter((name) => access.problem("topic", name) !== undefined)
+      .map((name) => missing(name, errorCode("TOPIC_AUTHORIZATION_FAILED")));
+    const byName = names.map((name) => {
+      const topic = topicOf(broker, name);
+      const isLegal = topicNameProblem(name) === undefined;
+      const code = isLegal ? UNKNOWN_TOPIC : errorCode("INVALID_TOPIC_EXCEPTION");
+      return topic === undefined ? missing(name, problems.get(name) || code) : describe(topic);
+    });
+    const ids = new Set(request.topics?.flatMap((one) => (one.name === null ? one.topicId : [])));
+    const byId = [...ids].map((topicId) => {
+      const topic = image.topicsById.get(topicId);
+      return topic === undefined || !access.shows("topic", topic.name)
+        ? missing(null, errorCode("UNKNOWN_TOPIC_ID"), topicId)
+        : describe(topic);
+    });
+    const topics = wantsAll
+      ? [...image.topicsById.values()]
+          .filter(({ name }) => access.shows("topic", name))
+          .map(describe)
+      : [...byName, ...byId, ...forbidden];
+    const { includeClusterAuthorizedOperations, includeTopicAuthorizedOperations } = request;
+    return {
+      brokers: brokerAddresses(broker, call),
+      clusterId: broker.clusterId,
+      controllerId: broker.controller.controllerId,
+      topics: topics.map((topic) => ({
+        ...topic,
+        topicAuthorizedOperations: authorizedOperations(
+          access,
+          { type: "topic", name: topic.name ?? "" },
+          includeTopicAuthorizedOperations && topic.name !== null,
+        ),
+      })),
+      clusterAuthorizedOperations: authorizedOperations(
+        access,
+        { type: "cluster", name: "" },
+        includeClusterAuthorizedOperations,
+      ),
+    };
+  },
+  refuse: ({ topics }, problem) => ({
+    brokers: [],
+    topics: (topics ?? []).map(({ name, topicId }) => missing(name, problem.errorCode, topicId)),
+  }),
+};

@@ -1,0 +1,168 @@
+// Where replicas are, and who leads.
+
+import type { PartitionImage } from "@millrace/controller";
+import type { RequestOf } from "@millrace/kafka-protocol";
+import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
+import { topicText } from "../../requests/audit-texts.js";
+import { onCluster } from "../../requests/authorization.js";
+import { kafkaCode } from "../translation/errors.js";
+import type { KafkaOperation } from "../translation/handler.js";
+import { ask } from "../translation/native.js";
+import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+const UNCLEAN = 1;
+const noProblem = { errorCode: errorCode("NONE"), errorMessage: null };
+
+/** As Kafka lists them: by topic. */
+function byTopic<Entry extends { readonly name: string }, Result>(
+  entries: readonly Entry[],
+  result: (entry: Entry) => Result,
+): readonly { readonly name: string; readonly partitions: readonly Result[] }[] {
+  const topics = new Map<string, Result[]>();
+  for (const entry of entries) {
+    const known = topics.get(entry.name) ?? [];
+    known.push(result(entry));
+    topics.set(entry.name, known);
+  }
+  return [...topics].map(([name, partitions]) => ({ name, partitions }));
+}
+
+type Elected = NativeResponseOf<"electLeaders">["partitions"][number];
+
+export const electLeaders: KafkaOperation<"electLeaders"> = {
+  authorize: onCluster("alter"),
+  audit: ({ electionType, topicPartitions }) => [
+    electionType === 0 ? "preferred" : "unclean",
+    ...(topicPartitions ?? []).map(({ topic }) => topicText(topic)),
+  ],
+  quota: "time",
+  async handle(broker, { electionType, timeoutMs, topicPartitions }, call) {
+    const request = {
+      electionType: electionType === UNCLEAN ? "unclean" : "preferred",
+      topics: topicPartitions?.map(({ partitions, topic: name }) => ({ name, partitions })) ?? null,
+      timeoutMs,
+    } as const;
+    const { partitions } = await ask(broker, "electLeaders", request, call);
+    const result = (elected: Elected) => ({
+      partitionId: elected.partition,
+      errorCode: kafkaCode(elected.errorCode),
+      errorMessage: elected.errorMessage,
+    });
+    return {
+      replicaElectionResults: byTopic(partitions, result).map(({ name, partitions: results }) => ({
+        topic: name,
+        partitionResult: results,
+      })),
+    };
+  },
+  refuse: ({ topicPartitions }, problem) => ({
+    errorCode: problem.errorCode,
+    replicaElectionResults: (topicPartitions ?? []).map(({ partitions, topic }) => ({
+      topic,
+      partitionResult: partitions.map((partitionId) => ({ partitionId, ...problem })),
+    })),
+  }),
+};
+
+type Reassignment =
+  RequestOf<"alterPartitionReassignments">["topics"][number]["partitions"][number];
+
+const OTHER_REPLICATION_FACTOR = {
+  errorCode: errorCode("INVALID_REPLICATION_FACTOR"),
+  errorMessage: "the reassignment changes the replication factor, which the request forbids",
+};
+
+/** `replicas` null cancels a reassignment. Replicas that are being removed do not count. */
+const changesReplicationFactor = (
+  partition: PartitionImage | undefined,
+  replicas: Reassignment["replicas"],
+): boolean =>
+  partition !== undefined &&
+  replicas !== null &&
+  replicas.length !== partition.replicas.length - partition.removingReplicas.length;
+
+export const alterPartitionReassignments: KafkaOperation<"alterPartitionReassignments"> = {
+  authorize: onCluster("alter"),
+  audit: ({ topics }) => topics.map(({ name }) => topicText(name)),
+  quota: "time",
+  async handle(broker, { allowReplicationFactorChange, timeoutMs, topics }, call) {
+    const isRefused = (name: string, { partitionIndex, replicas }: Reassignment): boolean =>
+      !allowReplicationFactorChange &&
+      changesReplicationFactor(topicOf(broker, name)?.partitions[partitionIndex], replicas);
+    const allowed = topics
+      .map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.filter((one) => !isRefused(name, one)),
+      }))
+      .filter(({ partitions }) => partitions.length > 0);
+    const refused = new Set(
+      topics.flatMap(({ name, partitions }) => partitions.filter((one) => isRefused(name, one))),
+    );
+    const request = {
+      topics: allowed.map(({ name, partitions }) => ({
+        name,
+        replicationFactor: -1,
+        partitions: partitions.map(({ partitionIndex, replicas }) => ({
+          partition: partitionIndex,
+          replicas,
+        })),
+      })),
+      timeoutMs,
+    };
+    const { partitions: altered } = await ask(broker, "alterPartitionReassignments", request, call);
+    const results = new Map(altered.map((one) => [`${one.name} ${one.partition}`, one]));
+    return {
+      ...noProblem,
+      allowReplicationFactorChange,
+      responses: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map((asked) => {
+          const { partitionIndex } = asked;
+          if (refused.has(asked)) {
+            return { partitionIndex, ...OTHER_REPLICATION_FACTOR };
+          }
+          // An error of the whole topic is stored under partition -1.
+          const found = results.get(`${name} ${partitionIndex}`) ?? results.get(`${name} -1`);
+          return {
+            partitionIndex,
+            errorCode: kafkaCode(found?.errorCode ?? UNKNOWN_TOPIC),
+            errorMessage: found?.errorMessage ?? null,
+          };
+        }),
+      })),
+    };
+  },
+  refuse: (_, problem) => ({ ...problem, responses: [] }),
+};
+
+export const listPartitionReassignments: KafkaOperation<"listPartitionReassignments"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle(broker, { topics }) {
+    const { topicsByName } = broker.controller.image;
+    const wanted = topics?.flatMap(({ name, partitionIndexes }) => {
+      const partitions = topicsByName.get(name)?.partitions ?? [];
+      return partitionIndexes.flatMap((index) => {
+        const partition = partitions[index];
+        return partition === undefined ? [] : [{ name, ...partition }];
+      });
+    });
+    const all = [...topicsByName.values()].flatMap(({ name, partitions }) =>
+      partitions.map((partition) => ({ name, ...partition })),
+    );
+    const moving = (wanted ?? all).filter(
+      ({ addingReplicas, removingReplicas }) => addingReplicas.length + removingReplicas.length > 0,
+    );
+    return {
+      ...noProblem,
+      topics: byTopic(moving, ({ partition, ...one }) => ({
+        partitionIndex: partition,
+        replicas: one.replicas,
+        addingReplicas: one.addingReplicas,
+        removingReplicas: one.removingReplicas,
+      })),
+    };
+  },
+  refuse: (_, problem) => ({ ...problem, topics: [] }),
+};

@@ -1,0 +1,365 @@
+// The admin requests about groups. Those that the coordinator assigns are shown to older tools,
+// too, as if their members had agreed among themselves.
+
+import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
+import {
+  errorCode,
+  MillraceError,
+  type ResponseOf as NativeResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import {
+  deleteGroups as deleteNatively,
+  consumerGroupDescribe as describeNatively,
+  shown,
+} from "../../handlers/groups.js";
+import { groupText, topicText } from "../../requests/audit-texts.js";
+import { groupResource, namedTopic } from "../../requests/authorization.js";
+import { authorizedOperations } from "../translation/authorized-operations.js";
+import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "../translation/errors.js";
+import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
+import { translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+const NOT_FOUND = errorCode("GROUP_ID_NOT_FOUND");
+const noBytes = new Uint8Array(0);
+
+/** Kafka's names of states. */
+const states: Readonly<Record<string, string>> = {
+  empty: "Empty",
+  stable: "Stable",
+  preparing: "PreparingRebalance",
+  completing: "CompletingRebalance",
+  assigning: "Assigning",
+  reconciling: "Reconciling",
+};
+export const stateOf = (state: string): string => states[state] ?? "Unknown";
+
+/** Kafka shows a group that only ever had offsets as a classic one without a protocol. */
+const isSimple = ({ epoch, state, type }: Pick<Described, "epoch" | "state" | "type">): boolean =>
+  type === "consumer" && state === "empty" && epoch === 0;
+
+/** An empty filter lets everything pass. Case does not matter. */
+function filterOf(wanted: readonly string[]): (value: string) => boolean {
+  const names = new Set(wanted.map((name) => name.trim().toLowerCase()));
+  return (value) => names.size === 0 || names.has(value.toLowerCase());
+}
+
+export const listGroups: KafkaOperation<"listGroups"> = {
+  authorize: { group: "describe" },
+  audit: "none",
+  quota: "time",
+  handle(broker, { statesFilter, typesFilter }, { access }) {
+    const hasState = filterOf(statesFilter);
+    const hasType = filterOf(typesFilter);
+    const all = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
+    const groups = shown(all, access).map((group) => ({
+      groupId: group.groupId,
+      protocolType: isSimple(group) ? "" : group.protocolType,
+      groupState: stateOf(group.state),
+      groupType: isSimple(group) ? "classic" : group.type,
+    }));
+    return {
+      errorCode: 0,
+      groups: groups.filter((group) => hasState(group.groupState) && hasType(group.groupType)),
+    };
+  },
+  refuse: (_, problem) => ({ errorCode: problem.errorCode, groups: [] }),
+};
+
+type Described = NativeResponseOf<"consumerGroupDescribe">["groups"][number];
+type DescribedMember = Described["members"][number];
+
+export async function describeAll(
+  broker: BrokerServices,
+  groupIds: readonly string[],
+  call: KafkaCall,
+): Promise<readonly Described[]> {
+  return (await describeNatively.handle(broker, { groupIds: [...new Set(groupIds)] }, call)).body
+    .groups;
+}
+
+/** Partitions with the names of their topics; those of deleted topics are left out. */
+export function named(broker: BrokerServices, entries: DescribedMember["partitions"]) {
+  return entries.flatMap(({ topicId, partitions }) => {
+    const topicName = broker.controller.image.topicsById.get(topicId)?.name;
+    return topicName === undefined ? [] : [{ topicId: topicId as TopicId, topicName, partitions }];
+  });
+}
+
+type OldGroup = ResponseInput<"describeGroups">["groups"][number];
+
+/** Before this version an unknown group is no error: it is dead (KIP-1043). */
+const UNKNOWN_IS_ERROR_FROM = 6;
+
+function describeOld(
+  broker: BrokerServices,
+  group: Described,
+  { access, version }: KafkaCall,
+): OldGroup {
+  const { groupId, members, state, type } = group;
+  if (group.errorCode !== 0 || type === "share") {
+    const problem = group.errorCode || NOT_FOUND;
+    const isUnknown = problem === NOT_FOUND;
+    const code = isUnknown && version < UNKNOWN_IS_ERROR_FROM ? 0 : kafkaCode(problem);
+    const { errorMessage } = group;
+    return { ...nothing(groupId, code), errorMessage, groupState: isUnknown ? "Dead" : "" };
+  }
+  if (isSimple(group)) {
+    return { ...nothing(groupId, 0), groupState: stateOf(state) };
+  }
+  const classic = type === "classic" ? classicOf(group) : undefined;
+  // The consumers' own metadata names topics, including those hidden from the caller.
+  const isWhole = access.isUnbound || classic?.protocolType !== "consumer";
+  const own = new Map(isWhole ? classic?.members.map((member) => [member.memberId, member]) : []);
+  const described = {
+    errorCode: 0,
+    groupId,
+    groupState: stateOf(state),
+    protocolType: classic?.protocolType ?? "consumer",
+    protocolData: classic?.protocolName ?? group.assignor,
+    members: members.map((member) => ({
+      memberId: member.memberId,
+      groupInstanceId: member.settings.instanceId,
+      clientId: member.clientId ?? "",
+      clientHost: hostOf(member.clientHost),
+      memberMetadata: own.get(member.memberId)?.metadata ?? noBytes,
+      memberAssignment:
+        own.get(member.memberId)?.assignment ??
+        encodeConsumerAssignment(
+          named(broker, member.partitions).map(({ topicName, partitions }) => ({
+            topic: topicName,
+            partitions,
+          })),
+        ),
+    })),
+  };
+  if (classic === undefined || state === "stable") {
+    return described;
+  }
+  // During a rebalance the protocol and the assignments are those of a former generation.
+  const blank = { memberMetadata: noBytes, memberAssignment: noBytes };
+  const blanked = described.members.map((member) => ({ ...member, ...blank }));
+  return { ...described, protocolData: "", members: blanked };
+}
+
+interface Classic {
+  readonly protocolType: string;
+  readonly protocolName: string;
+  readonly members: readonly {
+    readonly memberId: string;
+    readonly metadata: Uint8Array;
+    readonly assignment: Uint8Array;
+  }[];
+}
+
+/** Only coordinators of this node say it; the native protocol does not carry it. */
+const classicOf = (group: Described): Classic | undefined =>
+  (group as Described & { readonly classic?: Classic | undefined }).classic;
+
+/** As Kafka writes it. */
+export const hostOf = (address: string | null): string =>
+  `/${(address ?? "").replace(/:\d+$/, "")}`;
+
+const nothing = (groupId: string, code: number): OldGroup => ({
+  errorCode: code,
+  groupId,
+  groupState: "",
+  protocolType: "",
+  protocolData: "",
+  members: [],
+});
+
+export const describeGroups: KafkaOperation<"describeGroups"> = {
+  authorize: {
+    group: "describe",
+    entries: [{ list: "groups", answers: "groups", resource: groupResource }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { groups, includeAuthorizedOperations }, call) {
+    const described = await describeAll(broker, groups, call);
+    return {
+      groups: described
+        .map((group) => describeOld(broker, group, call))
+        .map((group) => ({
+          ...group,
+          authorizedOperations: authorizedOperations(
+            call.access,
+            { type: "group", name: group.groupId },
+            includeAuthorizedOperations && group.errorCode === 0,
+          ),
+        })),
+    };
+  },
+  refuse: ({ groups }, problem) => ({
+    groups: groups.map((groupId) => nothing(groupId, problem.errorCode)),
+  }),
+};
+
+const CONSUMER_MEMBER = 1;
+
+/** Returns the subscription as the member sent it, without the topics that its regex matches. */
+function subscriptionOf(broker: BrokerServices, groupId: string, member: DescribedMember) {
+  const { memberId, settings } = member;
+  const regex = broker.groups.of(groupId).subscriptionOf({ groupId, memberId })?.regex;
+  const named = regex && new Set(regex.named);
+  return {
+    subscribedTopicNames: settings.topics.filter((topic) => named?.has(topic) ?? true),
+    subscribedTopicRegex: regex?.source ?? "",
+  };
+}
+
+export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe"> = {
+  authorize: {
+    group: "describe",
+    entries: [{ list: "groupIds", answers: "groups", resource: groupResource }],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
+    const described = await describeAll(broker, groupIds, call);
+    return {
+      groups: described.map((group) => {
+        const { epoch, errorMessage, groupId, state, type } = group;
+        if (group.errorCode !== 0 || type !== "consumer" || isSimple(group)) {
+          // Clients then ask for it as a classic one.
+          const code = group.errorCode === 0 ? NOT_FOUND : kafkaCode(group.errorCode);
+          return { ...unknown(groupId), errorCode: code, errorMessage };
+        }
+        return {
+          errorCode: 0,
+          groupId,
+          groupState: stateOf(state),
+          groupEpoch: epoch,
+          assignmentEpoch: epoch,
+          assignorName: group.assignor,
+          members: group.members.map((member) => ({
+            memberId: member.memberId,
+            instanceId: member.settings.instanceId,
+            memberEpoch: member.memberEpoch,
+            clientId: member.clientId ?? "",
+            clientHost: hostOf(member.clientHost),
+            ...subscriptionOf(broker, groupId, member),
+            assignment: { topicPartitions: named(broker, member.partitions) },
+            targetAssignment: { topicPartitions: named(broker, member.target) },
+            memberType: CONSUMER_MEMBER,
+          })),
+          authorizedOperations: authorizedOperations(
+            call.access,
+            { type: "group", name: groupId },
+            includeAuthorizedOperations,
+          ),
+        };
+      }),
+    };
+  },
+  refuse: ({ groupIds }, problem) => ({
+    groups: groupIds.map((groupId) => ({ ...unknown(groupId), ...problem })),
+  }),
+};
+
+const unknown = (groupId: string) => ({
+  groupId,
+  groupState: "",
+  groupEpoch: 0,
+  assignmentEpoch: 0,
+  assignorName: "",
+  members: [],
+});
+
+export const deleteGroups: KafkaOperation<"deleteGroups"> = {
+  authorize: {
+    group: "delete",
+    entries: [{ list: "groupsNames", answers: "results", resource: groupResource }],
+  },
+  audit: ({ groupsNames }) => [...new Set(groupsNames)].map(groupText),
+  quota: "time",
+  async handle(broker, { groupsNames }, call) {
+    const request = { groupIds: [...new Set(groupsNames)] };
+    const { groups } = (await deleteNatively.handle(broker, request, call)).body;
+    return {
+      results: groups.map(({ groupId, errorCode: code }) => ({
+        groupId,
+        errorCode: kafkaCode(code),
+      })),
+    };
+  },
+  refuse: ({ groupsNames }, problem) => ({
+    results: groupsNames.map((groupId) => ({ groupId, errorCode: problem.errorCode })),
+  }),
+};
+
+/**
+ * The topics that the members read.
+ * @throws MillraceError when the topics cannot be determined
+ */
+function topicsInUse(broker: BrokerServices, group: Described): ReadonlySet<string> {
+  const { groupId, members, state, type } = group;
+  const protocolType = classicOf(group)?.protocolType ?? "consumer";
+  if (members.length > 0 && protocolType !== "consumer") {
+    throw new MillraceError(
+      "NON_EMPTY_GROUP",
+      `${groupId} has members of the kind ${protocolType}`,
+    );
+  }
+  if (type === "classic" && !["empty", "stable"].includes(state)) {
+    throw new MillraceError("REBALANCE_IN_PROGRESS", `the members of ${groupId} are meeting`);
+  }
+  return new Set(
+    members.flatMap(({ partitions, settings, target }) => [
+      ...settings.topics,
+      ...named(broker, [...partitions, ...target]).map(({ topicName }) => topicName),
+    ]),
+  );
+}
+
+export const offsetDelete: KafkaOperation<"offsetDelete"> = {
+  authorize: {
+    group: "delete",
+    topic: "read",
+    whole: ({ groupId, topics }) => [groupResource(groupId), ...topics.map(namedTopic)],
+  },
+  audit: ({ groupId, topics }) => [
+    groupText(groupId),
+    ...topics.map(({ name }) => topicText(name)),
+  ],
+  quota: "time",
+  async handle(broker, { groupId, topics }, call) {
+    for (;;) {
+      const [group] = await describeAll(broker, [groupId], call);
+      if (group === undefined || group.errorCode !== 0 || group.type === "share") {
+        return { errorCode: kafkaCode(group?.errorCode || NOT_FOUND), topics: [] };
+      }
+      const inUse = topicsInUse(broker, group);
+      let isDone = true;
+      const deleted = await translated(
+        broker,
+        topics.filter(({ name }) => !inUse.has(name)),
+        {
+          ask: (topicId, { partitionIndex }) => ({ topicId, partition: partitionIndex }),
+          request: async (partitions) => {
+            const { epoch } = group;
+            isDone = await broker.groups.of(groupId).deleteOffsets({ groupId, epoch, partitions });
+            return partitions;
+          },
+          answer: ({ partition }) => ({ partitionIndex: partition, errorCode: 0 }),
+          unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
+        },
+      );
+      if (isDone) {
+        const refused = topics
+          .filter(({ name }) => inUse.has(name))
+          .map(({ name, partitions }) => ({
+            name,
+            partitions: partitions.map(({ partitionIndex }) => ({
+              partitionIndex,
+              errorCode: GROUP_SUBSCRIBED_TO_TOPIC,
+            })),
+          }));
+        return { errorCode: 0, topics: [...deleted, ...refused] };
+      }
+    }
+  },
+  refuse: (_, problem) => ({ errorCode: problem.errorCode, topics: [] }),
+};

@@ -1,0 +1,190 @@
+// Offsets by timestamp and by leader epoch, and deleting the head of a log.
+
+import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
+import {
+  EARLIEST_TIMESTAMP,
+  errorCode,
+  type TopicId,
+  type WireErrorName,
+} from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { deleteRecords as deleteNatively } from "../../handlers/delete-records.js";
+import { listAll } from "../../handlers/list-offsets.js";
+import type { Isolation, Partition } from "../../partitions/partition.js";
+import { topicText } from "../../requests/audit-texts.js";
+import { namedTopic, topicResource } from "../../requests/authorization.js";
+import { kafkaCode } from "../translation/errors.js";
+import type { KafkaOperation } from "../translation/handler.js";
+import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+/** The last stable offset or the high watermark. Kafka's clients read markers, and so reach it. */
+const latest = (partition: Partition, isolation: Isolation): number =>
+  partition.readableEnd(isolation);
+
+/** Kafka's queries about tiered storage. All records are local, and none has a later timestamp. */
+const nativeTimestamps: ReadonlyMap<number, number> = new Map([
+  // The earliest local offset (KIP-405).
+  [-4, EARLIEST_TIMESTAMP],
+  // The latest tiered offset (KIP-1005), and the earliest that awaits its upload (KIP-1023): none.
+  [-5, Number.MAX_SAFE_INTEGER],
+  [-6, Number.MAX_SAFE_INTEGER],
+]);
+
+export const listOffsets: KafkaOperation<"listOffsets"> = {
+  authorize: {
+    topic: "describe",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: "none",
+  quota: "time",
+  handle: async (broker, { isolationLevel, topics }, call) => ({
+    topics: await translated(broker, topics, {
+      ask: (topicId, { partitionIndex, currentLeaderEpoch, timestamp }) => ({
+        topicId,
+        partition: partitionIndex,
+        timestamp: nativeTimestamps.get(timestamp) ?? timestamp,
+        currentLeaderEpoch,
+      }),
+      request: async (partitions) => {
+        await Promise.all(partitions.flatMap((entry) => logReady(broker, entry) ?? []));
+        const question = { isolationLevel, partitions, latest };
+        return await call.caller.inTurn(() => listAll(broker, question, call));
+      },
+      answer: ({ partition, errorCode: code, timestamp, offset, leaderEpoch }) => ({
+        partitionIndex: partition,
+        errorCode: kafkaCode(code),
+        timestamp,
+        offset,
+        leaderEpoch,
+      }),
+      unknown: ({ partitionIndex }) => ({ partitionIndex, errorCode: UNKNOWN_TOPIC }),
+    }),
+  }),
+  refuse: ({ topics }, problem) => ({
+    topics: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({
+        partitionIndex,
+        errorCode: problem.errorCode,
+      })),
+    })),
+  }),
+};
+
+type EpochQuestion = RequestOf<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
+type EpochAnswer = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["partitions"][number];
+
+/**
+ * Consumers ask it after a change of leaders: what they read beyond the response was lost
+ * (KIP-320).
+ */
+export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch"> = {
+  authorize: {
+    topic: "describe",
+    entries: [
+      {
+        list: "topics",
+        answers: "topics",
+        resource: (entry: { readonly topic: string }) => topicResource(entry.topic),
+      },
+    ],
+  },
+  audit: "none",
+  quota: "time",
+  handle: async (broker, { topics }) => ({
+    topics: await Promise.all(
+      topics.map(async ({ topic, partitions }) => {
+        const topicId = topicOf(broker, topic)?.topicId;
+        return {
+          topic,
+          partitions: await Promise.all(
+            partitions.map((asked) => epochEnd(broker, topicId, asked)),
+          ),
+        };
+      }),
+    ),
+  }),
+  refuse: ({ topics }, { errorCode }) => ({
+    topics: topics.map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.map(({ partition }) => ({ partition, errorCode })),
+    })),
+  }),
+};
+
+async function epochEnd(
+  broker: BrokerServices,
+  topicId: TopicId | undefined,
+  { currentLeaderEpoch, leaderEpoch, partition }: EpochQuestion,
+): Promise<EpochAnswer> {
+  const refused = (error: WireErrorName): EpochAnswer => ({
+    partition,
+    errorCode: kafkaCode(errorCode(error)),
+  });
+  if (topicId === undefined) {
+    return refused("UNKNOWN_TOPIC_OR_PARTITION");
+  }
+  await logReady(broker, { topicId, partition });
+  const lookup = broker.partitions.find(topicId, partition);
+  if (!lookup.ok) {
+    return refused(lookup.error);
+  }
+  const problem = lookup.partition.epochProblem(currentLeaderEpoch);
+  if (problem !== undefined) {
+    return refused(problem);
+  }
+  const { leaderEpoch: current, log } = lookup.partition;
+  if (leaderEpoch > log.latestEpoch && leaderEpoch <= current) {
+    // The log knows an epoch from its first record on. Epochs without a record end where it does.
+    const epoch = leaderEpoch === current || log.latestEpoch < 0 ? leaderEpoch : log.latestEpoch;
+    return { partition, errorCode: 0, leaderEpoch: epoch, endOffset: log.logEndOffset };
+  }
+  const { endOffset, epoch } = log.endOffsetForEpoch(leaderEpoch);
+  return { partition, errorCode: 0, leaderEpoch: epoch, endOffset };
+}
+
+export const deleteRecords: KafkaOperation<"deleteRecords"> = {
+  authorize: {
+    topic: "delete",
+    entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
+  },
+  audit: ({ topics }) =>
+    topics.flatMap(({ name, partitions }) =>
+      partitions.map(
+        ({ offset, partitionIndex }) =>
+          `${topicText(name)}-${partitionIndex} ${offset < 0 ? "all" : `before ${offset}`}`,
+      ),
+    ),
+  quota: "time",
+  handle: async (broker, { topics, timeoutMs }, call) => ({
+    topics: await translated(broker, topics, {
+      ask: (topicId, { partitionIndex, offset }) => ({
+        topicId,
+        partition: partitionIndex,
+        beforeOffset: offset,
+      }),
+      request: async (partitions) =>
+        (await deleteNatively.handle(broker, { partitions, timeoutMs }, call)).body.partitions,
+      answer: ({ partition, errorCode: code, lowWatermark }) => ({
+        partitionIndex: partition,
+        errorCode: kafkaCode(code),
+        lowWatermark,
+      }),
+      unknown: ({ partitionIndex }) => ({
+        partitionIndex,
+        errorCode: UNKNOWN_TOPIC,
+        lowWatermark: -1,
+      }),
+    }),
+  }),
+  refuse: ({ topics }, problem) => ({
+    topics: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({
+        partitionIndex,
+        errorCode: problem.errorCode,
+        lowWatermark: -1,
+      })),
+    })),
+  }),
+};

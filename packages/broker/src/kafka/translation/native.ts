@@ -1,0 +1,37 @@
+// Passes a translated Kafka request to a native handler. The Kafka operation has been authorized,
+// audited and throttled already. The native schema validates the request, so both protocols refuse
+// the same values, such as a group id of 300 characters or a negative offset.
+
+import {
+  type ApiName,
+  apis,
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  type Schema,
+} from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import type { ConnectionCall, ConnectionOperation } from "../../handlers/handler.js";
+import { nativeOperations } from "../../handlers/native-operations.js";
+
+/** @throws MillraceError `INVALID_REQUEST` if the native schema refuses the request */
+export function validate<N extends ApiName>(name: N, request: RequestOf<N>): void {
+  try {
+    (apis[name].request as Schema<unknown>).toWire(request);
+  } catch (error) {
+    throw isMillraceError(error) ? new MillraceError("INVALID_REQUEST", error.reason) : error;
+  }
+}
+
+/** @throws MillraceError as `validate`, and what the handler throws */
+export async function ask<N extends ApiName>(
+  broker: BrokerServices,
+  name: N,
+  request: RequestOf<N>,
+  call: ConnectionCall,
+): Promise<ResponseOf<N>> {
+  validate(name, request);
+  const operation: ConnectionOperation<N> = nativeOperations[name];
+  return (await operation.handle(broker, request, call)).body;
+}

@@ -1,0 +1,73 @@
+// Kafka's requests name topics; the native ones have ids. Translated here, both ways.
+
+import type { TopicImage } from "@millrace/controller";
+import { errorCode, type TopicId } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+
+export const UNKNOWN_TOPIC = errorCode("UNKNOWN_TOPIC_OR_PARTITION");
+
+export const topicOf = (broker: BrokerServices, name: string): TopicImage | undefined =>
+  broker.controller.image.topicsByName.get(name);
+
+interface Entry {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+/**
+ * A topic is known a moment before the broker that leads its partition has the log. Resolves when
+ * it is there, or will not be; undefined: there is nothing to wait for. Clients that are refused
+ * instead may send again what others have taken already.
+ */
+export function logReady(
+  { partitions }: BrokerServices,
+  { partition, topicId }: Entry,
+): Promise<unknown> | undefined {
+  const lookup = partitions.find(topicId, partition);
+  return !lookup.ok && lookup.error === "LEADER_NOT_AVAILABLE"
+    ? partitions.whenReady(topicId)
+    : undefined;
+}
+
+interface Named<P> {
+  readonly name: string;
+  readonly partitions: readonly P[];
+}
+
+/**
+ * Sends all partitions whose topic exists through a native request, and sorts its responses back
+ * into the order and shape of the question. `unknown` answers for the rest.
+ */
+export async function translated<P, Request extends Entry, Answer extends Entry, Response>(
+  broker: BrokerServices,
+  topics: readonly Named<P>[],
+  way: {
+    readonly ask: (topicId: TopicId, partition: P) => Request;
+    readonly request: (entries: readonly Request[]) => Promise<readonly Answer[]>;
+    readonly answer: (answer: Answer) => Response;
+    readonly unknown: (partition: P) => Response;
+  },
+): Promise<{ name: string; partitions: Response[] }[]> {
+  const asked = topics.map(({ name, partitions }) => {
+    const topicId = topicOf(broker, name)?.topicId as TopicId | undefined;
+    const entries = partitions.map((partition) => ({
+      partition,
+      entry: topicId === undefined ? undefined : way.ask(topicId, partition),
+    }));
+    return { name, entries };
+  });
+  const requests = asked.flatMap(({ entries }) => entries.flatMap(({ entry }) => entry ?? []));
+  const answers = new Map<string, Answer>();
+  for (const answer of requests.length === 0 ? [] : await way.request(requests)) {
+    answers.set(keyOf(answer), answer);
+  }
+  return asked.map(({ name, entries }) => ({
+    name,
+    partitions: entries.map(({ partition, entry }) => {
+      const answer = entry === undefined ? undefined : answers.get(keyOf(entry));
+      return answer === undefined ? way.unknown(partition) : way.answer(answer);
+    }),
+  }));
+}
+
+const keyOf = ({ topicId, partition }: Entry): string => `${topicId}:${partition}`;
