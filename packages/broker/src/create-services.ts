@@ -6,7 +6,7 @@ import { GroupCoordinators } from "./coordinators/group-coordinators.js";
 import { ShardHosts } from "./coordinators/shard-hosts.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "./fetching/fetch-session.js";
 import { ParkedFetches } from "./fetching/parked-fetches.js";
-import { EncodedTopics } from "./handlers/metadata.js";
+import { EncodedTopics } from "./handlers/cluster/metadata.js";
 import { BrokerMetrics, unknownProcess } from "./monitoring/broker-metrics.js";
 import { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import { NodeStats } from "./monitoring/node-stats.js";

@@ -1,6 +1,6 @@
 // Backups in object storage. A broker loads their code only if it has `remote.storage.url`.
 
-import { uploaders } from "../handlers/backups.js";
+import { uploaders } from "../handlers/cluster/backups.js";
 import { remoteStorageUrl } from "../remote-storage-url.js";
 import type { Feature, FeatureContext } from "./feature.js";
 

@@ -2,7 +2,7 @@
 
 import { mirrorsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { mirrorEndpoints } from "../handlers/mirrors.js";
+import { mirrorEndpoints } from "../handlers/cluster/mirrors.js";
 import type { MirrorService } from "../mirrors/mirror-service.js";
 import type { RegistryHost } from "../registry/registry-host.js";
 import type { Feature, FeatureContext } from "./feature.js";

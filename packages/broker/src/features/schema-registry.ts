@@ -1,6 +1,6 @@
 // The schema registry. It creates its topic with the first write.
 
-import { registryEndpoints } from "../handlers/schema-registry.js";
+import { registryEndpoints } from "../handlers/cluster/schema-registry.js";
 import { importRoute } from "../registry/import-route.js";
 import { nativeEndpoint } from "../registry/native-endpoint.js";
 import type { RegistryHost } from "../registry/registry-host.js";

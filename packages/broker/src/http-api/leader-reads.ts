@@ -11,8 +11,8 @@ import {
 import { joined } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { FetchedPartition } from "../fetching/fetch-session.js";
-import { longPoll, releaseAll } from "../handlers/fetch.js";
-import { listOffsets } from "../handlers/list-offsets.js";
+import { longPoll, releaseAll } from "../handlers/records/fetch.js";
+import { listOffsets } from "../handlers/records/list-offsets.js";
 import { COMMITTED } from "../partitions/partition.js";
 import { createCaller } from "../requests/caller.js";
 import { type Call, createCall } from "../requests/operation.js";

@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import { provesNotAppended } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
-import { produceAt } from "../handlers/forward-produce.js";
+import { produceAt } from "../handlers/records/forward-produce.js";
 import type { Call } from "../requests/operation.js";
 import { invalid } from "./parameters.js";
 import type { SendRequest } from "./send-request.js";

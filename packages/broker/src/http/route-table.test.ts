@@ -1,7 +1,7 @@
 import { toBase64 } from "@millrace/client-core";
 import { createTextEncoder, type HttpRequest } from "@millrace/runtime";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { createTopics } from "../handlers/create-topics.js";
+import { createTopics } from "../handlers/admin/create-topics.js";
 import { BrokerListener } from "../network/listener.js";
 import { World } from "../testing/simulated-broker.js";
 import { createUsers, PASSWORD } from "../testing/users.js";

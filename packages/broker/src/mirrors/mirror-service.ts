@@ -3,7 +3,7 @@
 import { mirrorsOf } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import type { MirrorEndpoint } from "../handlers/mirrors.js";
+import type { MirrorEndpoint } from "../handlers/cluster/mirrors.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { RegistryHost } from "../registry/registry-host.js";
 import type { Access } from "../security/access.js";

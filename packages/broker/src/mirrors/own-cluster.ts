@@ -5,7 +5,7 @@ import type { AlterMirrorRequest, Mirror } from "@millrace/controller/internal";
 import type { NodeId, RequestOf, ResponseOf, TopicId } from "@millrace/protocol";
 import { joined, queueStateSteps } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
-import type { ConnectionCall, ConnectionOperation } from "../handlers/handler.js";
+import type { ConnectionCall, ConnectionOperation } from "../handlers/base/handler.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import { enableQueues } from "../queues/enable-queues.js";

@@ -10,7 +10,7 @@ import type {
   Logger,
 } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { CallConnection } from "../handlers/handler.js";
+import type { CallConnection } from "../handlers/base/handler.js";
 import { Sender } from "../partitions/sender.js";
 import type { Steps } from "../requests/caller.js";
 import type { ByteBudget, ConnectionBudgets } from "./byte-budget.js";

@@ -20,7 +20,7 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import type { AcceptedConnection, ConnectionEvents, ServerRuntime, Timer } from "@millrace/runtime";
-import type { Answer } from "../handlers/handler.js";
+import type { Answer } from "../handlers/base/handler.js";
 import {
   brokerHeartbeat,
   envelope,
@@ -29,7 +29,7 @@ import {
   type NodeCall,
   type NodeServices,
   raft,
-} from "../handlers/nodes.js";
+} from "../handlers/cluster/nodes.js";
 import { FOUNDING_NODE_ID, WAITING_NODE_ID } from "../nodes/node-url.js";
 import {
   type AcceptingProof,

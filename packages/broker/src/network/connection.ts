@@ -14,7 +14,7 @@ import {
   reasonOf,
 } from "@millrace/protocol";
 import { type CloseReason, type Logger, printable, type Timer } from "@millrace/runtime";
-import type { ConnectionCall } from "../handlers/handler.js";
+import type { ConnectionCall } from "../handlers/base/handler.js";
 import { wireErrorOf } from "../wire-error.js";
 import { refusalOf } from "./admission.js";
 import { BaseConnection, type ConnectionOptions } from "./base-connection.js";

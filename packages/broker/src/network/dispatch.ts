@@ -12,7 +12,7 @@ import {
 } from "@millrace/protocol";
 import { type Logger, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
-import type { Answer, ConnectionCall, ConnectionOperation } from "../handlers/handler.js";
+import type { Answer, ConnectionCall, ConnectionOperation } from "../handlers/base/handler.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { execute } from "../requests/execute.js";
 import { wireErrorOf } from "../wire-error.js";

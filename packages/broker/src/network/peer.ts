@@ -1,7 +1,7 @@
 // The authenticated identity of a connection's peer.
 
 import { MillraceError } from "@millrace/protocol";
-import type { Credentials } from "../handlers/handler.js";
+import type { Credentials } from "../handlers/base/handler.js";
 import type { AcceptingProof } from "../security/cluster-secret.js";
 import type { Login, User } from "../security/login.js";
 import type { ConnectionState } from "./admission.js";

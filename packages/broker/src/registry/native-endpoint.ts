@@ -3,7 +3,7 @@
 import { createTextEncoder } from "@millrace/runtime";
 import { RegistryError } from "@millrace/schema-registry";
 import type { BrokerServices } from "../broker-services.js";
-import type { RegistryEndpoint } from "../handlers/schema-registry.js";
+import type { RegistryEndpoint } from "../handlers/cluster/schema-registry.js";
 import { decodeParams, parseQuery, splitAt } from "../http/query.js";
 import { Router } from "../http/router.js";
 import { execute } from "../requests/execute.js";

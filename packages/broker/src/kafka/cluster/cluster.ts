@@ -2,7 +2,7 @@
 
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { urlOf } from "../../handlers/metadata.js";
+import { urlOf } from "../../handlers/cluster/metadata.js";
 import { hostAndPort } from "../translation/addresses.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import { KafkaRefusal } from "../translation/errors.js";

@@ -5,7 +5,7 @@ import { METADATA_TOPIC } from "@millrace/controller";
 import { NO_UUID } from "@millrace/kafka-protocol";
 import type { ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { describeQuorum as describeNatively } from "../../handlers/quorum.js";
+import { describeQuorum as describeNatively } from "../../handlers/cluster/quorum.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { UNKNOWN_TOPIC } from "../translation/topics.js";

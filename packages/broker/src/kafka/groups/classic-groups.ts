@@ -2,7 +2,7 @@
 // members' subscriptions and assignments are bytes that the broker does not read.
 
 import { MillraceError } from "@millrace/protocol";
-import { connectionOf } from "../../handlers/groups.js";
+import { connectionOf } from "../../handlers/groups/groups.js";
 import { ofGroup } from "../../requests/authorization.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";

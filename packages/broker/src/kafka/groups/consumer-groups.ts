@@ -5,7 +5,7 @@ import type { RequestOf } from "@millrace/kafka-protocol";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
 import type { BrokerServices } from "../../broker-services.js";
-import { connectionOf } from "../../handlers/groups.js";
+import { connectionOf } from "../../handlers/groups/groups.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { subscriptionAfter } from "./subscriptions.js";

@@ -3,7 +3,7 @@
 
 import { errorCode } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { findCoordinator as findNatively } from "../../handlers/groups.js";
+import { findCoordinator as findNatively } from "../../handlers/groups/groups.js";
 import { groupResource } from "../../requests/authorization.js";
 import { hostAndPort } from "../translation/addresses.js";
 import { kafkaCode } from "../translation/errors.js";

@@ -13,7 +13,7 @@ import {
   deleteGroups as deleteNatively,
   consumerGroupDescribe as describeNatively,
   shown,
-} from "../../handlers/groups.js";
+} from "../../handlers/groups/groups.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
 import { groupResource, namedTopic } from "../../requests/authorization.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";

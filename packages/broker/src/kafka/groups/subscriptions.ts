@@ -6,7 +6,7 @@ import type { HeartbeatRequest } from "@millrace/groups";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import type { CallConnection } from "../../handlers/handler.js";
+import type { CallConnection } from "../../handlers/base/handler.js";
 import type { KafkaCall } from "../translation/handler.js";
 import { compileRegex } from "../translation/regular-expressions.js";
 

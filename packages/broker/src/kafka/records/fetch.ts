@@ -6,7 +6,7 @@ import { errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { ReadRange } from "../../fetching/fetch-reader.js";
 import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
-import { longPoll, releaseAll } from "../../handlers/fetch.js";
+import { longPoll, releaseAll } from "../../handlers/records/fetch.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";

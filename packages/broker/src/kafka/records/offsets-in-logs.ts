@@ -8,8 +8,8 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { deleteRecords as deleteNatively } from "../../handlers/delete-records.js";
-import { listAll } from "../../handlers/list-offsets.js";
+import { deleteRecords as deleteNatively } from "../../handlers/records/delete-records.js";
+import { listAll } from "../../handlers/records/list-offsets.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../../requests/authorization.js";

@@ -10,8 +10,8 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import type { Answer } from "../../handlers/handler.js";
-import { appendBatches } from "../../handlers/produce.js";
+import type { Answer } from "../../handlers/base/handler.js";
+import { appendBatches } from "../../handlers/records/produce.js";
 import { topicResource } from "../../requests/authorization.js";
 import { brokerAddresses } from "../translation/addresses.js";
 import { kafkaCode } from "../translation/errors.js";

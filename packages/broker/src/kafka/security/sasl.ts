@@ -2,7 +2,7 @@
 // The users are those of all clients.
 
 import { errorCode, MillraceError } from "@millrace/protocol";
-import type { Credentials } from "../../handlers/handler.js";
+import type { Credentials } from "../../handlers/base/handler.js";
 import { type LoginStep, lifetimeOf } from "../../security/login.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";

@@ -11,7 +11,7 @@ import {
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { assertNoToken } from "../../handlers/authenticate.js";
+import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { Verifier } from "../../security/scram-exchange.js";
 import { SCRAM_SHA_512_MECHANISM, scramHash } from "../../security/scram-hashes.js";

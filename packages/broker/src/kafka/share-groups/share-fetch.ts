@@ -3,8 +3,8 @@
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { type PolledPartition, pollQueues } from "../../handlers/queue-poll.js";
-import { refuseRepeats } from "../../handlers/repeats.js";
+import { refuseRepeats } from "../../handlers/base/repeats.js";
+import { type PolledPartition, pollQueues } from "../../handlers/groups/queue-poll.js";
 import { QueueSettings } from "../../queues/queue-settings.js";
 import type { QueuePlace } from "../../queues/queues.js";
 import { type Authorization, groupResource } from "../../requests/authorization.js";

@@ -3,7 +3,7 @@
 
 import type { ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, isMillraceError, MillraceError } from "@millrace/protocol";
-import { shareHeartbeat } from "../../handlers/queues.js";
+import { shareHeartbeat } from "../../handlers/groups/queues.js";
 import { kafkaDefaults } from "../../queues/queue-settings.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
 import { describeAll, hostOf, named, stateOf } from "../groups/group-admin.js";

@@ -1,7 +1,7 @@
 // Ids for idempotent producers, and for those that write transactions.
 
 import { MillraceError } from "@millrace/protocol";
-import { initProducerId as initNatively } from "../../handlers/init-producer-id.js";
+import { initProducerId as initNatively } from "../../handlers/transactions/init-producer-id.js";
 import { clusterResource, transactionResource } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { takeOver } from "./transactions.js";

@@ -2,7 +2,7 @@
 // are told.
 
 import type { BrokerServices } from "../../broker-services.js";
-import { brokerEntries } from "../../handlers/metadata.js";
+import { brokerEntries } from "../../handlers/cluster/metadata.js";
 import type { Call } from "../../requests/operation.js";
 
 export interface BrokerAddress {

@@ -3,7 +3,7 @@
 // metadata.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
-import type { ConnectionCall } from "../../handlers/handler.js";
+import type { ConnectionCall } from "../../handlers/base/handler.js";
 import type { Authorization } from "../../requests/authorization.js";
 import type { Operation } from "../../requests/operation.js";
 import type { Resource } from "../../security/access.js";

@@ -12,7 +12,7 @@ import {
   type Schema,
 } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import type { ConnectionCall, ConnectionOperation } from "../../handlers/handler.js";
+import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
 import { nativeOperations } from "../../handlers/native-operations.js";
 
 /** @throws MillraceError `INVALID_REQUEST` if the native schema refuses the request */

@@ -1,0 +1,89 @@
+// Creating topics. The response comes when the topics are committed and their leaders have the
+// logs, so that a produce that follows finds them; or when half of the client's time is over.
+
+import type { CreatedTopic, NewTopic } from "@millrace/controller";
+import type { RequestOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { settingsText, topicText } from "../../requests/audit-texts.js";
+import { namedTopic } from "../../requests/authorization.js";
+import { within } from "../../within.js";
+import { type NativeOperation, wireResult } from "../base/handler.js";
+import { inParts } from "../base/in-parts.js";
+import { brokersJoined, logsReady } from "./metadata-waits.js";
+
+/** Clients of Kafka's protocol may choose the replicas. */
+type Request = Omit<RequestOf<"createTopics">, "topics"> & { readonly topics: readonly NewTopic[] };
+
+export const createTopics: NativeOperation<"createTopics"> = {
+  authorize: { topic: "create", whole: ({ topics }) => topics.map(namedTopic) },
+  audit: ({ topics, validateOnly }) =>
+    validateOnly
+      ? []
+      : topics.map(({ config, name }) =>
+          settingsText(
+            topicText(name),
+            Object.entries(config).map(([key, value]) => ({ key, value })),
+          ),
+        ),
+  quota: "time",
+  async handle(broker, request: Request, { caller }) {
+    const work = inParts(
+      request.topics,
+      caller,
+      (topics) => create(broker, { ...request, topics }),
+      ({ name }) => name,
+    );
+    const topics = await within(broker.runtime.clock, request.timeoutMs, work);
+    return {
+      body: {
+        topics: topics.map((topic) => ({
+          name: topic.name,
+          topicId: topic.topicId,
+          ...wireResult(topic),
+          partitions: topic.partitions,
+          replicationFactor: topic.replicationFactor,
+        })),
+      },
+    };
+  },
+};
+
+async function create(
+  broker: BrokerServices,
+  { timeoutMs, topics, validateOnly }: Request,
+): Promise<readonly CreatedTopic[]> {
+  if (topics.some(({ replicationFactor }) => replicationFactor === -1)) {
+    await brokersJoined(broker);
+  }
+  const created = await broker.controller.submit("createTopics", { topics, validateOnly });
+  return Promise.all(created.map((topic) => ready(broker, topic, { timeoutMs })));
+}
+
+async function ready(
+  broker: BrokerServices,
+  topic: CreatedTopic,
+  patience: { readonly timeoutMs: number },
+): Promise<CreatedTopic> {
+  if (topic.topicId === null) {
+    return topic;
+  }
+  if (topic.name.startsWith("__")) {
+    broker.runtime.logger.warn(
+      { topic: topic.name },
+      "topic names that begin with __ are reserved for internal topics; prefer another name",
+    );
+  }
+  const problem = await logsReady(broker, topic.topicId, patience);
+  if (problem === undefined) {
+    return topic;
+  }
+  if (problem.error === "INVALID_TOPIC_EXCEPTION") {
+    // Its directory is another topic's, where the file system ignores case: it can never have a
+    // log.
+    await broker.controller.submit("deleteTopics", { names: [], topicIds: [topic.topicId] });
+    return { ...topic, topicId: null, ...problem };
+  }
+  // Not the reason's own code: to try again would only find that the topic exists.
+  const message = `the topic is created, but its logs are not yet: ${problem.error}: ${problem.message}`;
+  return { ...topic, error: "KAFKA_STORAGE_ERROR", message };
+}

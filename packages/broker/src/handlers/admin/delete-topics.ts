@@ -1,0 +1,54 @@
+// Deleting topics. The response comes when the deletion is committed and the logs are gone from
+// their names; from the commit on the topic's id is unknown to every request.
+
+import type { BrokerServices } from "../../broker-services.js";
+import { topicIdText, topicText } from "../../requests/audit-texts.js";
+import { topicResource } from "../../requests/authorization.js";
+import { within } from "../../within.js";
+import { type NativeOperation, wireResult } from "../base/handler.js";
+import { inParts } from "../base/in-parts.js";
+
+export const deleteTopics: NativeOperation<"deleteTopics"> = {
+  authorize: {
+    topic: "delete",
+    whole: ({ topicIds, topics }) => [
+      ...topics.map(topicResource),
+      ...topicIds.map((topicId) => ({ topicId })),
+    ],
+  },
+  audit: ({ topicIds, topics }, image) => [
+    ...topics.map(topicText),
+    ...topicIds.map((topicId) => topicIdText(image, topicId)),
+  ],
+  quota: "time",
+  async handle(broker, { timeoutMs, topicIds, topics: names }, { caller }) {
+    const work = async () => [
+      ...(await inParts(names, caller, (part) => remove(broker, { names: part, topicIds: [] }))),
+      ...(await inParts(topicIds, caller, (part) => remove(broker, { names: [], topicIds: part }))),
+    ];
+    return { body: { topics: await within(broker.runtime.clock, timeoutMs, work()) } };
+  },
+};
+
+async function remove(
+  broker: BrokerServices,
+  wanted: { readonly names: readonly string[]; readonly topicIds: readonly string[] },
+) {
+  const deleted = await broker.controller.submit("deleteTopics", wanted);
+  return Promise.all(
+    deleted.map(async (topic) => {
+      if (topic.error === "NONE" && topic.topicId !== null) {
+        const problem = await broker.partitions.whenRemoved(topic.topicId);
+        if (problem !== undefined) {
+          const message = `the topic is deleted, its files are not yet: ${problem.message}`;
+          return {
+            name: topic.name,
+            topicId: topic.topicId,
+            ...wireResult({ ...problem, message }),
+          };
+        }
+      }
+      return { name: topic.name, topicId: topic.topicId, ...wireResult(topic) };
+    }),
+  );
+}

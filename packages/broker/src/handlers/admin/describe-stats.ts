@@ -1,0 +1,117 @@
+// This node's statistics, which `millrace top` and the dashboard share.
+
+import type { TopicImage } from "@millrace/controller";
+import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrace/protocol";
+import type { LogStatus } from "@millrace/storage";
+import type { BrokerServices } from "../../broker-services.js";
+import { lagOf } from "../../coordinators/group-lags.js";
+import { statsSeriesNames } from "../../monitoring/node-stats.js";
+import { isStatsInterval } from "../../monitoring/stats-history.js";
+import type { Partition } from "../../partitions/partition.js";
+import { onCluster } from "../../requests/authorization.js";
+import type { Access } from "../../security/access.js";
+import type { NativeOperation } from "../base/handler.js";
+import { shown } from "../groups/groups.js";
+
+type Answer = ResponseOf<"describeStats">;
+
+const CLIENTS_MAX = 1_000;
+const statesByHarm: readonly LogStatus[] = ["online", "quarantined", "offline"];
+
+export const describeStats: NativeOperation<"describeStats"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const { intervalSeconds, points } = request;
+    if (!isStatsInterval(intervalSeconds)) {
+      throw new MillraceError("INVALID_REQUEST", "intervalSeconds is 1, 10 or 60");
+    }
+    const nowMs = broker.runtime.clock.nowMs();
+    const { endedSecondsAgo, series } = broker.stats.history.read(intervalSeconds, points);
+    const items: Uint8Array[] = [];
+    const steps = call.caller.steps();
+    const topics = request.topics ? [...broker.controller.image.topicsById.values()] : [];
+    for (const topic of topics.filter(({ name }) => call.access.shows("topic", name))) {
+      items.push(encodeCbor(describeTopic(broker, topic), topicStats));
+      await steps.next();
+    }
+    return {
+      body: {
+        nodeId: broker.nodeId,
+        softwareVersion: broker.softwareVersion,
+        startedAtMs: broker.figures.platform.startedAtMs,
+        nowMs,
+        endMs: nowMs - endedSecondsAgo * 1000,
+        intervalSeconds,
+        series: statsSeriesNames.map((name, index) => ({ name, values: series[index] ?? [] })),
+        clients: request.clients ? describeClients(broker) : [],
+        groups: request.groups ? describeGroups(broker, call.access) : [],
+        topics: [],
+      },
+      items,
+    };
+  },
+};
+
+function describeClients(broker: BrokerServices): Answer["clients"] {
+  return [...broker.clients()]
+    .slice(-CLIENTS_MAX)
+    .map(({ clientId, facts, number, remoteAddress }) => ({
+      number,
+      clientId,
+      software: facts.software,
+      address: remoteAddress,
+      connectedAtMs: facts.connectedAtMs,
+      receivedBytes: facts.receivedBytes,
+      sentBytes: facts.sentBytes,
+    }));
+}
+
+function describeGroups(broker: BrokerServices, access: Access): Answer["groups"] {
+  const find = broker.partitions.hosted.bind(broker.partitions);
+  return broker.groups.all().flatMap((coordinator) =>
+    shown([...coordinator.overview()], access).map((group) => {
+      const { groupId, memberCount, state, topics } = lagOf(group, find);
+      const lag = topics.reduce((sum, { records }) => sum + records, 0);
+      const names = topics.map(({ topic }) => topic);
+      const visible = names.filter((name) => access.shows("topic", name));
+      return { groupId, state, memberCount, lag, topics: visible };
+    }),
+  );
+}
+
+/** Since the start it was seen; from before, the newest records tell. */
+function lastAppendOf(led: readonly Partition[]): number {
+  const seenMs = led[0]?.traffic.lastAppendMs ?? -1;
+  return seenMs >= 0 ? seenMs : Math.max(-1, ...led.map(({ log }) => log.newestTimestamp));
+}
+
+function describeTopic(broker: BrokerServices, topic: TopicImage): Answer["topics"][number] {
+  const { isInternal, name, partitions, topicId } = topic;
+  const led = partitions.flatMap(({ partition }) => {
+    const found = broker.partitions.find(topicId, partition);
+    return found.ok ? [found.partition] : [];
+  });
+  const sum = (of: (partition: (typeof led)[number]) => number): number =>
+    led.reduce((total, partition) => total + of(partition), 0);
+  const traffic = led[0]?.traffic;
+  const worst = Math.max(0, ...led.map(({ log }) => statesByHarm.indexOf(log.state)));
+  return {
+    name,
+    topicId,
+    isInternal,
+    partitionCount: partitions.length,
+    ledCount: led.length,
+    records: sum(({ highWatermark, logStartOffset }) =>
+      Math.max(0, highWatermark - logStartOffset),
+    ),
+    sizeBytes: sum(({ log }) => log.sizeBytes),
+    appendedRecords: traffic?.appendedRecords ?? 0,
+    appendedBytes: traffic?.appendedBytes ?? 0,
+    fetchedBytes: traffic?.fetchedBytes ?? 0,
+    lastAppendMs: lastAppendOf(led),
+    cleanupPolicy: led[0]?.log.config.cleanupPolicy ?? "",
+    state: statesByHarm[worst] ?? "online",
+  };
+}

@@ -1,0 +1,115 @@
+// Topics in full: configuration with its sources, and every partition's state on this node.
+
+import { goalOf, type PartitionImage, type TopicImage } from "@millrace/controller";
+import { copyOf, roundsOf } from "@millrace/controller/internal";
+import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
+import type { Log } from "@millrace/storage";
+import type { BrokerServices } from "../../broker-services.js";
+import { topicConfigValues } from "../../partitions/topic-config-values.js";
+import { topicResource } from "../../requests/authorization.js";
+import type { Access } from "../../security/access.js";
+import type { NativeOperation } from "../base/handler.js";
+
+type Described = ResponseOf<"describeTopics">["topics"][number];
+
+export const describeTopics: NativeOperation<"describeTopics"> = {
+  authorize: { topic: "describe", whole: ({ topics }) => (topics ?? []).map(topicResource) },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const { topicsById, topicsByName } = broker.controller.image;
+    if (request.topics?.every((name) => topicsByName.has(name)) === false) {
+      await broker.freshMetadata.whenCurrent();
+    }
+    const wanted: readonly (TopicImage | string)[] =
+      request.topics === null
+        ? [...topicsById.values()].filter(({ name }) => call.access.shows("topic", name))
+        : [...new Set(request.topics)].map((name) => topicsByName.get(name) ?? name);
+    const items: Uint8Array[] = [];
+    const steps = call.caller.steps();
+    for (const topic of wanted) {
+      const described =
+        typeof topic === "string" ? unknown(topic) : found(broker, topic, call.access);
+      items.push(encodeCbor(described, topicDescription));
+      await steps.next();
+    }
+    return { body: { topics: [] }, items };
+  },
+};
+
+function found(broker: BrokerServices, topic: TopicImage, access: Access): Described {
+  const showsConfig = access.problemOf("describeConfigs", "topic", topic.name) === undefined;
+  const config = showsConfig ? topicConfigValues(broker, topic.name) : [];
+  return {
+    name: topic.name,
+    topicId: topic.topicId,
+    errorCode: 0,
+    errorMessage: null,
+    isInternal: topic.isInternal,
+    replicationFactor: topic.partitions[0] === undefined ? 0 : goalOf(topic.partitions[0]).length,
+    config: config.map(({ key, value, source }) => ({ key, value, source })),
+    partitions: topic.partitions.map((image) => describePartition(broker, image)),
+    backup: backupOf(broker, topic),
+  };
+}
+
+function backupOf(
+  { controller: { image } }: BrokerServices,
+  topic: TopicImage,
+): Described["backup"] {
+  const timeMs = roundsOf(image).completeMs;
+  const copies = timeMs < 0 ? [] : topic.partitions.flatMap((it) => copyOf(image, it) ?? []);
+  const sizeBytes = copies.reduce((sum, copy) => sum + copy.sizeBytes, 0);
+  return copies.length === 0 ? undefined : { sizeBytes, timeMs };
+}
+
+function describePartition(
+  broker: BrokerServices,
+  image: PartitionImage,
+): Described["partitions"][number] {
+  const lookup = broker.partitions.find(image.topicId, image.partition);
+  const here = lookup.ok ? lookup.partition : undefined;
+  const log = here?.log;
+  const isElsewhere = ![broker.nodeId, -1].includes(image.leader);
+  return {
+    partition: image.partition,
+    leaderId: image.leader,
+    leaderEpoch: image.leaderEpoch,
+    replicas: image.replicas,
+    isr: image.isr,
+    eligibleLeaderReplicas: image.eligibleLeaderReplicas,
+    addingReplicas: image.addingReplicas,
+    removingReplicas: image.removingReplicas,
+    logStartOffset: log?.logStartOffset ?? -1,
+    highWatermark: here?.highWatermark ?? -1,
+    logEndOffset: log?.logEndOffset ?? -1,
+    flushedOffset: log?.syncedOffset ?? -1,
+    sizeBytes: log?.sizeBytes ?? -1,
+    segmentCount: log?.segmentCount ?? -1,
+    openTransaction: openTransactionOf(log),
+    state: log?.state ?? (isElsewhere ? "online" : "offline"),
+  };
+}
+
+type OpenTransaction = Described["partitions"][number]["openTransaction"];
+
+function openTransactionOf(log: Log | undefined): OpenTransaction {
+  for (const [producerId, transaction] of log?.producers.transactions.open ?? []) {
+    const { firstOffset, producerEpoch, sinceMs } = transaction;
+    return { producerId, producerEpoch, firstOffset, sinceMs };
+  }
+  return null;
+}
+
+function unknown(name: string): Described {
+  return {
+    name,
+    topicId: null,
+    errorCode: errorCode("UNKNOWN_TOPIC_OR_PARTITION"),
+    errorMessage: "no topic of this name",
+    isInternal: false,
+    replicationFactor: 0,
+    config: [],
+    partitions: [],
+  };
+}

@@ -1,0 +1,92 @@
+// The cluster as a whole: its brokers, and what is wrong with it.
+
+import {
+  type BrokerImage,
+  clusterProblems,
+  type MetadataImage,
+  type QuorumStatus,
+} from "@millrace/controller";
+import type { ResponseOf } from "@millrace/protocol";
+import type { NativeOperation } from "../base/handler.js";
+import { urlOf } from "./metadata.js";
+
+type BrokerAnswer = ResponseOf<"describeCluster">["brokers"][number];
+
+export const describeCluster: NativeOperation<"describeCluster"> = {
+  // Every client sees the addresses, as in `metadata`. The handler hides the rest.
+  authorize: { cluster: "describe" },
+  audit: "none",
+  quota: "time",
+  handle(broker, _request, call) {
+    const { image, quorum } = broker.controller;
+    const mayLookCloser = call.access.shows("cluster");
+    const { leaders, replicas } = countsOf(image);
+    const isSilent = broker.registration.isControllerSilent;
+    const voters = votersOf(quorum);
+    const [only = -1] = voters.length === 1 ? voters : [];
+    const controllerId = quorum.controllerId === -1 ? only : quorum.controllerId;
+    const outage = isSilent ? { controllerId, nodeId: broker.nodeId, voters } : undefined;
+    const byNumber = [...image.brokers.values()].sort((one, other) => one.nodeId - other.nodeId);
+    const brokers = byNumber.map((entry): BrokerAnswer => {
+      const { nodeId, rack, isDraining, nodeUrl, softwareVersion } = entry;
+      return {
+        nodeId,
+        url: urlOf(broker, entry, call) ?? "",
+        rack,
+        state: isSilent && nodeId === controllerId ? "fenced" : stateOf(entry),
+        isDraining,
+        nodeUrl,
+        softwareVersion,
+        leaderCount: leaders.get(nodeId) ?? 0,
+        replicaCount: replicas.get(nodeId) ?? 0,
+      };
+    });
+    return {
+      body: {
+        clusterId: broker.clusterId,
+        controllerId,
+        brokers,
+        nodeId: broker.nodeId,
+        softwareVersion: broker.softwareVersion,
+        topicCount: mayLookCloser ? image.topicsById.size : 0,
+        partitionCount: mayLookCloser ? image.partitionCount : 0,
+        problems: mayLookCloser
+          ? clusterProblems(image, {
+              outage,
+              refusals: broker.refusedNodes.reasons,
+              stalls: broker.stalls.problems(),
+            })
+          : [],
+        voters: voters.map((nodeId) => ({
+          nodeId,
+          url: brokers.find((entry) => entry.nodeId === nodeId)?.url ?? null,
+        })),
+        metadataEndOffset: quorum.ownLogEnd.endOffset,
+        metadataEpoch: quorum.ownLogEnd.epoch,
+      },
+    };
+  },
+};
+
+const stateOf = ({ isFenced, isShuttingDown }: BrokerImage): string =>
+  isFenced ? "fenced" : isShuttingDown ? "stopping" : "running";
+
+/** Before version 3 of the metadata the controller is the only one, and is named nowhere. */
+export const votersOf = ({ controllerId, voters }: QuorumStatus): readonly number[] =>
+  voters.length === 0 ? [controllerId] : voters.map(({ nodeId }) => nodeId);
+
+function countsOf(image: MetadataImage) {
+  const leaders = new Map<number, number>();
+  const replicas = new Map<number, number>();
+  const count = (counts: Map<number, number>, nodeId: number): void =>
+    void counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1);
+  for (const topic of image.topicsById.values()) {
+    for (const partition of topic.partitions) {
+      count(leaders, partition.leader);
+      for (const nodeId of partition.replicas) {
+        count(replicas, nodeId);
+      }
+    }
+  }
+  return { leaders, replicas };
+}

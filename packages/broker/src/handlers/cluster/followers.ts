@@ -1,0 +1,84 @@
+// Followers on other nodes: they fetch with the ordinary `fetch`, and say how far they have flushed
+// with `replicaProgress`.
+
+import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
+import type {
+  Answer,
+  CallConnection,
+  ConnectionCall,
+  ConnectionOperation,
+} from "../base/handler.js";
+
+export const replicaProgress: ConnectionOperation<"replicaProgress"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, request, { caller }) {
+    const session = sessionOf(broker, caller, {
+      nodeId: request.replicaId,
+      brokerEpoch: request.replicaEpoch,
+    });
+    const startAnew = request.partitions
+      .filter((place) => session.flushed(place))
+      .map(({ topicId, partition }) => ({ topicId, partition }));
+    if (request.endFetch) {
+      session.endWait();
+    }
+    return { body: { startAnew } };
+  },
+};
+
+/** A new incarnation announces itself before it fetches: nothing of the one before it counts. */
+function sessionOf(
+  broker: BrokerServices,
+  caller: CallConnection,
+  follower: { readonly nodeId: NodeId; readonly brokerEpoch: number },
+): ReplicaSession {
+  const { partitions, replicaSessions, newestReplicaSession } = broker;
+  const known = replicaSessions.get(caller);
+  if (known?.nodeId === follower.nodeId && known.brokerEpoch === follower.brokerEpoch) {
+    return known;
+  }
+  known?.close();
+  const { number } = caller;
+  const session = new ReplicaSession(partitions, newestReplicaSession, { ...follower, number });
+  replicaSessions.set(caller, session);
+  caller.whenClosed(() => session.close());
+  return session;
+}
+
+export async function fetchAsReplica(
+  broker: BrokerServices,
+  request: RequestOf<"fetch">,
+  call: ConnectionCall,
+): Promise<Answer<"fetch">> {
+  const session = broker.replicaSessions.get(call.caller);
+  if (session?.nodeId !== request.replicaId) {
+    throw new MillraceError(
+      "FETCH_SESSION_ID_NOT_FOUND",
+      "a follower must send replicaProgress before it fetches",
+    );
+  }
+  session.update(request);
+  const news = session.wait();
+  if (news !== undefined) {
+    const { clock } = broker.runtime;
+    const timer = clock.setTimer(request.maxWaitMs, () => session.endWait());
+    call.releaseRequest(0);
+    await news;
+    timer.cancel();
+    call.startedAtMs = clock.monotonicMs();
+  }
+  const { partitions, slices } = await session.read(request.maxBytes);
+  return {
+    body: { sessionId: REPLICA_SESSION_ID, partitions },
+    records: slices.flatMap(({ chunks }) => chunks),
+    release: () => {
+      for (const { release } of slices) {
+        release?.();
+      }
+    },
+  };
+}

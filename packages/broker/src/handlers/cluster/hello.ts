@@ -1,0 +1,56 @@
+// The first request of a connection: who both sides are, which APIs there are, and what the
+// connection may have outstanding.
+
+import { apis, MillraceError } from "@millrace/protocol";
+import { isNodeName } from "../../nodes/node-client.js";
+import { nodeAt } from "../../nodes/refused-nodes.js";
+import { mechanismFor } from "../../security/cluster-secret.js";
+import type { ConnectionOperation } from "../base/handler.js";
+
+const servedApis = Object.values(apis).map(({ key, minVersion, maxVersion }) => ({
+  apiKey: key,
+  minVersion,
+  maxVersion,
+}));
+
+export const hello: ConnectionOperation<"hello"> = {
+  authorize: { callers: "anyone" },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, request, call) {
+    if (request.clusterId !== null && request.clusterId !== broker.clusterId) {
+      const error = new MillraceError(
+        "INCONSISTENT_CLUSTER_ID",
+        `this is cluster ${broker.clusterId}, not the one expected; a broker that is started with another data directory is another cluster`,
+      );
+      if (isNodeName(request.clientId)) {
+        broker.refusedNodes.refused(nodeAt(call.caller.remoteAddress), error);
+      }
+      throw error;
+    }
+    call.caller.introduce({
+      clientId: request.clientId,
+      software: `${request.software} ${request.softwareVersion}`,
+    });
+    return {
+      body: {
+        software: "millrace",
+        softwareVersion: broker.softwareVersion,
+        clusterId: broker.clusterId,
+        nodeId: broker.nodeId,
+        apis: servedApis,
+        limits: {
+          maxFrameBytes: broker.maxFrameBytes(),
+          maxInFlightRequests: broker.config["connection.max.in.flight.requests"],
+          maxInFlightBytes: broker.config["connection.max.in.flight.bytes"],
+          idleTimeoutMs: broker.config["connections.max.idle.ms"],
+        },
+        authMechanisms: [
+          ...(broker.clusterSecret === undefined ? [] : [mechanismFor(call.caller)]),
+          ...broker.logins.ownMechanismsFor(call.caller),
+        ],
+        authenticationRequired: call.caller.credentials.mustAuthenticate,
+      },
+    };
+  },
+};

@@ -1,0 +1,225 @@
+// Where topics and their partitions are. Nothing is created by being asked for.
+
+import type { BrokerImage, TopicImage } from "@millrace/controller";
+import {
+  encodeCbor,
+  errorCode,
+  type MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  topicMetadata,
+  topicNameProblem,
+} from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import type { Call } from "../../requests/operation.js";
+import type { Access } from "../../security/access.js";
+import { wireErrorOf } from "../../wire-error.js";
+import type { Answer, NativeOperation } from "../base/handler.js";
+
+type TopicAnswer = ResponseOf<"metadata">["topics"][number];
+
+/**
+ * Topics as `metadata` answers them, encoded. All clients ask for the same ones, again and again,
+ * and a topic of 10,000 partitions takes 20 ms to encode.
+ */
+export class EncodedTopics {
+  readonly #byId = new Map<string, Uint8Array>();
+  readonly #encode: (topic: TopicImage) => Uint8Array;
+
+  constructor(broker: Pick<BrokerServices, "controller" | "partitions">) {
+    this.#encode = (topic) => encodeTopic(found(broker, topic));
+    broker.controller.subscribe(() => this.#byId.clear());
+  }
+
+  of(topic: TopicImage): Uint8Array {
+    let bytes = this.#byId.get(topic.topicId);
+    if (bytes === undefined) {
+      bytes = this.#encode(topic);
+      this.#byId.set(topic.topicId, bytes);
+    }
+    return bytes;
+  }
+}
+
+const encodeTopic = (topic: TopicAnswer): Uint8Array => encodeCbor(topic, topicMetadata);
+
+export const metadata: NativeOperation<"metadata"> = {
+  authorize: { topic: "describe" },
+  audit: "none",
+  quota: "time",
+  handle(broker, request, call) {
+    const { topicsById, topicsByName } = broker.controller.image;
+    const { access } = call;
+    // The response time must not reveal whether a hidden topic exists.
+    const areKnown =
+      (request.topics ?? []).every(
+        (name) => topicsByName.has(name) && access.shows("topic", name),
+      ) && request.topicIds.every((topicId) => topicsById.has(topicId));
+    return areKnown
+      ? answerOf(broker, [...itemsOf(broker, request, access)], call)
+      : withUnknown(broker, request, call);
+  },
+};
+
+/**
+ * Topics that this node does not know may have just been created. Else each is told so, which takes
+ * time if there are thousands.
+ */
+async function withUnknown(
+  broker: BrokerServices,
+  request: RequestOf<"metadata">,
+  call: Call,
+): Promise<Answer<"metadata">> {
+  await broker.freshMetadata.whenCurrent();
+  const steps = call.caller.steps();
+  await steps.next(true);
+  const items: Uint8Array[] = [];
+  for (const item of itemsOf(broker, request, call.access)) {
+    items.push(item);
+    if (items.length % 100 === 0) {
+      await steps.next();
+    }
+  }
+  return answerOf(broker, items, call);
+}
+
+function* itemsOf(
+  broker: BrokerServices,
+  { topicIds, topics }: RequestOf<"metadata">,
+  access: Access,
+): Generator<Uint8Array, void, void> {
+  const { image } = broker.controller;
+  if (topics === null && topicIds.length === 0) {
+    for (const topic of image.topicsById.values()) {
+      if (access.shows("topic", topic.name)) {
+        yield broker.encodedTopics.of(topic);
+      }
+    }
+  }
+  // Each once, however often it is named: the response is as large as the cluster, not as the
+  // question.
+  for (const name of new Set(topics)) {
+    const topic = image.topicsByName.get(name);
+    const forbidden = problemOf(topic, name, access);
+    yield topic === undefined || forbidden !== undefined
+      ? encodeTopic(forbidden ? refused(name, forbidden) : unknownName(name))
+      : broker.encodedTopics.of(topic);
+  }
+  for (const topicId of new Set(topicIds)) {
+    const topic = image.topicsById.get(topicId);
+    yield topic === undefined || !access.shows("topic", topic.name)
+      ? encodeTopic(unknownId(topicId))
+      : broker.encodedTopics.of(topic);
+  }
+}
+
+/** Every producer of delayed records needs the leaders of their topic, so all may describe it. */
+const problemOf = (topic: TopicImage | undefined, name: string, access: Access) =>
+  topic?.isInternal === true && name === SCHEDULED_TOPIC
+    ? undefined
+    : access.problem("topic", name);
+
+function answerOf(
+  broker: BrokerServices,
+  items: readonly Uint8Array[],
+  call: Call,
+): Answer<"metadata"> {
+  const body = {
+    clusterId: broker.clusterId,
+    controllerId: broker.controller.controllerId,
+    brokers: brokerEntries(broker, call),
+    topics: [],
+  };
+  return { body, items };
+}
+
+/** Every broker that works, this one under the address the caller can reach. */
+export function brokerEntries(
+  broker: BrokerServices,
+  call: Call,
+): ResponseOf<"metadata">["brokers"] {
+  const { brokers } = broker.controller.image;
+  const entries: ResponseOf<"metadata">["brokers"][number][] = [];
+  for (const entry of brokers.values()) {
+    const { isFenced, nodeId, rack } = entry;
+    const url = urlOf(broker, entry, call);
+    if (url !== null && (nodeId === broker.nodeId || !isFenced)) {
+      entries.push({ nodeId, url, rack });
+    }
+  }
+  return entries;
+}
+
+/**
+ * A caller that came by a named listener is sent to each broker's listener of that name.
+ *
+ * Where other callers reach a broker: this one under the address that the caller uses. A caller
+ * without TLS is sent to others without it as long as they take that: it may not know the authority
+ * of their certificates yet. null: it has told none.
+ */
+export function urlOf(
+  broker: BrokerServices,
+  { nodeId, url, nodeUrl, takesPlain, listeners }: BrokerImage,
+  { caller }: Call,
+): string | null {
+  const { listenerName } = caller.credentials;
+  const named = listeners?.find(({ name }) => name === listenerName);
+  if (named !== undefined) {
+    return named.url;
+  }
+  if (nodeId === broker.nodeId) {
+    return broker.advertisedUrl(caller);
+  }
+  const staysPlain = takesPlain && caller.security === undefined;
+  return url ?? (staysPlain ? (nodeUrl?.replace(/^wss:/i, "ws:") ?? null) : nodeUrl);
+}
+
+function found(broker: Pick<BrokerServices, "partitions">, topic: TopicImage): TopicAnswer {
+  return {
+    name: topic.name,
+    topicId: topic.topicId,
+    errorCode: 0,
+    errorMessage: null,
+    isInternal: topic.isInternal,
+    maxMessageBytes: broker.partitions.maxMessageBytes(topic.name),
+    partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr }) => ({
+      partition,
+      leaderId: leader,
+      leaderEpoch,
+      replicas,
+      isr,
+    })),
+  };
+}
+
+const nothing = { isInternal: false, maxMessageBytes: 0, partitions: [] } as const;
+
+function refused(name: string, error: MillraceError): TopicAnswer {
+  const { error: code, message } = wireErrorOf(error);
+  return { ...nothing, name, topicId: null, errorCode: errorCode(code), errorMessage: message };
+}
+
+function unknownName(name: string): TopicAnswer {
+  const problem = topicNameProblem(name);
+  const isLegal = problem === undefined;
+  return {
+    ...nothing,
+    name,
+    topicId: null,
+    errorCode: errorCode(isLegal ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION"),
+    errorMessage: isLegal
+      ? "no topic of this name; create it first: millrace topics create NAME"
+      : `the topic name ${problem}`,
+  };
+}
+
+function unknownId(topicId: string): TopicAnswer {
+  return {
+    ...nothing,
+    name: null,
+    topicId,
+    errorCode: errorCode("UNKNOWN_TOPIC_ID"),
+    errorMessage: "no topic has this id: it was deleted, or created again",
+  };
+}

@@ -1,0 +1,82 @@
+// Where replicas are, and who leads: what operators change. The controller decides; this node's
+// metadata shows it when the answer leaves.
+
+import { topicText } from "../../requests/audit-texts.js";
+import { onCluster } from "../../requests/authorization.js";
+import { within } from "../../within.js";
+import { type NativeOperation, wireResult } from "../base/handler.js";
+
+export const electLeaders: NativeOperation<"electLeaders"> = {
+  authorize: onCluster("alter"),
+  audit: ({ electionType, topics }) => [
+    electionType,
+    ...(topics ?? []).map(({ name }) => topicText(name)),
+  ],
+  quota: "time",
+  async handle(broker, request) {
+    const { electionType, topics, timeoutMs } = request;
+    const work = broker.controller.submit("electLeaders", { electionType, topics });
+    const elected = await within(broker.runtime.clock, timeoutMs, work);
+    return {
+      body: {
+        partitions: elected.map((result) => ({
+          name: result.name,
+          partition: result.partition,
+          ...wireResult(result),
+          leaderId: result.leader,
+        })),
+      },
+    };
+  },
+};
+
+const replicasText = (replicas: readonly number[] | null): string =>
+  replicas === null ? "as before" : `on ${replicas.join(",")}`;
+
+export const alterPartitionReassignments: NativeOperation<"alterPartitionReassignments"> = {
+  authorize: onCluster("alter"),
+  audit: ({ topics }) =>
+    topics.flatMap(({ name, partitions, replicationFactor }) => [
+      ...(replicationFactor > 0 ? [`${topicText(name)} ${replicationFactor} replicas`] : []),
+      ...partitions.map(
+        ({ partition, replicas }) => `${topicText(name)}-${partition} ${replicasText(replicas)}`,
+      ),
+    ]),
+  quota: "time",
+  async handle(broker, { topics, timeoutMs }) {
+    const work = broker.controller.submit("alterPartitionReassignments", { topics });
+    const results = await within(broker.runtime.clock, timeoutMs, work);
+    return {
+      body: {
+        partitions: results.map((result) => ({
+          name: result.name,
+          partition: result.partition,
+          ...wireResult(result),
+        })),
+      },
+    };
+  },
+};
+
+export const drainBroker: NativeOperation<"drainBroker"> = {
+  authorize: onCluster("alter"),
+  audit: ({ isDraining, nodeId }) => [`broker:${nodeId}${isDraining ? "" : " no more"}`],
+  quota: "time",
+  async handle(broker, request) {
+    const { nodeId, isDraining, timeoutMs } = request;
+    const work = broker.controller.submit("drainBroker", { nodeId, isDraining });
+    const { partitions } = await within(broker.runtime.clock, timeoutMs, work);
+    return { body: { partitionCount: partitions } };
+  },
+};
+
+export const unregisterBroker: NativeOperation<"unregisterBroker"> = {
+  authorize: onCluster("alter"),
+  audit: ({ nodeId }) => [`broker:${nodeId}`],
+  quota: "time",
+  async handle(broker, { nodeId, timeoutMs }) {
+    const work = broker.controller.submit("unregisterBroker", { nodeId });
+    await within(broker.runtime.clock, timeoutMs, work);
+    return { body: {} };
+  },
+};

@@ -1,0 +1,266 @@
+// Consumer groups: each request goes to the coordinator of its group on this node.
+
+import type { GroupConnection } from "@millrace/groups";
+import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
+import type { TransactionName } from "@millrace/transactions";
+import type { BrokerServices } from "../../broker-services.js";
+import { enableQueues } from "../../queues/enable-queues.js";
+import { groupText } from "../../requests/audit-texts.js";
+import {
+  type Authorization,
+  groupResource,
+  ofGroup,
+  topicResource,
+} from "../../requests/authorization.js";
+import type { Call } from "../../requests/operation.js";
+import type { Access, Resource } from "../../security/access.js";
+import { wireErrorOf } from "../../wire-error.js";
+import type {
+  Answer,
+  ConnectionCall,
+  ConnectionOperation,
+  NativeOperation,
+} from "../base/handler.js";
+import { inParts } from "../base/in-parts.js";
+import { refuseRepeats } from "../base/repeats.js";
+import { brokerEntries } from "../cluster/metadata.js";
+import { withClassicPartitions } from "./classic-partitions.js";
+
+/** The results for each group, in order. */
+const forEachGroup = <T>(
+  groupIds: readonly string[],
+  { caller }: Pick<Call, "caller">,
+  work: (groupId: string) => Promise<T>,
+): Promise<readonly T[]> =>
+  inParts(groupIds, caller, (part) => Promise.all(part.map((groupId) => work(groupId))));
+
+export const findCoordinator: NativeOperation<"findCoordinator"> = {
+  authorize: { group: "describe", whole: ({ groupIds }) => groupIds.map(groupResource) },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, { groupIds }, call) => ({
+    body: {
+      coordinators: await forEachGroup(groupIds, call, async (groupId) => {
+        try {
+          const nodeId = await broker.groups.locate(groupId);
+          const url =
+            brokerEntries(broker, call).find((entry) => entry.nodeId === nodeId)?.url ?? "";
+          return { groupId, nodeId, url, errorCode: errorCode("NONE"), errorMessage: null };
+        } catch (error) {
+          return { groupId, nodeId: -1, url: "", ...itemError(error) };
+        }
+      }),
+    },
+  }),
+};
+
+/** A pattern also matches future topics, so it needs an ACL for all names with its prefix. */
+const subscribed = (pattern: string | null | undefined): readonly Resource[] =>
+  pattern ? [topicResource(pattern.replace(/[*?].*$/, "*"))] : [];
+
+export const memberAuthorization: Authorization<
+  Pick<RequestOf<"consumerGroupHeartbeat">, "groupId" | "settings">
+> = {
+  group: "read",
+  topic: "read",
+  whole: ({ groupId, settings }) => [
+    groupResource(groupId),
+    ...(settings?.topics ?? []).map(topicResource),
+    ...subscribed(settings?.pattern),
+  ],
+};
+
+export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat"> = {
+  authorize: memberAuthorization,
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
+    // An older coordinator lacks this assignor, which has the same `metadata.version` as queues.
+    if (request.settings?.assignor === "copartitioned") {
+      await enableQueues(broker);
+    }
+    return { body: await broker.groups.of(request.groupId).heartbeat(request, connectionOf(call)) };
+  },
+};
+
+export const leaveGroup: NativeOperation<"leaveGroup"> = {
+  authorize: { group: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request) => ({
+    body: await broker.groups.of(request.groupId).leave(request),
+  }),
+};
+
+export const offsetCommit: ConnectionOperation<"offsetCommit"> = {
+  authorize: { group: "read", topic: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  handle: commitOffsets,
+};
+
+/** @param transaction a Kafka client's transaction; the offsets count once it is committed */
+export async function commitOffsets(
+  broker: BrokerServices,
+  request: RequestOf<"offsetCommit">,
+  call: ConnectionCall,
+  transaction?: TransactionName,
+): Promise<Answer<"offsetCommit">> {
+  refuseRepeats(request.partitions);
+  const { allowed, refused } = byAccess(request.partitions, call);
+  if (allowed.length === 0 && refused.length > 0) {
+    return { body: { partitions: refused } };
+  }
+  const commit = { ...request, partitions: allowed };
+  const groups = broker.groups.of(request.groupId);
+  const { partitions } = await groups.commit(commit, connectionOf(call), transaction);
+  return { body: { partitions: [...partitions, ...refused] } };
+}
+
+interface Place {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+/** Splits a list into the entries that the caller may access, and the responses for the rest. */
+function byAccess<Entry extends Place>(entries: readonly Entry[], { access }: Call) {
+  const allowed: Entry[] = [];
+  const refused: (Place & ReturnType<typeof itemError>)[] = [];
+  for (const entry of entries) {
+    const problem = access.topicProblem(entry.topicId);
+    if (problem === undefined) {
+      allowed.push(entry);
+    } else {
+      const { partition, topicId } = entry;
+      refused.push({ topicId, partition, ...itemError(problem) });
+    }
+  }
+  return { allowed, refused };
+}
+
+/** Those that the caller may know of. */
+export const shown = <Group extends { readonly groupId: string }>(
+  groups: readonly Group[],
+  access: Access,
+): readonly Group[] => groups.filter(({ groupId }) => access.shows("group", groupId));
+
+/** Answers may be large: each waits until the client has taken those before. */
+export const offsetFetch: NativeOperation<"offsetFetch"> = {
+  authorize: { group: "describe", topic: "describe", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  handle(broker, request, { access, caller }) {
+    refuseRepeats(request.partitions ?? []);
+    return caller.inTurn(async () => {
+      const found = await broker.groups.of(request.groupId).fetchOffsets(request);
+      const partitions = found.partitions.flatMap((entry) => {
+        const problem = access.topicProblem(entry.topicId);
+        if (problem === undefined) {
+          return entry;
+        }
+        const nothing = { offset: -1, leaderEpoch: -1, metadata: null, committedAtMs: -1 };
+        const refused = { ...entry, ...nothing, progress: null, ...itemError(problem) };
+        return request.partitions === null ? [] : refused;
+      });
+      const sizes = partitions.map(
+        ({ metadata, progress }) => (metadata?.length ?? 0) + (progress?.length ?? 0),
+      );
+      caller.responses.demandRoomFor(sizes.reduce((sum, each) => sum + each, 0));
+      return { body: { partitions } };
+    });
+  },
+};
+
+export const listGroups: NativeOperation<"listGroups"> = {
+  authorize: { group: "describe" },
+  audit: "none",
+  quota: "time",
+  handle: (broker, _, { access, caller }) =>
+    caller.inTurn(async () => {
+      const lists = await Promise.all(broker.groups.all().map((groups) => groups.list()));
+      return { body: { groups: lists.flatMap(({ groups }) => shown(groups, access)) } };
+    }),
+};
+
+export const consumerGroupDescribe: NativeOperation<"consumerGroupDescribe"> = {
+  authorize: { group: "describe", whole: ({ groupIds }) => groupIds.map(groupResource) },
+  audit: "none",
+  quota: "time",
+  handle: (broker, { groupIds }, call) =>
+    call.caller.inTurn(() => describeGroups(broker, groupIds, call)),
+};
+
+type Described = Answer<"consumerGroupDescribe">["body"]["groups"][number];
+
+/** Without topics that the caller may not know of. */
+function withoutHidden<Group extends Described>(group: Group, access: Access): Group {
+  if (access.isUnbound) {
+    return group;
+  }
+  const isShown = ({ topicId }: { readonly topicId: TopicId }): boolean =>
+    access.topicProblem(topicId, "describe") === undefined;
+  const members = group.members.map((member) => ({
+    ...member,
+    settings: {
+      ...member.settings,
+      topics: member.settings.topics.filter((name) => access.shows("topic", name)),
+    },
+    partitions: member.partitions.filter(isShown),
+    target: member.target.filter(isShown),
+  }));
+  return { ...group, members };
+}
+
+async function describeGroups(
+  broker: BrokerServices,
+  groupIds: readonly string[],
+  call: Call,
+): Promise<Answer<"consumerGroupDescribe">> {
+  const nothing = { type: "consumer", state: "empty", epoch: 0, assignor: "", members: [] };
+  const groups = await forEachGroup(groupIds, call, async (groupId) => {
+    try {
+      const group = await broker.groups.of(groupId).describe(groupId);
+      return withoutHidden(withClassicPartitions(broker, group), call.access);
+    } catch (error) {
+      return { groupId, ...nothing, ...itemError(error) };
+    }
+  });
+  return { body: { groups } };
+}
+
+export const deleteGroups: NativeOperation<"deleteGroups"> = {
+  authorize: { group: "delete", whole: ({ groupIds }) => groupIds.map(groupResource) },
+  audit: ({ groupIds }) => groupIds.map(groupText),
+  quota: "time",
+  async handle(broker, { groupIds }, call) {
+    const groups = await forEachGroup(groupIds, call, async (groupId) => {
+      try {
+        return await broker.groups.of(groupId).delete(groupId);
+      } catch (error) {
+        return { groupId, ...itemError(error) };
+      }
+    });
+    return { body: { groups } };
+  },
+};
+
+export function connectionOf({ caller }: ConnectionCall): GroupConnection {
+  return {
+    connection: caller.number,
+    clientId: caller.clientId,
+    clientHost: caller.remoteAddress,
+    ...(caller.keepsSessions && { keepsSessions: true }),
+    whenClosed(callback) {
+      if (caller.isOpen) {
+        caller.whenClosed(callback);
+      } else {
+        callback();
+      }
+    },
+  };
+}
+
+function itemError(error: unknown): { errorCode: number; errorMessage: string } {
+  const { error: name, message } = wireErrorOf(error);
+  return { errorCode: errorCode(name), errorMessage: message };
+}

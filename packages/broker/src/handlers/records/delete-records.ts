@@ -1,0 +1,91 @@
+// Deleting the head of a log: its start moves, segments that lie before it go.
+
+import { readOnlyReason } from "@millrace/controller/internal";
+import { errorCode, type RequestOf, type ResponseOf, type WireErrorName } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import type { Partition } from "../../partitions/partition.js";
+import { topicIdText } from "../../requests/audit-texts.js";
+import { wireErrorOf } from "../../wire-error.js";
+import { within } from "../../within.js";
+import type { NativeOperation } from "../base/handler.js";
+import { refuseRepeats } from "../base/repeats.js";
+
+type Wanted = RequestOf<"deleteRecords">["partitions"][number];
+type Deleted = ResponseOf<"deleteRecords">["partitions"][number];
+
+/** `beforeOffset` of a request that means the high watermark. */
+const HIGH_WATERMARK = -1;
+/** Brokers that know this `metadata.version` tell their leader when they have deleted records. */
+const REPORTS_START_VERSION = 4;
+
+export const deleteRecords: NativeOperation<"deleteRecords"> = {
+  authorize: { topic: "delete", whole: ({ partitions }) => partitions },
+  audit: ({ partitions }, image) =>
+    partitions.map(
+      ({ beforeOffset, partition, topicId }) =>
+        `${topicIdText(image, topicId)}-${partition} ${beforeOffset < 0 ? "all" : `before ${beforeOffset}`}`,
+    ),
+  quota: "time",
+  async handle(broker, request) {
+    refuseRepeats(request.partitions);
+    const partitions = await Promise.all(
+      request.partitions.map((wanted) => remove(broker, wanted, request.timeoutMs)),
+    );
+    return { body: { partitions } };
+  },
+};
+
+async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number): Promise<Deleted> {
+  const lookup = broker.partitions.findWritable(wanted.topicId, wanted.partition);
+  if (!lookup.ok) {
+    return refuse(wanted, lookup.error, null);
+  }
+  const readOnly = readOnlyReason(broker.controller.image, wanted.topicId);
+  if (readOnly !== undefined) {
+    return refuse(wanted, "POLICY_VIOLATION", readOnly);
+  }
+  const { partition } = lookup;
+  const { highWatermark } = partition;
+  const offset = wanted.beforeOffset === HIGH_WATERMARK ? highWatermark : wanted.beforeOffset;
+  if (offset < 0 || offset > highWatermark) {
+    return refuse(wanted, "OFFSET_OUT_OF_RANGE", `the high watermark is ${highWatermark}`);
+  }
+  try {
+    await within(broker.runtime.clock, timeoutMs, trim(broker, partition, offset));
+  } catch (error) {
+    const { error: name, message } = wireErrorOf(error);
+    return refuse(wanted, name, message);
+  }
+  return {
+    topicId: wanted.topicId,
+    partition: wanted.partition,
+    errorCode: 0,
+    lowWatermark: partition.logStartOffset,
+    errorMessage: null,
+  };
+}
+
+/** Resolves when the leader and its in-sync followers have no records before the offset. */
+async function trim(
+  { controller }: BrokerServices,
+  partition: Partition,
+  offset: number,
+): Promise<void> {
+  const { leader, log } = partition;
+  if (offset > log.logStartOffset) {
+    await log.deleteRecordsBefore(offset);
+  }
+  const reports = (nodeId: number): boolean =>
+    (controller.image.brokers.get(nodeId)?.maxMetadataVersion ?? 0) >= REPORTS_START_VERSION;
+  await leader?.followerStarts.reached({ offset, reports });
+}
+
+function refuse(wanted: Wanted, error: WireErrorName, errorMessage: string | null): Deleted {
+  return {
+    topicId: wanted.topicId,
+    partition: wanted.partition,
+    errorCode: errorCode(error),
+    lowWatermark: -1,
+    errorMessage,
+  };
+}

@@ -1,0 +1,176 @@
+// Reading: a long poll over many partitions. First what is asked for (whole list, or the
+// session's), then a wait until enough is there, then one reading pass within the byte bounds.
+// Records go out as the log's own chunks.
+
+import { MillraceError } from "@millrace/protocol";
+import type { LogSlice } from "@millrace/storage";
+import type { BrokerServices } from "../../broker-services.js";
+import {
+  FetchReader,
+  NO_RECORDS,
+  type ReadPartition,
+  type ReadPass,
+  resolveTarget,
+} from "../../fetching/fetch-reader.js";
+import type {
+  FetchedPartition,
+  FetchPartition,
+  FetchSession,
+} from "../../fetching/fetch-session.js";
+import type { WatchedPartition } from "../../fetching/parked-fetches.js";
+import type { Isolation } from "../../partitions/partition.js";
+import type { Steps } from "../../requests/caller.js";
+import type { Call } from "../../requests/operation.js";
+import type { Answer, ConnectionOperation } from "../base/handler.js";
+import { refuseRepeats } from "../base/repeats.js";
+import { fetchAsReplica } from "../cluster/followers.js";
+import { fetchMetadata, isMetadataFetch } from "../cluster/nodes.js";
+
+const SESSION_ID_BOUND = 0x7fffffff;
+/** The approximate memory of one entry of a sessionless request. */
+const WANTED_PARTITION_BYTES = 256;
+
+/** With data at hand all of it is one step, and so is what follows a wait. */
+export const fetch: ConnectionOperation<"fetch"> = {
+  authorize: { topic: "read" },
+  audit: "none",
+  quota: "fetch",
+  handle(broker, request, call) {
+    if (request.replicaId !== -1) {
+      if (!call.caller.isNode) {
+        throw new MillraceError(
+          "CLUSTER_AUTHORIZATION_FAILED",
+          "this connection is not a replica's",
+        );
+      }
+      return isMetadataFetch(request)
+        ? fetchMetadata(broker, request, call)
+        : fetchAsReplica(broker, request, call);
+    }
+    refuseRepeats(request.partitions);
+    const outcome = broker.sessions.resolve(request, {
+      owner: call.caller,
+      nowMs: broker.runtime.clock.monotonicMs(),
+      newId: () => 1 + broker.runtime.random.below(SESSION_ID_BOUND),
+    });
+    if (!outcome.ok) {
+      throw new MillraceError(outcome.error);
+    }
+    const { session, isNew } = outcome;
+    // While it waits, nothing may keep the whole request in memory.
+    const { isolationLevel: isolation, maxBytes, maxWaitMs, minBytes } = request;
+    const wanted = session?.wanted() ?? request.partitions;
+    session?.supersede?.();
+    const answer = ({ answers, slices }: ReadPass): Answer<"fetch"> => {
+      const changed = session?.changed(answers) ?? answers;
+      const told = isNew ? answers : changed;
+      return {
+        body: { sessionId: session?.id ?? 0, partitions: told },
+        records: inOrder(told, slices),
+        release: slices.size === 0 ? undefined : () => releaseAll(slices),
+      };
+    };
+    const poll = { isolation, minBytes, maxBytes, maxWaitMs, wanted, session, read: readVisible };
+    const pass = longPoll(broker, poll, call);
+    return pass instanceof Promise ? pass.then(answer) : answer(pass);
+  },
+};
+
+const readVisible: ReadPartition<LogSlice> = (partition, range) => partition.read(range);
+
+interface Poll<Slice> extends Wait {
+  readonly maxBytes: number;
+  readonly read: ReadPartition<Slice>;
+}
+
+/** Waits for enough data and reads it, within the client's quota. Both protocols fetch with it. */
+export function longPoll<Slice extends LogSlice>(
+  broker: BrokerServices,
+  poll: Poll<Slice>,
+  call: Call,
+): ReadPass<Slice> | Promise<ReadPass<Slice>> {
+  const { mayRead = true } = call;
+  const maxBytes = mayRead
+    ? Math.min(poll.maxBytes, broker.quotas.maxAnswerBytes(call.caller))
+    : NO_RECORDS;
+  const readAll = (): ReadPass<Slice> | Promise<ReadPass<Slice>> =>
+    call.caller.inTurn(() => {
+      let steps: Steps | undefined;
+      const nextStep = (): Promise<void> | undefined => {
+        steps ??= call.caller.steps();
+        return steps.next();
+      };
+      const { isolation, read, wanted } = poll;
+      const { access } = call;
+      const { responses } = call.caller;
+      const options = { wanted, maxBytes, access, isolation, read, responses };
+      return new FetchReader(broker, options, nextStep).run();
+    });
+  const wait = waitForData(broker, call, mayRead ? poll : { ...poll, maxWaitMs: 0 });
+  const readAfterWait = (): ReturnType<typeof readAll> => {
+    call.access.refresh();
+    call.startedAtMs = broker.runtime.clock.monotonicMs();
+    return readAll();
+  };
+  return wait === undefined ? readAll() : wait.then(readAfterWait);
+}
+
+export function releaseAll(slices: ReadPass["slices"]): void {
+  for (const slice of slices.values()) {
+    slice.release?.();
+  }
+}
+
+interface Wait {
+  readonly isolation: Isolation;
+  readonly minBytes: number;
+  readonly maxWaitMs: number;
+  readonly wanted: readonly FetchPartition[];
+  readonly session: FetchSession | undefined;
+}
+
+/** Waits unless there is enough already, or something to say that cannot wait: an error. */
+function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<void> | undefined {
+  const { isolation, minBytes, maxWaitMs, wanted, session } = wait;
+  const watched: WatchedPartition[] = [];
+  let available = 0;
+  for (const entry of wanted) {
+    const target = resolveTarget(broker, entry, call.access);
+    if (!target.ok) {
+      return undefined;
+    }
+    const { partition } = target;
+    available += partition.availableBytes(entry.fetchOffset, isolation);
+    watched.push({ partition, offset: entry.fetchOffset, leaderEpoch: partition.leaderEpoch });
+  }
+  if (available >= minBytes) {
+    return undefined;
+  }
+  call.releaseRequest(session === undefined ? wanted.length * WANTED_PARTITION_BYTES : 0);
+  return broker.parkedFetches.park({
+    watched,
+    isolation,
+    minBytes,
+    maxWaitMs,
+    onCancel: (end) => {
+      const { waits } = call.caller;
+      waits.add(end);
+      if (session !== undefined) {
+        session.supersede = end;
+      }
+      return () => {
+        waits.delete(end);
+        if (session?.supersede === end) {
+          session.supersede = undefined;
+        }
+      };
+    },
+  });
+}
+
+function inOrder(
+  answers: readonly FetchedPartition[],
+  slices: ReadPass["slices"],
+): readonly Uint8Array[] {
+  return answers.flatMap((answer) => slices.get(answer)?.chunks ?? []);
+}

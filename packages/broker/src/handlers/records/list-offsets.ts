@@ -1,0 +1,165 @@
+// Offsets by timestamp, and the ends of a log, as consumers see them.
+
+import {
+  EARLIEST_TIMESTAMP,
+  errorCode,
+  LATEST_TIMESTAMP,
+  MAX_TIMESTAMP,
+  MillraceError,
+  OFFSET_LOOKUPS_MAX,
+  type RequestOf,
+  type ResponseOf,
+  type WireErrorName,
+} from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
+import type { Call } from "../../requests/operation.js";
+import { wireErrorOf } from "../../wire-error.js";
+import type { NativeOperation } from "../base/handler.js";
+
+type Wanted = RequestOf<"listOffsets">["partitions"][number];
+type Listed = ResponseOf<"listOffsets">["partitions"][number];
+
+export const listOffsets: NativeOperation<"listOffsets"> = {
+  authorize: { topic: "describe" },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, call) {
+    const lookups = request.partitions.filter(isLookup).length;
+    if (lookups > OFFSET_LOOKUPS_MAX) {
+      throw new MillraceError(
+        "INVALID_REQUEST",
+        `${lookups} look-ups by timestamp; one request may have ${OFFSET_LOOKUPS_MAX}`,
+      );
+    }
+    // One request at a time of each connection: more of them would only take the disk from others.
+    const work = (): Promise<Listed[]> => listAll(broker, { ...request, latest: visibleEnd }, call);
+    return { body: { partitions: await (lookups > 0 ? call.caller.inTurn(work) : work()) } };
+  },
+};
+
+const isLookup = ({ timestamp }: Wanted): boolean =>
+  timestamp !== LATEST_TIMESTAMP && timestamp !== EARLIEST_TIMESTAMP;
+
+/** Returns the offset that "latest" stands for. */
+type Latest = (partition: Partition, isolation: Isolation) => number;
+
+/** Native readers get no markers, so their end lies behind the last record that they can see. */
+const visibleEnd: Latest = (partition, isolation) => {
+  const end = partition.readableEnd(isolation);
+  const visible = Math.min(end, partition.log.producers.transactions.visibleEnd);
+  return isolation === COMMITTED ? Math.max(visible, partition.logStartOffset) : end;
+};
+
+interface Question extends RequestOf<"listOffsets"> {
+  readonly latest: Latest;
+}
+
+/** Looks up one partition after the other; other connections get their turns in between. */
+export async function listAll(
+  broker: BrokerServices,
+  question: Question,
+  { access, caller }: Call,
+): Promise<Listed[]> {
+  const partitions: Listed[] = [];
+  const steps = caller.steps();
+  for (const wanted of question.partitions) {
+    const forbidden = access.topicProblem(wanted.topicId);
+    partitions.push(
+      forbidden === undefined ? await list(broker, wanted, question) : failed(wanted, forbidden),
+    );
+    await steps.next();
+  }
+  return partitions;
+}
+
+async function list(broker: BrokerServices, wanted: Wanted, question: Question): Promise<Listed> {
+  const lookup = broker.partitions.find(wanted.topicId, wanted.partition);
+  if (!lookup.ok) {
+    return refuse(wanted, lookup.error, null);
+  }
+  const { partition } = lookup;
+  const epochProblem = partition.epochProblem(wanted.currentLeaderEpoch);
+  if (epochProblem !== undefined) {
+    return refuse(wanted, epochProblem, null);
+  }
+  try {
+    const found = await find(partition, wanted.timestamp, question);
+    return found === "unknown"
+      ? refuse(wanted, "INVALID_REQUEST", `timestamp ${wanted.timestamp} has no meaning`)
+      : {
+          topicId: wanted.topicId,
+          partition: wanted.partition,
+          errorCode: 0,
+          errorMessage: null,
+          ...found,
+          leaderEpoch:
+            wanted.timestamp === LATEST_TIMESTAMP
+              ? partition.leaderEpoch
+              : epochAt(partition, found.offset),
+        };
+  } catch (error) {
+    return failed(wanted, error);
+  }
+}
+
+/**
+ * Returns the leader epoch of the record at `offset`; at the log's end, that of the next record.
+ */
+function epochAt({ leaderEpoch, log }: Partition, offset: number): number {
+  if (offset >= log.logEndOffset) {
+    return leaderEpoch;
+  }
+  return log.leaderEpochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
+}
+
+function failed(wanted: Wanted, error: unknown): Listed {
+  const { error: name, message } = wireErrorOf(error);
+  return refuse(wanted, name, message);
+}
+
+interface Found {
+  readonly offset: number;
+  readonly timestamp: number;
+}
+
+const none: Found = { offset: -1, timestamp: -1 };
+
+async function find(
+  partition: Partition,
+  timestamp: number,
+  { isolationLevel: isolation, latest }: Question,
+): Promise<Found | "unknown"> {
+  if (timestamp === LATEST_TIMESTAMP) {
+    if (partition.leader?.isCaughtUp === false) {
+      throw new MillraceError(
+        "OFFSET_NOT_AVAILABLE",
+        "the new leader does not know yet how far the earlier one was",
+      );
+    }
+    return { offset: latest(partition, isolation), timestamp: -1 };
+  }
+  if (timestamp === EARLIEST_TIMESTAMP) {
+    return { offset: partition.logStartOffset, timestamp: -1 };
+  }
+  if (timestamp < 0 && timestamp !== MAX_TIMESTAMP) {
+    return "unknown";
+  }
+  const found =
+    timestamp === MAX_TIMESTAMP
+      ? await partition.log.maxTimestampOffset()
+      : await partition.log.offsetForTimestamp(timestamp);
+  return found === undefined || found.offset >= partition.readableEnd(isolation) ? none : found;
+}
+
+function refuse(wanted: Wanted, error: WireErrorName, errorMessage: string | null): Listed {
+  return {
+    topicId: wanted.topicId,
+    partition: wanted.partition,
+    errorCode: errorCode(error),
+    timestamp: -1,
+    offset: -1,
+    leaderEpoch: -1,
+    errorMessage,
+  };
+}

@@ -1,0 +1,82 @@
+// Preparing, listing and cancelling delayed records. The records themselves arrive by `produce`.
+
+import type { DecodedRecord } from "@millrace/protocol";
+import { decodeEnvelope } from "@millrace/protocol/internal";
+import { demandKey, targetTopic } from "../../scheduling/envelope-check.js";
+import type { Target } from "../../scheduling/schedule-log.js";
+import { within } from "../../within.js";
+import type { NativeOperation } from "../base/handler.js";
+
+const PREVIEW_BYTES = 256;
+const CANCEL_TIMEOUT_MS = 20_000;
+
+export const prepareSchedule: NativeOperation<"prepareSchedule"> = {
+  authorize: { topic: "write", whole: (request) => [request] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { topicId }, { access }) {
+    const { requiresKey } = await targetTopic(broker, topicId, access);
+    await broker.schedulers.prepare();
+    return { body: { requiresKey } };
+  },
+};
+
+function previewOf(record: DecodedRecord) {
+  const { key, partition, topicId, value } = decodeEnvelope(record.value as Uint8Array);
+  const head = (bytes: Uint8Array | null) =>
+    bytes && new Uint8Array(bytes.subarray(0, PREVIEW_BYTES));
+  return { topicId, partition, key: head(key), value: head(value), valueBytes: value?.length ?? 0 };
+}
+
+export const listScheduled: NativeOperation<"listScheduled"> = {
+  authorize: { topic: "read", whole: ({ topicId }) => (topicId === null ? [] : [{ topicId }]) },
+  audit: "none",
+  quota: "time",
+  handle: (broker, request, { access, caller }) =>
+    caller.inTurn(async () => {
+      const scheduler = await broker.schedulers.of(request.partition);
+      const nameOf = (topicId: string): string =>
+        broker.controller.image.topicsById.get(topicId)?.name ?? "";
+      const isWanted = ({ topicId }: Target): boolean =>
+        (request.topicId ?? topicId) === topicId &&
+        nameOf(topicId) !== "" &&
+        access.topicProblem(topicId) === undefined;
+      const counts = new Map<string, number>();
+      for (const { topicId, waitingCount } of scheduler.lanes.filter(isWanted)) {
+        counts.set(nameOf(topicId), (counts.get(nameOf(topicId)) ?? 0) + waitingCount);
+      }
+      const { after: from, limit } = request;
+      const after = from === null ? undefined : { dueAtMs: from.deliverAt, offset: from.offset };
+      const listed = await scheduler.list({ isWanted, limit, after }, previewOf);
+      return {
+        body: {
+          topics: Array.from(counts, ([topic, records]) => ({ topic, records })),
+          records: listed.map(({ content: { topicId, ...content }, dueAtMs, offset }) => ({
+            ...content,
+            offset,
+            topic: nameOf(topicId),
+            deliverAt: dueAtMs,
+          })),
+        },
+      };
+    }),
+};
+
+export const cancelScheduled: NativeOperation<"cancelScheduled"> = {
+  // The record names the topic that the caller must be allowed to write.
+  authorize: {},
+  audit: "none",
+  quota: "time",
+  async handle(broker, { offset, partition }, { access }) {
+    const scheduler = await broker.schedulers.of(partition);
+    const cancelled = scheduler.cancel(offset, ({ topicId }, key) => {
+      const forbidden = access.topicProblem(topicId, "write");
+      if (forbidden !== undefined) {
+        throw forbidden;
+      }
+      demandKey(access, topicId, key);
+    });
+    const isCancelled = await within(broker.runtime.clock, CANCEL_TIMEOUT_MS, cancelled);
+    return { body: { isCancelled } };
+  },
+};

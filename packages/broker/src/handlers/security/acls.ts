@@ -1,0 +1,62 @@
+// The cluster's ACLs, and what they mean for one user.
+
+import { allAcls, areAclsEnforced } from "@millrace/controller";
+import { type AclRule, rightText } from "@millrace/protocol";
+import { ruleText } from "../../requests/audit-texts.js";
+import { clusterResource, onCluster } from "../../requests/authorization.js";
+import type { NativeOperation } from "../base/handler.js";
+import { assertNoToken } from "./authenticate.js";
+
+export const describeAcls: NativeOperation<"describeAcls"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle: ({ controller: { image } }) => ({
+    body: { isEnforced: areAclsEnforced(image), rules: allAcls(image) },
+  }),
+};
+
+export const alterAcls: NativeOperation<"alterAcls"> = {
+  authorize: onCluster("alter"),
+  audit: ({ create, delete: removed, isEnforced }) => [
+    ...create.map((rule) => ruleText("add", rule)),
+    ...removed.map((rule) => ruleText("remove", rule)),
+    ...(isEnforced === null ? [] : [isEnforced ? "enforce" : "stop enforcing"]),
+  ],
+  quota: "time",
+  async handle(broker, request, { caller }) {
+    assertNoToken(caller);
+    await broker.controller.submit("alterAcls", request);
+    return { body: {} };
+  },
+};
+
+export const checkAccess: NativeOperation<"checkAccess"> = {
+  // A user needs no permission to ask about their own access.
+  authorize: {
+    cluster: "describe",
+    whole: ({ principal }) => (principal === null ? [] : [clusterResource]),
+  },
+  audit: "none",
+  quota: "time",
+  handle(broker, request, { access }) {
+    const { name, operation, resourceType } = request;
+    const principal = request.principal ?? access.principal;
+    if (!areAclsEnforced(broker.controller.image)) {
+      const reason = "ACLs are not enforced: every client has all permissions";
+      return { body: { principal, isAllowed: true, reason } };
+    }
+    const permissions = broker.callers.permissionsOf(principal);
+    const isAllowed = permissions.may(operation, resourceType, name);
+    const [decisive] = permissions.reasons(operation, resourceType, name);
+    const reason =
+      decisive === undefined
+        ? "no ACL allows it"
+        : `an ACL ${decisive.effect === "allow" ? "allows" : "denies"} it: ${sentenceOf(decisive)}`;
+    return { body: { principal, isAllowed, reason } };
+  },
+};
+
+/** As `millrace acls` writes it. */
+const sentenceOf = (rule: AclRule): string =>
+  `${rule.principal === "*" ? "everyone" : rule.principal} ${rightText(rule)}`;

@@ -1,0 +1,132 @@
+// Transactions of clients, and what the nodes say to each other about them.
+
+import { isMillraceError, MillraceError, readBatchHeader } from "@millrace/protocol";
+import { type ListedTransaction, oldest } from "@millrace/transactions";
+import type { BrokerServices } from "../../broker-services.js";
+import type { AppendRequest, Partition } from "../../partitions/partition.js";
+import { hasJoined, isTransactional } from "../../partitions/transaction-records.js";
+import { clusterResource, groupResource, onCluster } from "../../requests/authorization.js";
+import type { NativeOperation } from "../base/handler.js";
+import { refuseRepeats } from "../base/repeats.js";
+
+export const endTxn: NativeOperation<"endTxn"> = {
+  // The coordinator checks who owns the transaction.
+  authorize: {
+    cluster: "idempotentWrite",
+    group: "read",
+    topic: "read",
+    whole: ({ offsets }) =>
+      offsets === null
+        ? [clusterResource]
+        : [clusterResource, groupResource(offsets.groupId), ...offsets.partitions],
+  },
+  audit: "none",
+  quota: "time",
+  async handle(broker, request, { access }) {
+    const { committed: isCommit, offsets, producerEpoch: epoch, producerId } = request;
+    refuseRepeats(offsets?.partitions ?? []);
+    const command = { kind: "end", producerId, epoch, isCommit, owner: access.principal } as const;
+    const { nextEpoch } = await broker.groups.transactions.submit<"end">(
+      producerId,
+      command,
+      isCommit ? offsets : null,
+    );
+    return { body: { producerEpoch: nextEpoch ?? -1 } };
+  },
+};
+
+/**
+ * Those that this node coordinates, and that have not ended. `producers`: as in `listTransactions`.
+ */
+export async function transactionsOf(
+  { groups }: Pick<BrokerServices, "groups">,
+  producers: readonly string[],
+): Promise<readonly ListedTransaction[]> {
+  const coordinators = groups.allTransactions();
+  const lists = await Promise.all(
+    coordinators.map((each) => each.submit<"list">({ kind: "list", producers })),
+  );
+  return lists.flat();
+}
+
+export const listTransactions: NativeOperation<"listTransactions"> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle: (broker, { producers }, { caller }) =>
+    caller.inTurn(async () => ({
+      body: { transactions: oldest(await transactionsOf(broker, producers)) },
+    })),
+};
+
+export const abortTransaction: NativeOperation<"abortTransaction"> = {
+  authorize: onCluster("alter"),
+  audit: ({ producerId }) => [`transaction of producer ${producerId}`],
+  quota: "time",
+  async handle(broker, request) {
+    const { producerEpoch: epoch, producerId } = request;
+    await broker.groups.transactions.submit<"abort">(producerId, {
+      kind: "abort",
+      producerId,
+      epoch,
+    });
+    return { body: {} };
+  },
+};
+
+/**
+ * A partition joins a transaction before it stores the first record: true when it has, a promise
+ * when the coordinator is asked (KIP-890), undefined when there is nothing to join.
+ */
+export function joinTransaction(
+  broker: BrokerServices,
+  partition: Partition,
+  { acks, batch, owner }: Pick<AppendRequest, "acks" | "batch"> & { readonly owner: string },
+): true | Promise<unknown> | undefined {
+  const header = isTransactional(batch) ? headerOf(batch) : undefined;
+  if (header === undefined || header.producerId < 0) {
+    return undefined;
+  }
+  if (acks !== -1) {
+    const message = "records of a transaction need acks -1: else a committed one might be lost";
+    return Promise.reject(new MillraceError("INVALID_REQUIRED_ACKS", message));
+  }
+  if (hasJoined(partition, header)) {
+    return true;
+  }
+  const { producerEpoch: epoch, producerId } = header;
+  const partitions = [{ topicId: partition.topicId, partitions: [partition.partition] }];
+  const command = { kind: "join", producerId, epoch, partitions, owner } as const;
+  return broker.groups.transactions.submit<"join">(producerId, command);
+}
+
+/** Undefined when it is none: the partition reports the problem. */
+function headerOf(batch: Uint8Array): ReturnType<typeof readBatchHeader> | undefined {
+  try {
+    return readBatchHeader(batch);
+  } catch (error) {
+    if (isMillraceError(error)) {
+      return undefined;
+    }
+    throw error;
+  }
+}
+
+export const coordinateTxn: NativeOperation<"coordinateTxn"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: async (broker, request) => ({ body: { answer: await broker.shards.serve(request) } }),
+};
+
+export const writeTxnMarkers: NativeOperation<"writeTxnMarkers"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request) {
+    const { committed: isCommit, partition, producerEpoch: epoch, topicId, ...rest } = request;
+    const marker = { ...rest, epoch, isCommit };
+    await broker.groups.transactions.markHere({ partition, topicId }, marker);
+    return { body: {} };
+  },
+};
