@@ -12,9 +12,9 @@ import {
   type FileSystem,
   type OpenMode,
 } from "../index.js";
-import type { FileInode } from "../sim/file-inode.js";
-import { Prng } from "../sim/prng.js";
-import { type Inode, Volume } from "../sim/volume.js";
+import { Prng } from "../sim/core/prng.js";
+import type { FileInode } from "../sim/disk/file-inode.js";
+import { type Inode, Volume } from "../sim/disk/volume.js";
 import { MemoryFile } from "./memory-file.js";
 import { SpaceMeter } from "./space-meter.js";
 

@@ -1,7 +1,7 @@
 // An open file of a memory file system.
 
 import { type Clock, FileError, type FileHandle } from "../index.js";
-import type { FileInode } from "../sim/file-inode.js";
+import type { FileInode } from "../sim/disk/file-inode.js";
 import type { SpaceMeter } from "./space-meter.js";
 
 export interface MemoryFileOptions {

@@ -10,20 +10,21 @@ export {
   type NetworkFaults,
   type NodeFaults,
   swarmFaults,
-} from "./fault-options.js";
-export type { PowerLossModel } from "./file-inode.js";
-export { Prng } from "./prng.js";
-export { RealHandleError } from "./real-handles.js";
-export { type MachineClock, SIMULATION_EPOCH_MS } from "./sim-clock.js";
+} from "./core/fault-options.js";
+export { Prng } from "./core/prng.js";
+export { RealHandleError } from "./core/real-handles.js";
+export { type MachineClock, SIMULATION_EPOCH_MS } from "./core/sim-clock.js";
+export type { PowerLossModel } from "./disk/file-inode.js";
 export type {
   DiskOperation,
   DiskSnapshot,
   MutationKind,
   OperationKind,
   SimDisk,
-} from "./sim-disk.js";
-export type { SimHttpOptions } from "./sim-http.js";
-export type { MachineName, SimNetwork } from "./sim-network.js";
+} from "./disk/sim-disk.js";
+export type { SimHttpOptions } from "./network/sim-http.js";
+export type { MachineName, SimNetwork } from "./network/sim-network.js";
+export type { LinkOptions } from "./network/topology.js";
 export type { CrashOptions, SimNode, SimRuntimeOptions } from "./sim-node.js";
 export { type ObjectStoreFaults, SimObjectStore } from "./sim-object-store.js";
 export {
@@ -33,4 +34,3 @@ export {
   type SimulationOptions,
   SimulationTimeout,
 } from "./simulation.js";
-export type { LinkOptions } from "./topology.js";

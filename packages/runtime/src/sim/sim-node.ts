@@ -8,16 +8,16 @@ import {
   silentDiagnostics,
   silentLogger,
 } from "../index.js";
-import type { PowerLossModel } from "./file-inode.js";
-import { NetworkPort } from "./network-port.js";
-import { MachineClock, SimClock } from "./sim-clock.js";
-import { SimCompute } from "./sim-compute.js";
-import { SimDisk } from "./sim-disk.js";
-import { SimFileSystem } from "./sim-file-system.js";
-import type { SimHttpOptions } from "./sim-http.js";
-import type { SimNetwork } from "./sim-network.js";
-import { SimProcess } from "./sim-process.js";
-import { countFault, type World } from "./world.js";
+import { SimCompute } from "./compute/sim-compute.js";
+import { MachineClock, SimClock } from "./core/sim-clock.js";
+import { SimProcess } from "./core/sim-process.js";
+import { countFault, type World } from "./core/world.js";
+import type { PowerLossModel } from "./disk/file-inode.js";
+import { SimDisk } from "./disk/sim-disk.js";
+import { SimFileSystem } from "./disk/sim-file-system.js";
+import { NetworkPort } from "./network/network-port.js";
+import type { SimHttpOptions } from "./network/sim-http.js";
+import type { SimNetwork } from "./network/sim-network.js";
 
 export interface CrashOptions {
   /**

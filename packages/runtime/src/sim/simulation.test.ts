@@ -1,7 +1,7 @@
 import { setTimeout as realSleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import type { ServerRuntime } from "../index.js";
-import { swarmFaults } from "./fault-options.js";
+import { swarmFaults } from "./core/fault-options.js";
 import {
   createSimRuntime,
   Simulation,

@@ -1,17 +1,17 @@
 // A whole cluster with its clients in one process, in virtual time, from one seed.
 
 import type { Random } from "../index.js";
-import { drive } from "./driver.js";
-import { type FaultOptions, resolveFaults } from "./fault-options.js";
-import { Prng } from "./prng.js";
-import { RealHandleGuard } from "./real-handles.js";
-import { Scheduler } from "./scheduler.js";
-import { SimNetwork } from "./sim-network.js";
+import { drive } from "./core/driver.js";
+import { type FaultOptions, resolveFaults } from "./core/fault-options.js";
+import { Prng } from "./core/prng.js";
+import { RealHandleGuard } from "./core/real-handles.js";
+import { Scheduler } from "./core/scheduler.js";
+import { SimRandom } from "./core/sim-random.js";
+import { Trace } from "./core/trace.js";
+import type { World } from "./core/world.js";
+import { SimNetwork } from "./network/sim-network.js";
 import { SimNode } from "./sim-node.js";
-import { SimRandom } from "./sim-random.js";
-import { Trace } from "./trace.js";
 import { Weather } from "./weather.js";
-import type { World } from "./world.js";
 
 export interface SimulationOptions {
   /** Any safe integer. The same seed, code and options give the same run, to the event. */

@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from "vitest";
 import type { Connection, ServerRuntime } from "../index.js";
-import { swarmFaults } from "./fault-options.js";
+import { swarmFaults } from "./core/fault-options.js";
 import { Simulation } from "./simulation.js";
 
 const names = ["one", "two", "three"] as const;

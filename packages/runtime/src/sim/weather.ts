@@ -1,10 +1,10 @@
 // The faults that occur spontaneously: partitions, pauses and clock jumps. Each is a background
 // event that plants the next; `calm` stops them.
 
-import type { Prng } from "./prng.js";
-import type { SimNetwork } from "./sim-network.js";
+import type { Prng } from "./core/prng.js";
+import type { World } from "./core/world.js";
+import type { SimNetwork } from "./network/sim-network.js";
 import type { SimNode } from "./sim-node.js";
-import type { World } from "./world.js";
 
 export class Weather {
   readonly #world: World;

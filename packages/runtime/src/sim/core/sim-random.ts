@@ -1,6 +1,6 @@
 // The seam's `Random`, drawn from the simulation's seed.
 
-import type { Random } from "../index.js";
+import type { Random } from "../../index.js";
 import type { Prng } from "./prng.js";
 
 export class SimRandom implements Random {

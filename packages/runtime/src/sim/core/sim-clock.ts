@@ -1,7 +1,7 @@
 // A machine's clocks (a wall clock that may be wrong, drift and jump; a monotonic one that only
 // drifts), and the view of them that one process gets, with its timers.
 
-import type { AbortSignalLike, Clock, Timer } from "../index.js";
+import type { AbortSignalLike, Clock, Timer } from "../../index.js";
 import type { EventOwner } from "./event-queue.js";
 import { grainMs, roundDownToGrain, roundUpToGrain } from "./scheduler.js";
 import type { World } from "./world.js";

@@ -2,7 +2,7 @@
 // waits for belongs to it, so that a dead process's timers, connections and file operations never
 // come back.
 
-import type { Random } from "../index.js";
+import type { Random } from "../../index.js";
 import type { EventOwner, EventPhase, SimEvent } from "./event-queue.js";
 import { SimRandom } from "./sim-random.js";
 import type { World } from "./world.js";

@@ -7,10 +7,10 @@ import {
   type ConnectionEvents,
   createTextDecoder,
   createTextEncoder,
-} from "../index.js";
+} from "../../index.js";
+import type { SimProcess } from "../core/sim-process.js";
+import { noteHandlerError, type World } from "../core/world.js";
 import type { Pipe, Segment } from "./pipe.js";
-import type { SimProcess } from "./sim-process.js";
-import { noteHandlerError, type World } from "./world.js";
 
 /** `onDrain` fires when the buffer falls from above to below this. */
 const lowMarkBytes = 64 * 1024;

@@ -1,11 +1,11 @@
 // The first packet of a dial: finds out who listens at an address, with TCP's retries while nothing
 // answers.
 
+import type { SimProcess } from "../core/sim-process.js";
+import type { World } from "../core/world.js";
 import { type Address, machineOf } from "./address.js";
 import type { SimListener } from "./sim-listener.js";
 import type { SimNetwork } from "./sim-network.js";
-import type { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
 
 /** A lost first packet is sent again after 1, 2, 4 ... seconds. */
 const firstRetryMs = 1000;

@@ -12,8 +12,8 @@ import {
   loadZstdCompressor,
   tooLarge,
   ZSTD_LEVEL_DEFAULT,
-} from "../codecs/index.js";
-import { type CompressionCodec, crc32c, type ServerCompute } from "../index.js";
+} from "../../codecs/index.js";
+import { type CompressionCodec, crc32c, type ServerCompute } from "../../index.js";
 import { hmacSha256, pbkdf2Sha256, sha256, sha512 } from "./hashes.js";
 import { gunzip, gzip } from "./zlib.js";
 

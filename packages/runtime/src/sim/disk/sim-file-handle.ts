@@ -1,12 +1,12 @@
 // An open file of one process on a simulated disk.
 
-import { FileError, type FileHandle, type OpenMode } from "../index.js";
+import { FileError, type FileHandle, type OpenMode } from "../../index.js";
+import type { Prng } from "../core/prng.js";
+import type { MachineClock } from "../core/sim-clock.js";
+import { countFault } from "../core/world.js";
 import type { DiskQueue } from "./disk-queue.js";
 import type { FileInode } from "./file-inode.js";
-import type { Prng } from "./prng.js";
-import type { MachineClock } from "./sim-clock.js";
 import type { InFlight, SimDisk } from "./sim-disk.js";
-import { countFault } from "./world.js";
 
 export interface SimFileHandleOptions {
   readonly path: string;

@@ -1,8 +1,8 @@
 // Which machine reaches which, and how fast: partitions, links, and the chance mishaps of the fault
 // model. Knows machines by name; knows nothing of connections.
 
-import type { Prng } from "./prng.js";
-import { countFault, type World } from "./world.js";
+import type { Prng } from "../core/prng.js";
+import { countFault, type World } from "../core/world.js";
 
 /** The overrides of the fault model for the link from one machine to another. */
 export interface LinkOptions {

@@ -1,13 +1,13 @@
 // The network of a simulation, as a test sees it: partitions, links, mishaps; and the registry of
 // machines, listeners and connections that the processes' ports share.
 
+import type { SimProcess } from "../core/sim-process.js";
+import { countFault, type World } from "../core/world.js";
 import { type Address, isReachable, machineOf } from "./address.js";
 import { Pipe } from "./pipe.js";
 import type { SimConnection } from "./sim-connection.js";
 import type { SimListener } from "./sim-listener.js";
-import type { SimProcess } from "./sim-process.js";
 import { type LinkOptions, Topology } from "./topology.js";
-import { countFault, type World } from "./world.js";
 
 /** A machine by its name, or the node itself. */
 export type MachineName = string | { readonly name: string };

@@ -2,9 +2,9 @@
 // at the receiver. Delivery is in order, without loss or duplicates, as in TCP; it may stall or
 // end.
 
-import type { EventOwner, SimEvent } from "./event-queue.js";
+import type { EventOwner, SimEvent } from "../core/event-queue.js";
+import { countFault, type World } from "../core/world.js";
 import type { Topology } from "./topology.js";
-import { countFault, type World } from "./world.js";
 
 /** A unit in transit. The first of a pipe answers the dial. */
 export type Segment =

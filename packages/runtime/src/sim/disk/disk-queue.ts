@@ -1,11 +1,11 @@
 // How an asynchronous file operation of one process runs: announced, delayed, perhaps failed,
 // performed, and never answered once the process is dead.
 
-import type { FileError } from "../index.js";
-import type { Prng } from "./prng.js";
+import type { FileError } from "../../index.js";
+import type { Prng } from "../core/prng.js";
+import type { SimProcess } from "../core/sim-process.js";
+import { countFault, type World } from "../core/world.js";
 import type { InFlight, MutationKind, OperationKind, SimDisk } from "./sim-disk.js";
-import type { SimProcess } from "./sim-process.js";
-import { countFault, type World } from "./world.js";
 
 export interface QueuedOperation<Result> {
   readonly kind: OperationKind;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { CloseReason, Connection } from "../index.js";
-import type { SimNode } from "./sim-node.js";
-import { Simulation, type SimulationOptions } from "./simulation.js";
+import type { CloseReason, Connection } from "../../index.js";
+import type { SimNode } from "../sim-node.js";
+import { Simulation, type SimulationOptions } from "../simulation.js";
 
 const limits = {
   maxFrameBytes: 1 << 24,

@@ -2,8 +2,8 @@
 // writes that are in the first but not yet in the second. Decides what a power loss leaves. Knows
 // no names and no time.
 
+import type { Prng } from "../core/prng.js";
 import { PagedBytes } from "./paged-bytes.js";
-import type { Prng } from "./prng.js";
 
 interface PendingWrite {
   readonly kind: "write";

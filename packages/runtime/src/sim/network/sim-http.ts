@@ -1,18 +1,18 @@
 // One plain HTTP exchange in the simulation. The client pulls a streamed response chunk by chunk,
 // which stands for a socket buffer of one chunk.
 
-import { bodyTooLarge, failureResponse, tooManyStreams } from "../http.js";
+import { bodyTooLarge, failureResponse, tooManyStreams } from "../../http.js";
 import {
   createAbortController,
   createTextEncoder,
   HttpBodyError,
   type HttpRequest,
   type HttpResponse,
-} from "../index.js";
+} from "../../index.js";
+import type { SimProcess } from "../core/sim-process.js";
+import type { World } from "../core/world.js";
 import type { SimListener } from "./sim-listener.js";
 import type { SimNetwork } from "./sim-network.js";
-import type { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
 
 /** The parts of a simulated request besides the address. */
 export interface SimHttpOptions {

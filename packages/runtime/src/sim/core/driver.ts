@@ -7,7 +7,7 @@
 // again. The next step is put there BY a microtask, so it cannot run before all of them have. No
 // counting of turns, and about 0.3 us per step.
 
-import { toError } from "../errors.js";
+import { toError } from "../../errors.js";
 
 interface DriverPlatform {
   readonly process: { nextTick(callback: () => void): void };

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { sameBytes } from "../contract/harness.js";
+import { sameBytes } from "../../contract/harness.js";
+import { Prng } from "../core/prng.js";
 import { FileInode, powerLossModels } from "./file-inode.js";
 import { PagedBytes } from "./paged-bytes.js";
-import { Prng } from "./prng.js";
 
 type Step =
   | { readonly kind: "write"; readonly position: number; readonly length: number }

@@ -2,14 +2,14 @@
 // creations, renames and removals in between. Synchronous and without time; `sim-file-system.ts`
 // adds both.
 
-import { FileError } from "../index.js";
+import { FileError } from "../../index.js";
+import type { Prng } from "../core/prng.js";
 import {
   FileInode,
   type PowerLossDamage,
   type PowerLossModel,
   powerLossModels,
 } from "./file-inode.js";
-import type { Prng } from "./prng.js";
 
 export class DirectoryInode {
   readonly kind = "directory";

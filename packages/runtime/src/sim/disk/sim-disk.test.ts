@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { FileHandle, FileSystem } from "../index.js";
+import type { FileHandle, FileSystem } from "../../index.js";
+import type { SimNode } from "../sim-node.js";
+import { Simulation } from "../simulation.js";
 import type { PowerLossModel } from "./file-inode.js";
-import type { SimNode } from "./sim-node.js";
-import { Simulation } from "./simulation.js";
 
 interface World {
   readonly simulation: Simulation;

@@ -6,10 +6,10 @@ import {
   type Listener,
   type ListenOptions,
   refusalOf,
-} from "../index.js";
+} from "../../index.js";
+import type { SimProcess } from "../core/sim-process.js";
+import { noteHandlerError, type World } from "../core/world.js";
 import type { SimConnection } from "./sim-connection.js";
-import type { SimProcess } from "./sim-process.js";
-import { noteHandlerError, type World } from "./world.js";
 
 export interface Refusal {
   readonly status: number;

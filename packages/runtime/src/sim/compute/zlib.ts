@@ -1,7 +1,7 @@
 // Gzip without a thread: the only use of `node:zlib` in a simulation, declared as far as it is
 // needed.
 
-import { ComputeError } from "../index.js";
+import { ComputeError } from "../../index.js";
 
 interface SyncZlib {
   gzipSync(bytes: Uint8Array, options: { level: number }): Uint8Array;

@@ -1,6 +1,6 @@
 // The seam's `ListeningNetwork` for one process: dials and listens through the simulated network.
 
-import { frameLimitOf } from "../deprecated.js";
+import { frameLimitOf } from "../../deprecated.js";
 import {
   type Connection,
   type ConnectionEvents,
@@ -13,15 +13,15 @@ import {
   type ListeningNetwork,
   type ListenOptions,
   SUB_PROTOCOL,
-} from "../index.js";
+} from "../../index.js";
+import type { SimProcess } from "../core/sim-process.js";
+import type { World } from "../core/world.js";
 import { type Address, machineOf, parseAddress } from "./address.js";
 import { knock } from "./knock.js";
 import { SimConnection } from "./sim-connection.js";
 import { SimHttpExchange, type SimHttpOptions } from "./sim-http.js";
 import { SimListener } from "./sim-listener.js";
 import type { SimNetwork } from "./sim-network.js";
-import type { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
 
 export interface NetworkPortContext {
   readonly world: World;

@@ -1,12 +1,12 @@
 // The disk of one machine, as a test sees it: capacity, damage, power loss, hooks before each
 // operation. It outlives the processes that use it through `SimFileSystem`.
 
-import { type DirectoryLock, FileError, type FileErrorCode } from "../index.js";
+import { type DirectoryLock, FileError, type FileErrorCode } from "../../index.js";
+import type { Prng } from "../core/prng.js";
+import type { SimProcess } from "../core/sim-process.js";
+import { countFault, type World } from "../core/world.js";
 import type { FileInode, PowerLossModel } from "./file-inode.js";
-import type { Prng } from "./prng.js";
-import type { SimProcess } from "./sim-process.js";
 import { type DirectoryInode, type Inode, Volume } from "./volume.js";
-import { countFault, type World } from "./world.js";
 
 /** The operations that change what a crash leaves. */
 export type MutationKind =

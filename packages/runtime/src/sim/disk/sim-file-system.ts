@@ -9,14 +9,14 @@ import {
   type FileStatus,
   type FileSystem,
   type OpenMode,
-} from "../index.js";
+} from "../../index.js";
+import type { MachineClock } from "../core/sim-clock.js";
+import type { SimProcess } from "../core/sim-process.js";
+import type { World } from "../core/world.js";
 import { DiskQueue } from "./disk-queue.js";
 import type { FileInode } from "./file-inode.js";
-import type { MachineClock } from "./sim-clock.js";
 import type { SimDisk } from "./sim-disk.js";
 import { SimFileHandle } from "./sim-file-handle.js";
-import type { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
 
 export interface FileSystemContext {
   readonly world: World;
