@@ -90,6 +90,10 @@ export async function fetchAt(
     channel: maxWaitMs === 0 ? "clients" : "client-waits",
     timeoutMs: maxWaitMs + TRAVEL_MS,
   });
+  // A starting node of an earlier release responds to every fetch with its metadata log.
+  if (body.partitions.some((answer) => answer.topicId !== topicId)) {
+    throw new MillraceError("BROKER_NOT_AVAILABLE", `node ${leader} is starting`);
+  }
   let end = 0;
   return body.partitions.map((answer) => {
     end += answer.recordsLength;

@@ -26,6 +26,7 @@ import {
   envelope,
   fetchMetadata,
   fetchSnapshot,
+  isMetadataFetch,
   type NodeCall,
   type NodeServices,
   raft,
@@ -203,13 +204,25 @@ export class BootstrapListener {
   }
 }
 
+const starting = (): MillraceError =>
+  new MillraceError("BROKER_NOT_AVAILABLE", "the broker is starting");
+
 /** The pipeline needs a running broker. This listener serves these to authenticated nodes only. */
 const handlers = {
   raft: raft.handle,
   envelope: envelope.handle,
   brokerHeartbeat: brokerHeartbeat.handle,
   fetchSnapshot: fetchSnapshot.handle,
-  fetch: fetchMetadata,
+  fetch(
+    member: BootstrapMember,
+    request: RequestOf<"fetch">,
+    call: NodeCall,
+  ): Promise<Answer<"fetch">> {
+    if (!isMetadataFetch(request)) {
+      throw starting();
+    }
+    return fetchMetadata(member, request, call);
+  },
   describeCluster: (member: BootstrapMember): Answer<"describeCluster"> => ({
     body: describe(member),
   }),
@@ -225,7 +238,7 @@ async function serve(
   },
 ): Promise<readonly Uint8Array[]> {
   if (!Object.hasOwn(handlers, api)) {
-    throw new MillraceError("BROKER_NOT_AVAILABLE", "the broker is starting");
+    throw starting();
   }
   return await run(api as keyof typeof handlers, member, request);
 }
