@@ -125,13 +125,28 @@ export class TopicReader {
     });
   }
 
-  async #step({ access }: Call): Promise<Step> {
-    let topic = await topicNamed(this.#broker, this.#request.topic);
-    if (this.#cursor !== undefined && !belongsTo(topic, this.#cursor)) {
-      // The cursor may come from a node with newer metadata.
-      await this.#broker.freshMetadata.whenCurrent();
-      topic = await topicNamed(this.#broker, this.#request.topic);
+  /**
+   * A node with old metadata takes a valid cursor for a stale one, because it asks a former leader
+   * or lacks a partition. So that verdict counts only after the controller has confirmed the
+   * metadata.
+   */
+  async #step(call: Call): Promise<Step> {
+    try {
+      return await this.#attempt(call);
+    } catch (error) {
+      if (!(error instanceof StaleCursorError)) {
+        throw error;
+      }
     }
+    return (await this.#broker.freshMetadata.confirm())
+      ? await this.#attempt(call)
+      : this.#emptyStep(
+          new MillraceError("LEADER_NOT_AVAILABLE", "this broker cannot reach the controller"),
+        );
+  }
+
+  async #attempt({ access }: Call): Promise<Step> {
+    const topic = await topicNamed(this.#broker, this.#request.topic);
     access.demand([{ type: "topic", name: topic.name }, { topicId: topic.topicId }]);
     const { user } = this.#caller.credentials;
     if (user !== undefined && !this.#broker.logins.isCurrent(user)) {
@@ -142,10 +157,14 @@ export class TopicReader {
       return await this.#readAll(topic, this.#cursor);
     } catch (error) {
       if (isMillraceError(error) && isPassing(error)) {
-        return { cursor: this.#cursor, reads: [], sizeBytes: 0, isUpToDate: false, problem: error };
+        return this.#emptyStep(error);
       }
       throw error;
     }
+  }
+
+  #emptyStep(problem: MillraceError): Step {
+    return { cursor: this.#cursor, reads: [], sizeBytes: 0, isUpToDate: false, problem };
   }
 
   async #readAll(topic: TopicImage, cursor: Cursor): Promise<Step> {

@@ -12,9 +12,9 @@ const WAIT_MS_MAX = 1_000;
 export class FreshMetadata {
   readonly #clock: Clock;
   readonly #controller: ClusterMetadata;
-  #running: Promise<void> | undefined;
+  #running: Promise<boolean> | undefined;
   /** The request for callers that arrived while the current one was in flight. */
-  #next: Promise<void> | undefined;
+  #next: Promise<boolean> | undefined;
 
   constructor(clock: Clock, controller: ClusterMetadata) {
     this.#clock = clock;
@@ -25,7 +25,12 @@ export class FreshMetadata {
    * Resolves when this node's image holds everything that was committed before the call; after a
    * second also without.
    */
-  whenCurrent(): Promise<void> {
+  async whenCurrent(): Promise<void> {
+    await this.confirm();
+  }
+
+  /** As {@link whenCurrent}. Resolves to false if the controller has not responded. */
+  confirm(): Promise<boolean> {
     if (this.#running === undefined) {
       return this.#ask();
     }
@@ -36,16 +41,17 @@ export class FreshMetadata {
     return this.#next;
   }
 
-  #ask(): Promise<void> {
+  #ask(): Promise<boolean> {
     const running = within(this.#clock, WAIT_MS_MAX, readBarrier(this.#controller)).then(
-      () => this.#answered(),
-      () => this.#answered(),
+      () => this.#end(true),
+      () => this.#end(false),
     );
     this.#running = running;
     return running;
   }
 
-  #answered(): void {
+  #end(isConfirmed: boolean): boolean {
     this.#running = undefined;
+    return isConfirmed;
   }
 }
