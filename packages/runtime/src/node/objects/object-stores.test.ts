@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { objectStoreContract } from "../../contract/index.js";
 import type { ObjectStore } from "../../object-store.js";
 import { SimObjectStore } from "../../sim/index.js";
@@ -146,6 +146,46 @@ describe("the S3 client", () => {
     expect(requests[0]?.headers.authorization).toMatch(/Credential=from-file\/\d+\/eu-west-1\/s3/);
   });
 
+  it("takes a role's or a profile's login with credentials=aws", async () => {
+    const role = {
+      AccessKeyId: "role",
+      SecretAccessKey: "s",
+      Token: "t",
+      Expiration: "2999-01-01T00:00:00Z",
+    };
+    const agent = await serve([200, JSON.stringify(role)]);
+    const { requests, url } = await serve([200, ""]);
+    const open = () => openObjectStore(`s3://b?endpoint=${url}&credentials=aws`);
+    // The chain must not see the user's account, nor ask a metadata address.
+    onTestFinished(() => void vi.unstubAllEnvs());
+    for (const name of Object.keys(process.env).filter((it) => it.startsWith("AWS_"))) {
+      vi.stubEnv(name, undefined);
+    }
+    const profiles = join(root, "profiles");
+    writeFileSync(profiles, "[backup]\naws_access_key_id=profile\naws_secret_access_key=s\n");
+    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
+    vi.stubEnv("AWS_CONFIG_FILE", join(root, "none"));
+    vi.stubEnv("AWS_SHARED_CREDENTIALS_FILE", profiles);
+    await expect(open().get("a")).rejects.toMatchObject({ code: "ACCESS_DENIED" });
+
+    vi.stubEnv("AWS_CONTAINER_CREDENTIALS_FULL_URI", agent.url);
+    const store = open();
+    await store.get("a");
+    await store.get("b");
+    vi.stubEnv("AWS_PROFILE", "backup");
+    await open().get("c");
+    expect(agent.requests).toHaveLength(1);
+    const logins = requests.map(({ headers }) => [
+      /Credential=(\w+)/.exec(headers.authorization)[1],
+      headers["x-amz-security-token"],
+    ]);
+    expect(logins).toEqual([
+      ["role", "t"],
+      ["role", "t"],
+      ["profile", undefined],
+    ]);
+  });
+
   it("builds Amazon's addresses, and refuses other URLs", () => {
     expect(bucketUrl("b", "eu-west-1", undefined)).toBe("https://b.s3.eu-west-1.amazonaws.com");
     expect(bucketUrl("b.c", "eu-west-1", undefined)).toBe("https://s3.eu-west-1.amazonaws.com/b.c");
@@ -155,6 +195,7 @@ describe("the S3 client", () => {
       "s3://k:secret@b",
       "s3://b?key=secret",
       "s3://b?endpoint=x",
+      "s3://b?credentials=secret",
     ]) {
       expect(() => openObjectStore(url, { environment: {} })).toThrow(/^cannot open(?!.*secret)/);
     }

@@ -1,17 +1,16 @@
 // Turns a URL and the environment into an object store.
 
-import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { DirectoryObjectStore } from "../../directory-object-store.js";
-import { toError } from "../../errors.js";
 import { checkPrefix, type ObjectStore, ObjectStoreError } from "../../object-store.js";
 import type { AbortSignalLike } from "../../platform.js";
 import { nodeFileSystem } from "../files/node-file-system.js";
 import { nodeClock } from "../node-clock.js";
 import { createNodeRandom } from "../node-random.js";
-import { type S3Credentials, S3ObjectStore } from "./s3-object-store.js";
+import { type Environment, fromProviderChain, fromVariables } from "./s3-credentials.js";
+import { S3ObjectStore } from "./s3-object-store.js";
 
-type Environment = Readonly<Record<string, string | undefined>>;
+const PARAMETERS: readonly string[] = ["endpoint", "region", "credentials"];
 
 export interface OpenOptions {
   readonly signal?: AbortSignalLike | undefined;
@@ -34,8 +33,12 @@ export function openObjectStore(text: string, options: OpenOptions = {}): Object
     throw invalid("expected s3://BUCKET/PREFIX or file:///PATH, without credentials");
   }
   const { host: bucket, pathname, searchParams } = url;
-  if ([...searchParams.keys()].some((name) => name !== "endpoint" && name !== "region")) {
-    throw invalid("the URL takes only the parameters endpoint and region");
+  if ([...searchParams.keys()].some((name) => !PARAMETERS.includes(name))) {
+    throw invalid(`the URL takes only the parameters ${PARAMETERS.join(", ")}`);
+  }
+  const source = searchParams.get("credentials");
+  if (source !== null && source !== "aws") {
+    throw invalid("the parameter credentials takes only the value aws");
   }
   const setting = (name: string, ...variables: string[]): string | undefined =>
     [searchParams.get(name), ...variables.map((it) => environment[it])].find(Boolean) ?? undefined;
@@ -45,7 +48,7 @@ export function openObjectStore(text: string, options: OpenOptions = {}): Object
     bucketUrl: bucketUrl(bucket, region, endpoint),
     prefix: pathname.length > 1 ? checkPrefix(pathname.slice(1)) : "",
     region,
-    credentials: () => readCredentials(environment),
+    credentials: source === "aws" ? fromProviderChain(region) : fromVariables(environment),
     signal,
   });
 }
@@ -73,27 +76,4 @@ export function bucketUrl(bucket: string, region: string, endpoint: string | und
     throw invalid("expected an endpoint such as https://HOST:PORT");
   }
   return `${endpoint.replace(/\/$/, "")}/${bucket}`;
-}
-
-/** Files are read for each request, so that rotated secrets need no restart. */
-async function readCredentials(environment: Environment): Promise<S3Credentials> {
-  const read = async (name: string): Promise<string | undefined> => {
-    const path = environment[`${name}_FILE`];
-    try {
-      return (path ? await readFile(path, "utf8") : environment[name])?.trim() || undefined;
-    } catch (cause) {
-      const message = `cannot read ${name}_FILE: ${toError(cause).message}`;
-      throw new ObjectStoreError("ACCESS_DENIED", message, { cause });
-    }
-  };
-  const accessKeyId = await read("AWS_ACCESS_KEY_ID");
-  const secretAccessKey = await read("AWS_SECRET_ACCESS_KEY");
-  const sessionToken = await read("AWS_SESSION_TOKEN");
-  if (accessKeyId === undefined || secretAccessKey === undefined) {
-    throw new ObjectStoreError(
-      "ACCESS_DENIED",
-      "cannot log in to the object store: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-    );
-  }
-  return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
 }

@@ -14,13 +14,8 @@ import {
 } from "../../object-store.js";
 import type { AbortSignalLike } from "../../platform.js";
 import { nodeClock } from "../node-clock.js";
+import type { CredentialSource } from "./s3-credentials.js";
 import { parseListing, responseError } from "./s3-responses.js";
-
-export interface S3Credentials {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
-}
 
 export interface S3Options {
   /** The bucket's address, without a final slash. */
@@ -28,7 +23,7 @@ export interface S3Options {
   /** Precedes every key; empty, or with a final slash. */
   readonly prefix: string;
   readonly region: string;
-  readonly credentials: () => Promise<S3Credentials>;
+  readonly credentials: CredentialSource;
   readonly signal?: AbortSignalLike | undefined;
   /** The limit for one request with all its attempts. Default two minutes. */
   readonly timeoutMs?: number;
