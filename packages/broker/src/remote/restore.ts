@@ -2,6 +2,7 @@
 
 import { type MetadataImage, type TopicImage, topicConfig } from "@millrace/controller";
 import {
+  mirroredTopics,
   mirrorsOf,
   RESTORED_EPOCH_STEP,
   restoreMetadata,
@@ -142,13 +143,24 @@ class Restore {
       missing: [...incompleteOf(this.#backup, this.#entries), ...this.#damage],
       abortedTransactions: this.#abortedTransactions,
       loweredOffsets,
-      droppedMirrors: [...mirrorsOf(this.#image).keys()],
+      droppedMirrors: this.#droppedMirrors(),
       settings: Object.fromEntries(
         snapshot.settings
           .filter(({ key }) => !REPLICATION_KEYS.includes(key))
           .map(({ key, value }) => [key, value]),
       ),
     };
+  }
+
+  /** A restore of one topic concerns only that topic's mirror. */
+  #droppedMirrors(): string[] {
+    const { topic } = this.#options;
+    const { image } = this.#backup;
+    if (topic === undefined) {
+      return [...mirrorsOf(image).keys()];
+    }
+    const entry = mirroredTopics(image).get(image.topicsByName.get(topic)?.topicId ?? "");
+    return entry === undefined ? [] : [entry.mirror];
   }
 
   async #restoreLog(topic: TopicImage, entry: SnapshotPartition): Promise<void> {

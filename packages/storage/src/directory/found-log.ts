@@ -65,7 +65,7 @@ export async function recoverFoundLog(found: FoundLog): Promise<RecoveredLog | u
 /** @throws MillraceError `KAFKA_STORAGE_ERROR` when the log in `directory` is gone */
 export async function assertLogIsThere(fileSystem: FileSystem, directory: string): Promise<void> {
   if (!(await hasFiles(fileSystem, directory))) {
-    const message = `${directory} is missing, and without it nothing is known about the other partitions. Nothing was changed. Put the directory back from a backup and start again`;
+    const message = `${directory} is missing, and without it nothing is known about the other partitions. Nothing was changed. Put the directory back from a backup and start again. If \`millrace restore\` was interrupted here, delete the data directory and restore again`;
     throw new MillraceError("KAFKA_STORAGE_ERROR", message, { retriable: false });
   }
 }
