@@ -169,7 +169,8 @@ function checkEveryFile() {
   for (const path of folders.flatMap((folder) => [...files(folder, /\.tsx?$/)])) {
     const name = relative(root, path);
     const text = readFileSync(path, "utf8");
-    if (/^export\s+\*/m.test(text)) {
+    // The entries for Node.js and for browsers share one list of names.
+    if (/^export\s+\*(?! from "\.\/shared-exports\.js")/m.test(text)) {
       problems.push(`${name}: export *: list the names`);
     }
     if (/\b(TODO|FIXME|XXX)\b/.test(text)) {

@@ -6,22 +6,9 @@ import * as node from "./index.js";
 const source = (name: string): string =>
   readFileSync(new URL(`./${name}`, import.meta.url), "utf8");
 
-/** Every name in the export lists of a module, types included. */
-function exportedNames(name: string): string[] {
-  const lists = source(name).matchAll(/^export (?:type )?\{([^}]*)\}/gm);
-  return [...lists]
-    .flatMap(([, list = ""]) => list.split(","))
-    .map((entry) => entry.trim())
-    .filter((entry) => entry !== "")
-    .sort();
-}
-
 describe("the two entries", () => {
-  it("export the same names, values and types", () => {
+  it("export the same names", () => {
     expect(Object.keys(browser).sort()).toEqual(Object.keys(node).sort());
-    expect(exportedNames("browser.ts").map((name) => name.replace(/^type /, ""))).toEqual(
-      exportedNames("index.ts").map((name) => name.replace(/^type /, "")),
-    );
   });
 
   it("share their errors, records, producers, consumers and admins", () => {
@@ -38,7 +25,13 @@ describe("the two entries", () => {
   });
 
   it("never reach for Node in a browser", () => {
-    for (const name of ["browser.ts", "browser-millrace.ts", "client.ts", "async-dispose.ts"]) {
+    for (const name of [
+      "browser.ts",
+      "shared-exports.ts",
+      "browser-millrace.ts",
+      "client.ts",
+      "async-dispose.ts",
+    ]) {
       expect(source(name)).not.toMatch(/node:|runtime\/node/);
     }
   });
