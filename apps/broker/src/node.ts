@@ -42,14 +42,18 @@ export interface StartNodeOptions {
   readonly changeBroker?: ((parts: BrokerOptions) => BrokerOptions) | undefined;
 }
 
-export interface Node {
-  /** Where clients reach it. */
+/** The address and the ids of a running node. */
+export interface NodeIdentity {
+  /** The address for clients, as `ws://host:port`. */
   readonly url: string;
   readonly host: string;
   readonly port: number;
   readonly clusterId: string;
   readonly nodeId: number;
   readonly dataDirectory: string;
+}
+
+export interface Node extends NodeIdentity {
   /** Made by this very start. */
   readonly firstUser: FirstUser | undefined;
   health(): Health;

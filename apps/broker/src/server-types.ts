@@ -2,6 +2,7 @@
 
 import type { AbortSignalLike, Logger } from "@millrace/runtime";
 import type { FirstUser } from "./first-user.js";
+import type { NodeIdentity } from "./node.js";
 import type { ServerSettings } from "./server-options.js";
 import type { TopicSpec } from "./topics-file.js";
 
@@ -22,14 +23,7 @@ export interface ServerOptions extends Omit<ServerSettings, "topics"> {
   readonly logger?: Logger;
 }
 
-export interface RunningServer {
-  /** `ws://host:port` */
-  readonly url: string;
-  readonly host: string;
-  readonly port: number;
-  readonly clusterId: string;
-  readonly nodeId: number;
-  readonly dataDirectory: string;
+export interface RunningServer extends NodeIdentity {
   /** For browsers; undefined when the broker has no dashboard. */
   readonly dashboardUrl: string | undefined;
   /**

@@ -1,17 +1,13 @@
 // Keeps one further node of `--nodes` running in a process of its own.
 
 import { type ChildProcess, fork } from "node:child_process";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Health } from "@millrace/broker";
 import type { Logger } from "@millrace/runtime";
 import { NodeExitedError } from "../exit-codes.js";
+import { keepRunning } from "../internal/keep-running.js";
 import type { ServerSettings } from "../server-options.js";
 import { type FromNode, SUPERVISED_ARGUMENT, type ToNode } from "./messages.js";
 
-const RESTART_MS = 100;
-const RESTART_MAX_MS = 10_000;
-/** A node that ran for this long restarts without a delay. */
-const SETTLED_MS = 30_000;
 /** A node that reports nothing for this long counts as down. */
 const SILENCE_MS = 5_000;
 const STOP_TIMEOUT_MS = 60_000;
@@ -22,7 +18,6 @@ export class SupervisedNode {
   readonly started: Promise<void>;
   readonly #settings: ServerSettings;
   readonly #program: URL;
-  readonly #logger: Logger;
   readonly #stopping = new AbortController();
   readonly #metricsWaits = new Map<number, (text: string) => void>();
   readonly #ended: Promise<void>;
@@ -35,11 +30,19 @@ export class SupervisedNode {
     this.port = settings.port;
     this.#settings = settings;
     this.#program = program;
-    this.#logger = logger;
     const served = new Promise<void>((resolve) => {
       this.#onStarted = resolve;
     });
-    const kept = this.#keep();
+    const kept = keepRunning({
+      signal: this.#stopping.signal,
+      run: () => this.#run(),
+      onEnd: (error, delayMs) => {
+        if (this.#onStarted !== undefined) {
+          throw error;
+        }
+        logger.error({ reason: error.message, delayMs }, "a node has ended; restarting it");
+      },
+    });
     this.started = Promise.race([served, kept]);
     this.#ended = kept.catch(() => undefined);
   }
@@ -74,25 +77,6 @@ export class SupervisedNode {
     const timer = setTimeout(() => this.#process?.kill("SIGKILL"), STOP_TIMEOUT_MS);
     await this.#ended;
     clearTimeout(timer);
-  }
-
-  async #keep(): Promise<void> {
-    const { signal } = this.#stopping;
-    let delayMs = RESTART_MS;
-    while (!signal.aborted) {
-      const startedAtMs = performance.now();
-      const error = await this.#run();
-      if (signal.aborted) {
-        return;
-      }
-      if (this.#onStarted !== undefined) {
-        throw error;
-      }
-      const hasSettled = performance.now() - startedAtMs > SETTLED_MS;
-      delayMs = hasSettled ? RESTART_MS : Math.min(2 * delayMs, RESTART_MAX_MS);
-      this.#logger.error({ reason: error.message, delayMs }, "a node has ended; restarting it");
-      await sleep(delayMs, undefined, { signal }).catch(() => undefined);
-    }
   }
 
   /** Resolves when the process has ended. */

@@ -5,6 +5,7 @@
  */
 export { rememberOwner } from "./directory-owner.js";
 export { parseJsonText } from "./json-text.js";
+export { type KeepRunningOptions, keepRunning } from "./keep-running.js";
 export {
   type ByteOrderMark,
   byteOrderMarkOf,

@@ -5,8 +5,8 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { type OwnAuthority, ownAuthority, serverExitCodes } from "@millrace/server";
+import { keepRunning } from "@millrace/server/internal";
 import { Command } from "commander";
 import { BrokerProcess, type Listening } from "../../broker-process.js";
 import { CliError } from "../../cli-error.js";
@@ -16,10 +16,6 @@ import { jsonLine } from "../../terminal/json.js";
 import { StartLog } from "./start-log.js";
 
 const SECRET_FILE = "cluster-secret";
-const RESTART_MS = 200;
-const RESTART_MAX_MS = 10_000;
-/** A broker that lived for this long is started again at once when it dies. */
-const SETTLED_MS = 30_000;
 /** Another start would end the same way. */
 const { USAGE, CANNOT_LISTEN, DATA_DIRECTORY } = serverExitCodes;
 const hopeless = [USAGE, CANNOT_LISTEN, DATA_DIRECTORY];
@@ -48,64 +44,42 @@ async function secretFile(directory: string): Promise<string> {
 
 /** One broker, for as long as the cluster runs. */
 class KeptBroker {
-  readonly #log: StartLog;
-  readonly #name: string;
-  readonly #parameters: readonly string[];
-  #process: BrokerProcess;
-  #isStopping = false;
   /** Resolves when it serves for the first time. */
   readonly listening: Promise<Listening>;
   /** Rejects when another start would not help. */
   readonly ended: Promise<void>;
-  #tellListening: (listening: Listening) => void = () => {};
+  readonly #stopping = new AbortController();
+  #process: BrokerProcess | undefined;
 
   constructor(log: StartLog, name: string, parameters: readonly string[]) {
-    this.#log = log;
-    this.#name = name;
-    this.#parameters = parameters;
+    let onListening: (listening: Listening) => void;
     this.listening = new Promise((resolve) => {
-      this.#tellListening = resolve;
+      onListening = resolve;
     });
-    this.#process = this.#start();
-    this.ended = this.#keep();
+    this.ended = keepRunning({
+      signal: this.#stopping.signal,
+      run: () => {
+        this.#process = new BrokerProcess(parameters, (line) => log.add(`${name} | ${line}`));
+        this.#process.listening.then(onListening, () => undefined);
+        return this.#process.ended;
+      },
+      onEnd(how) {
+        const exitCode = hopeless.find((code) => code === how);
+        if (exitCode !== undefined) {
+          throw new CliError(`${name} cannot start; its log above says why`, { exitCode });
+        }
+        log.add(`${name} ended with ${how}; it is started again`);
+      },
+    });
   }
 
   get pid(): number {
-    return this.#process.pid;
+    return this.#process?.pid ?? -1;
   }
 
   async stop(): Promise<void> {
-    this.#isStopping = true;
-    await this.#process.stop();
-  }
-
-  #start(): BrokerProcess {
-    const broker = new BrokerProcess(this.#parameters, (line) =>
-      this.#log.add(`${this.#name} | ${line}`),
-    );
-    broker.listening.then(this.#tellListening, () => undefined);
-    return broker;
-  }
-
-  async #keep(): Promise<void> {
-    let delayMs = RESTART_MS;
-    while (!this.#isStopping) {
-      const startedAtMs = performance.now();
-      const how = await this.#process.ended;
-      if (this.#isStopping) {
-        return;
-      }
-      const exitCode = hopeless.find((code) => code === how);
-      if (exitCode !== undefined) {
-        throw new CliError(`${this.#name} cannot start; its log above says why`, { exitCode });
-      }
-      delayMs = performance.now() - startedAtMs > SETTLED_MS ? RESTART_MS : delayMs * 2;
-      this.#log.add(`${this.#name} ended with ${how}; it is started again`);
-      await sleep(Math.min(delayMs, RESTART_MAX_MS));
-      if (!this.#isStopping) {
-        this.#process = this.#start();
-      }
-    }
+    this.#stopping.abort();
+    await this.#process?.stop();
   }
 }
 
