@@ -13,7 +13,6 @@ import type { NewestSession, ReplicaSession } from "./fetching/replica-session.j
 import type { BrokerMetrics } from "./monitoring/broker-metrics.js";
 import type { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import type { NodeStats } from "./monitoring/node-stats.js";
-import type { ByteBudget } from "./network/byte-budget.js";
 import type { ClientFacts } from "./network/client-facts.js";
 import type { BrokerWatch } from "./nodes/broker-watch.js";
 import type { FreshMetadata } from "./nodes/fresh-metadata.js";
@@ -23,6 +22,8 @@ import type { Registration } from "./nodes/registration.js";
 import type { PartitionSet } from "./partitions/partition-set.js";
 import type { ProducerIds } from "./partitions/producer-ids.js";
 import type { Queues } from "./queues/queues.js";
+import type { ByteBudget } from "./requests/byte-budget.js";
+import type { FeatureEndpoints } from "./requests/feature-endpoints.js";
 import type { Schedulers } from "./scheduling/schedulers.js";
 import type { Callers } from "./security/access.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
@@ -63,6 +64,7 @@ export interface BrokerServices {
   readonly queues: Queues;
   /** The delayed records that this node delivers. */
   readonly schedulers: Schedulers;
+  readonly endpoints: FeatureEndpoints;
   readonly responses: ByteBudget;
   readonly figures: BrokerMetrics;
   readonly stats: NodeStats;

@@ -10,7 +10,6 @@ import { EncodedTopics } from "./handlers/cluster/metadata.js";
 import { BrokerMetrics, unknownProcess } from "./monitoring/broker-metrics.js";
 import { ClusterStalls } from "./monitoring/cluster-stalls.js";
 import { NodeStats } from "./monitoring/node-stats.js";
-import { ByteBudget } from "./network/byte-budget.js";
 import type { Connections } from "./network/connections.js";
 import { BrokerWatch } from "./nodes/broker-watch.js";
 import { FreshMetadata } from "./nodes/fresh-metadata.js";
@@ -21,6 +20,8 @@ import { PartitionSet } from "./partitions/partition-set.js";
 import { ProducerIds } from "./partitions/producer-ids.js";
 import { Queues } from "./queues/queues.js";
 import { Replication } from "./replication/replication.js";
+import { ByteBudget } from "./requests/byte-budget.js";
+import { FeatureEndpoints } from "./requests/feature-endpoints.js";
 import { Schedulers } from "./scheduling/schedulers.js";
 import { Callers } from "./security/access.js";
 import { Logins } from "./security/logins.js";
@@ -136,6 +137,7 @@ export function createServices(
     shards,
     queues: new Queues({ runtime, controller, partitions, nodes, config, groups }),
     schedulers: new Schedulers({ runtime, controller, partitions, nodes, producerIds }),
+    endpoints: new FeatureEndpoints(),
     responses,
     figures,
     stats,

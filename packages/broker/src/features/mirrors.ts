@@ -2,7 +2,6 @@
 
 import { mirrorsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import { mirrorEndpoints } from "../handlers/cluster/mirrors.js";
 import type { MirrorService } from "../mirrors/mirror-service.js";
 import type { RegistryHost } from "../registry/registry-host.js";
 import type { Feature, FeatureContext } from "./feature.js";
@@ -32,7 +31,7 @@ export function mirrorsFeature(broker: FeatureContext, registry: RegistryHost): 
       load().catch((error: unknown) => runtime.stalls?.blocked({ operation: "mirrors" }, error));
     }
   };
-  mirrorEndpoints.set(broker.shards, load);
+  broker.endpoints.set("mirrors", load);
   const unsubscribe = controller.subscribe(startIfUsed);
   startIfUsed();
   return {

@@ -3,9 +3,9 @@
 import { mirrorsOf } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import type { MirrorEndpoint } from "../handlers/cluster/mirrors.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { RegistryHost } from "../registry/registry-host.js";
+import type { MirrorEndpoint } from "../requests/feature-endpoints.js";
 import type { Access } from "../security/access.js";
 import { alterMirror } from "./alter-mirror.js";
 import { blockSource, describeSource } from "./as-source.js";

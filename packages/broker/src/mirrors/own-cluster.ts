@@ -8,7 +8,7 @@ import type { BrokerServices } from "../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../handlers/base/handler.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { inParallel } from "../partitions/in-parallel.js";
-import { enableQueues } from "../queues/enable-queues.js";
+import { enableQueuesAndStreams } from "../queues/enable-queues-and-streams.js";
 import { type Caller, createCaller } from "../requests/caller.js";
 import { createCall } from "../requests/operation.js";
 
@@ -116,7 +116,7 @@ export class OwnCluster {
    * @throws MillraceError `NON_EMPTY_GROUP` while the queue has workers
    */
   async replaceQueue(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
-    await enableQueues(this.#broker);
+    await enableQueuesAndStreams(this.#broker);
     const nodeId = await this.#broker.groups.locate(groupId);
     const unused = { leaderEpoch: -1, stateEpoch: -1, sequence: 0 };
     await inParallel(offsets, async ({ offset, partition, progress, topicId }) => {

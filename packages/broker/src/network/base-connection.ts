@@ -12,8 +12,8 @@ import type {
 import type { BrokerServices } from "../broker-services.js";
 import type { CallConnection } from "../handlers/base/handler.js";
 import { Sender } from "../partitions/sender.js";
+import type { ByteBudget, ConnectionBudgets } from "../requests/byte-budget.js";
 import type { Steps } from "../requests/caller.js";
-import type { ByteBudget, ConnectionBudgets } from "./byte-budget.js";
 import { ClientFacts } from "./client-facts.js";
 import { OutputGate } from "./output-gate.js";
 import { Outstanding, type OutstandingOptions } from "./outstanding.js";

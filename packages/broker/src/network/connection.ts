@@ -15,10 +15,10 @@ import {
 } from "@millrace/protocol";
 import { type CloseReason, type Logger, printable, type Timer } from "@millrace/runtime";
 import type { ConnectionCall } from "../handlers/base/handler.js";
+import { noRoom } from "../requests/byte-budget.js";
 import { wireErrorOf } from "../wire-error.js";
 import { refusalOf } from "./admission.js";
 import { BaseConnection, type ConnectionOptions } from "./base-connection.js";
-import { noRoom } from "./byte-budget.js";
 import { dispatch, errorReply, type Reply } from "./dispatch.js";
 import type { Held } from "./outstanding.js";
 

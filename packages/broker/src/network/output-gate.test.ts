@@ -1,6 +1,6 @@
 import { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
-import { ByteBudget } from "./byte-budget.js";
+import { ByteBudget } from "../requests/byte-budget.js";
 import { OutputGate } from "./output-gate.js";
 
 function gateOver(simulation: Simulation, budget = new ByteBudget(1_000_000), maxBytes = 100) {

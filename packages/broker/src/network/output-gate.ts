@@ -4,7 +4,7 @@
 // events that never come.
 
 import type { Clock, Connection, Timer } from "@millrace/runtime";
-import type { ByteBudget } from "./byte-budget.js";
+import type { ByteBudget } from "../requests/byte-budget.js";
 import type { Reply } from "./dispatch.js";
 
 /** Less than this in one socket is not counted: it may never say that it drained. */

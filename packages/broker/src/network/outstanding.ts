@@ -2,7 +2,7 @@
 // credits and the broker's budget, and stops reading from the socket while one of them is exceeded.
 
 import type { AcceptedConnection } from "@millrace/runtime";
-import type { ByteBudget } from "./byte-budget.js";
+import type { ByteBudget } from "../requests/byte-budget.js";
 
 /** A request's message, from its arrival to its response. */
 export interface Held {

@@ -3,10 +3,10 @@
 import { createTextEncoder } from "@millrace/runtime";
 import { RegistryError } from "@millrace/schema-registry";
 import type { BrokerServices } from "../broker-services.js";
-import type { RegistryEndpoint } from "../handlers/cluster/schema-registry.js";
 import { decodeParams, parseQuery, splitAt } from "../http/query.js";
 import { Router } from "../http/router.js";
 import { execute } from "../requests/execute.js";
+import type { RegistryEndpoint } from "../requests/feature-endpoints.js";
 import { createCall } from "../requests/operation.js";
 import type { RegistryHost } from "./registry-host.js";
 import { registryAdapters } from "./registry-routes.js";

@@ -1,10 +1,11 @@
 // The client behind a request, as operations see it. A caller has no socket: a connection is one
 // for all of its requests, and `createCaller` makes one for a client without a connection.
 
-import type { AbortSignalLike, Clock, ConnectionSecurity } from "@millrace/runtime";
-import type { BrokerServices } from "../broker-services.js";
+import type { AbortSignalLike, Clock, ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
 import { Sender } from "../partitions/sender.js";
 import type { User } from "../security/login.js";
+import type { Logins } from "../security/logins.js";
+import type { ByteBudget } from "./byte-budget.js";
 
 /** Divides the long work of one request, so that other callers are served between the steps. */
 export interface Steps {
@@ -43,7 +44,7 @@ export interface Caller {
   /** Keeps the caller's appends in order. */
   readonly sender: Sender;
   /** The byte budget for responses. */
-  readonly responses: BrokerServices["responses"];
+  readonly responses: ByteBudget;
   /**
    * Runs work that builds a large response: one at a time, and only while the caller reads its
    * responses. The work also runs if the caller disconnects meanwhile.
@@ -69,7 +70,7 @@ const STEP_MS = 10;
 
 /** Returns the caller for a client without a connection, such as that of an HTTP request. */
 export function createCaller(
-  { logins, responses, runtime }: Pick<BrokerServices, "logins" | "responses" | "runtime">,
+  { logins, responses, runtime }: { logins: Logins; responses: ByteBudget; runtime: ServerRuntime },
   { clientId = null, host, listenerName, remoteAddress, security, signal, user }: CallerOptions,
 ): Caller {
   const waits = new Set<() => void>();

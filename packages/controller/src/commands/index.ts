@@ -27,7 +27,7 @@ import {
   growInternalTopics,
 } from "./reassign-partitions.js";
 import { registerBroker } from "./register-broker.js";
-import { alterGroupConfig, enableQueues } from "./share-groups.js";
+import { alterGroupConfig, enableQueuesAndStreams } from "./share-groups.js";
 import { createToken, revokeToken } from "./tokens.js";
 import { unregisterBroker } from "./unregister-broker.js";
 
@@ -53,7 +53,7 @@ export const commands = {
   createPartitions,
   alterConfigs,
   alterGroupConfig,
-  enableQueues,
+  enableQueuesAndStreams,
   alterUsers,
   createToken,
   revokeToken,

@@ -2,7 +2,7 @@
 
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import {
-  areQueuesEnabled,
+  areQueuesAndStreamsEnabled,
   GROUP_RESOURCE_PREFIX,
   type GroupConfigKey,
   groupConfig,
@@ -25,9 +25,11 @@ const entry = (resourceName: string, key: string, value: string | null): Metadat
   body: { resourceType: "cluster", resourceName, key, value },
 });
 
-/** Raises `metadata.version` before the first share group, which an older release would misread. */
-export function enableQueues(image: MetadataImage, _: Record<string, never>): Done {
-  const records = areQueuesEnabled(image) ? [] : [entry(QUEUES_RESOURCE, "enabled", "true")];
+/** Raises `metadata.version` before the first record that a release without them would misread. */
+export function enableQueuesAndStreams(image: MetadataImage, _: Record<string, never>): Done {
+  const records = areQueuesAndStreamsEnabled(image)
+    ? []
+    : [entry(QUEUES_RESOURCE, "enabled", "true")];
   return { ok: true, records, response: {} };
 }
 

@@ -4,7 +4,7 @@
 import { configResourceKey, type MetadataImage } from "./metadata-image.js";
 
 export const GROUP_RESOURCE_PREFIX = "group:";
-/** The resource whose only entry records that the cluster has had a share group. */
+/** The resource whose only entry records that the cluster has had a queue or a stream application. */
 export const QUEUES_RESOURCE = "queues";
 
 export interface GroupConfigKey {
@@ -59,5 +59,5 @@ export const groupConfig = (
 ): ReadonlyMap<string, string> | undefined =>
   image.configs.get(configResourceKey("cluster", GROUP_RESOURCE_PREFIX + groupId));
 
-export const areQueuesEnabled = (image: MetadataImage): boolean =>
+export const areQueuesAndStreamsEnabled = (image: MetadataImage): boolean =>
   image.configs.has(configResourceKey("cluster", QUEUES_RESOURCE));

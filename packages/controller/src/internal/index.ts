@@ -14,7 +14,7 @@ export {
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export {
-  areQueuesEnabled,
+  areQueuesAndStreamsEnabled,
   type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,

@@ -1,6 +1,5 @@
-// What schemas mean, in the plainest words there are: a value as another implementation's encoder
-// would get it, and back from what its decoder gave. cbor-x does the bytes. Tests hold `schema.ts`
-// and the direct path against it.
+// A reference implementation of the schemas. It converts values to and from the plain data that
+// another CBOR library (cbor-x) encodes. Tests compare `schema.ts` and the direct path with it.
 
 import { Encoder } from "cbor-x/index-no-eval";
 import fc from "fast-check";

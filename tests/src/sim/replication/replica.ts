@@ -35,7 +35,7 @@ export interface Surroundings {
 export class Replica {
   readonly nodeId: number;
   log = new ModelLog();
-  /** What it had before its disk was replaced, or its log made again. */
+  /** The logs that this replica lost when its disk was replaced or its log was re-created. */
   lostLogs: readonly ModelLog[] = [];
   /** Some of what it had flushed is gone. */
   isDamaged = false;

@@ -1,31 +1,13 @@
 // Mirrors. The work is in ../mirrors, which a broker loads when it is first needed.
 
 import { mirrorsOf } from "@millrace/controller/internal";
-import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import type { ShardHosts } from "../../coordinators/shard-hosts.js";
 import { onCluster } from "../../requests/authorization.js";
-import type { Access } from "../../security/access.js";
+import type { MirrorEndpoint } from "../../requests/feature-endpoints.js";
 import type { NativeOperation } from "../base/handler.js";
 
-export interface MirrorEndpoint {
-  describe(): Promise<ResponseOf<"describeMirrors">>;
-  alter(request: RequestOf<"alterMirror">): Promise<void>;
-  describeSource(pattern: string, access: Access): ResponseOf<"describeMirrorSource">;
-  blockSource(request: RequestOf<"blockMirrorSource">): Promise<void>;
-  progress(): ResponseOf<"mirrorProgress">;
-}
-
-/** The mirrors' feature adds each broker's loader, under the broker's shard hosts. */
-export const mirrorEndpoints = new WeakMap<ShardHosts, () => Promise<MirrorEndpoint>>();
-
-function endpointOf({ shards }: BrokerServices): Promise<MirrorEndpoint> {
-  const load = mirrorEndpoints.get(shards);
-  if (load === undefined) {
-    throw new MillraceError("BROKER_NOT_AVAILABLE", "the broker is starting");
-  }
-  return load();
-}
+const endpointOf = ({ endpoints }: BrokerServices): Promise<MirrorEndpoint> =>
+  endpoints.get("mirrors")();
 
 export const describeMirrors: NativeOperation<"describeMirrors"> = {
   authorize: onCluster("describe"),

@@ -4,7 +4,7 @@ import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../../broker-services.js";
-import { enableQueues } from "../../queues/enable-queues.js";
+import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
 import { groupText } from "../../requests/audit-texts.js";
 import {
   type Authorization,
@@ -75,9 +75,9 @@ export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat
   audit: "none",
   quota: "exempt",
   async handle(broker, request, call) {
-    // An older coordinator lacks this assignor, which has the same `metadata.version` as queues.
+    // An older coordinator lacks this assignor, which only stream applications use.
     if (request.settings?.assignor === "copartitioned") {
-      await enableQueues(broker);
+      await enableQueuesAndStreams(broker);
     }
     return { body: await broker.groups.of(request.groupId).heartbeat(request, connectionOf(call)) };
   },

@@ -5,7 +5,7 @@ import type { HeartbeatRequest } from "@millrace/groups";
 import { EARLIEST_TIMESTAMP, errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../../broker-services.js";
-import { enableQueues } from "../../queues/enable-queues.js";
+import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
 import { describeGroupQueues, describeLedQueues } from "../../queues/queue-figures.js";
 import type { QueueHolder } from "../../queues/queue-holder.js";
 import type { QueuePartition } from "../../queues/queue-partition.js";
@@ -32,7 +32,7 @@ export async function shareHeartbeat(
   request: Omit<HeartbeatRequest, "partitions">,
   call: ConnectionCall,
 ): Promise<ResponseOf<"consumerGroupHeartbeat">> {
-  await enableQueues(broker);
+  await enableQueuesAndStreams(broker);
   const coordinator = broker.groups.of(request.groupId);
   return await coordinator.heartbeat({ ...request, partitions: null }, connectionOf(call));
 }

@@ -140,13 +140,15 @@ const changeText = ({ configs, resourceName, resourceType }: Configured): string
     })),
   );
 
+const authorize = {
+  topic: "alterConfigs",
+  group: "alterConfigs",
+  cluster: "alterConfigs",
+  entries: [{ list: "resources", answers: "responses", resource: configResource }],
+} as const;
+
 export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs"> = {
-  authorize: {
-    topic: "alterConfigs",
-    group: "alterConfigs",
-    cluster: "alterConfigs",
-    entries: [{ list: "resources", answers: "responses", resource: configResource }],
-  },
+  authorize,
   audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
   quota: "time",
   handle: alter,
@@ -177,12 +179,7 @@ function replacement(
 }
 
 export const alterConfigs: KafkaOperation<"alterConfigs"> = {
-  authorize: {
-    topic: "alterConfigs",
-    group: "alterConfigs",
-    cluster: "alterConfigs",
-    entries: [{ list: "resources", answers: "responses", resource: configResource }],
-  },
+  authorize,
   audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
   quota: "time",
   handle(broker, { resources, validateOnly }, call) {

@@ -2,38 +2,29 @@
 // too, as if their members had agreed among themselves.
 
 import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
-import {
-  errorCode,
-  MillraceError,
-  type ResponseOf as NativeResponseOf,
-  type TopicId,
-} from "@millrace/protocol";
+import { errorCode, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import {
-  deleteGroups as deleteNatively,
-  consumerGroupDescribe as describeNatively,
-  shown,
-} from "../../handlers/groups/groups.js";
+import { deleteGroups as deleteNatively, shown } from "../../handlers/groups/groups.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
 import { groupResource, namedTopic } from "../../requests/authorization.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import { GROUP_SUBSCRIBED_TO_TOPIC, kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+import {
+  type Described,
+  type DescribedMember,
+  describeAll,
+  failedGroup,
+  groupFields,
+  hostOf,
+  memberFields,
+  named,
+  stateOf,
+} from "./group-descriptions.js";
 
 const NOT_FOUND = errorCode("GROUP_ID_NOT_FOUND");
 const noBytes = new Uint8Array(0);
-
-/** Kafka's names of states. */
-const states: Readonly<Record<string, string>> = {
-  empty: "Empty",
-  stable: "Stable",
-  preparing: "PreparingRebalance",
-  completing: "CompletingRebalance",
-  assigning: "Assigning",
-  reconciling: "Reconciling",
-};
-export const stateOf = (state: string): string => states[state] ?? "Unknown";
 
 /** Kafka shows a group that only ever had offsets as a classic one without a protocol. */
 const isSimple = ({ epoch, state, type }: Pick<Described, "epoch" | "state" | "type">): boolean =>
@@ -66,26 +57,6 @@ export const listGroups: KafkaOperation<"listGroups"> = {
   },
   refuse: (_, problem) => ({ errorCode: problem.errorCode, groups: [] }),
 };
-
-type Described = NativeResponseOf<"consumerGroupDescribe">["groups"][number];
-type DescribedMember = Described["members"][number];
-
-export async function describeAll(
-  broker: BrokerServices,
-  groupIds: readonly string[],
-  call: KafkaCall,
-): Promise<readonly Described[]> {
-  return (await describeNatively.handle(broker, { groupIds: [...new Set(groupIds)] }, call)).body
-    .groups;
-}
-
-/** Partitions with the names of their topics; those of deleted topics are left out. */
-export function named(broker: BrokerServices, entries: DescribedMember["partitions"]) {
-  return entries.flatMap(({ topicId, partitions }) => {
-    const topicName = broker.controller.image.topicsById.get(topicId)?.name;
-    return topicName === undefined ? [] : [{ topicId: topicId as TopicId, topicName, partitions }];
-  });
-}
 
 type OldGroup = ResponseInput<"describeGroups">["groups"][number];
 
@@ -157,10 +128,6 @@ interface Classic {
 const classicOf = (group: Described): Classic | undefined =>
   (group as Described & { readonly classic?: Classic | undefined }).classic;
 
-/** As Kafka writes it. */
-export const hostOf = (address: string | null): string =>
-  `/${(address ?? "").replace(/:\d+$/, "")}`;
-
 const nothing = (groupId: string, code: number): OldGroup => ({
   errorCode: code,
   groupId,
@@ -221,52 +188,29 @@ export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe"> = {
     const described = await describeAll(broker, groupIds, call);
     return {
       groups: described.map((group) => {
-        const { epoch, errorMessage, groupId, state, type } = group;
+        const { errorMessage, groupId, type } = group;
         if (group.errorCode !== 0 || type !== "consumer" || isSimple(group)) {
           // Clients then ask for it as a classic one.
           const code = group.errorCode === 0 ? NOT_FOUND : kafkaCode(group.errorCode);
-          return { ...unknown(groupId), errorCode: code, errorMessage };
+          return failedGroup(groupId, { errorCode: code, errorMessage });
         }
         return {
-          errorCode: 0,
-          groupId,
-          groupState: stateOf(state),
-          groupEpoch: epoch,
-          assignmentEpoch: epoch,
-          assignorName: group.assignor,
+          ...groupFields(group, call, includeAuthorizedOperations),
           members: group.members.map((member) => ({
-            memberId: member.memberId,
-            instanceId: member.settings.instanceId,
-            memberEpoch: member.memberEpoch,
-            clientId: member.clientId ?? "",
-            clientHost: hostOf(member.clientHost),
+            ...memberFields(broker, member),
             ...subscriptionOf(broker, groupId, member),
-            assignment: { topicPartitions: named(broker, member.partitions) },
+            instanceId: member.settings.instanceId,
             targetAssignment: { topicPartitions: named(broker, member.target) },
             memberType: CONSUMER_MEMBER,
           })),
-          authorizedOperations: authorizedOperations(
-            call.access,
-            { type: "group", name: groupId },
-            includeAuthorizedOperations,
-          ),
         };
       }),
     };
   },
   refuse: ({ groupIds }, problem) => ({
-    groups: groupIds.map((groupId) => ({ ...unknown(groupId), ...problem })),
+    groups: groupIds.map((groupId) => failedGroup(groupId, problem)),
   }),
 };
-
-const unknown = (groupId: string) => ({
-  groupId,
-  groupState: "",
-  groupEpoch: 0,
-  assignmentEpoch: 0,
-  assignorName: "",
-  members: [],
-});
 
 export const deleteGroups: KafkaOperation<"deleteGroups"> = {
   authorize: {

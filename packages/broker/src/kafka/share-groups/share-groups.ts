@@ -1,13 +1,16 @@
 // The members of share groups (KIP-932). Millrace's own queue workers are of the same kind, so the
 // two may meet in one group.
 
-import type { ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, isMillraceError, MillraceError } from "@millrace/protocol";
 import { shareHeartbeat } from "../../handlers/groups/queues.js";
 import { kafkaDefaults } from "../../queues/queue-settings.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
-import { describeAll, hostOf, named, stateOf } from "../groups/group-admin.js";
-import { authorizedOperations } from "../translation/authorized-operations.js";
+import {
+  describeAll,
+  failedGroup,
+  groupFields,
+  memberFields,
+} from "../groups/group-descriptions.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { validate } from "../translation/native.js";
@@ -72,17 +75,6 @@ export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat"> = {
   refuse: (_, problem) => ({ ...problem, memberEpoch: 0, heartbeatIntervalMs: 0 }),
 };
 
-type Described = ResponseInput<"shareGroupDescribe">["groups"][number];
-
-const unknown = (groupId: string): Omit<Described, "errorCode"> => ({
-  groupId,
-  groupState: "",
-  groupEpoch: 0,
-  assignmentEpoch: 0,
-  assignorName: "",
-  members: [],
-});
-
 export const shareGroupDescribe: KafkaOperation<"shareGroupDescribe"> = {
   authorize: {
     group: "describe",
@@ -91,40 +83,28 @@ export const shareGroupDescribe: KafkaOperation<"shareGroupDescribe"> = {
   audit: "none",
   quota: "time",
   async handle(broker, { groupIds, includeAuthorizedOperations }, call) {
-    const groups = (await describeAll(broker, groupIds, call)).map((group): Described => {
-      const { epoch, errorMessage, groupId } = group;
+    const groups = (await describeAll(broker, groupIds, call)).map((group) => {
+      const { errorMessage, groupId } = group;
       if (group.errorCode !== 0) {
-        return { ...unknown(groupId), errorCode: kafkaCode(group.errorCode), errorMessage };
+        return failedGroup(groupId, { errorCode: kafkaCode(group.errorCode), errorMessage });
       }
       if (group.type !== "share") {
-        const problem = { errorCode: errorCode("GROUP_ID_NOT_FOUND") };
-        return { ...unknown(groupId), ...problem, errorMessage: `${groupId} is not a share group` };
+        return failedGroup(groupId, {
+          errorCode: errorCode("GROUP_ID_NOT_FOUND"),
+          errorMessage: `${groupId} is not a share group`,
+        });
       }
       return {
-        errorCode: 0,
-        groupId,
-        groupState: stateOf(group.state),
-        groupEpoch: epoch,
-        assignmentEpoch: epoch,
-        assignorName: group.assignor,
+        ...groupFields(group, call, includeAuthorizedOperations),
         members: group.members.map((member) => ({
-          memberId: member.memberId,
-          memberEpoch: member.memberEpoch,
-          clientId: member.clientId ?? "",
-          clientHost: hostOf(member.clientHost),
+          ...memberFields(broker, member),
           subscribedTopicNames: member.settings.topics,
-          assignment: { topicPartitions: named(broker, member.partitions) },
         })),
-        authorizedOperations: authorizedOperations(
-          call.access,
-          { type: "group", name: groupId },
-          includeAuthorizedOperations,
-        ),
       };
     });
     return { groups };
   },
   refuse: ({ groupIds }, problem) => ({
-    groups: groupIds.map((groupId) => ({ ...unknown(groupId), ...problem })),
+    groups: groupIds.map((groupId) => failedGroup(groupId, problem)),
   }),
 };

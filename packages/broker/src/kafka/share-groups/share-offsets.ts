@@ -3,7 +3,7 @@
 import { NO_UUID, type RequestOf, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, errorName, isMillraceError, MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
-import { enableQueues } from "../../queues/enable-queues.js";
+import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
 import { describeGroupQueues, type QueueFigures } from "../../queues/queue-figures.js";
 import { kafkaDefaults } from "../../queues/queue-settings.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
@@ -151,7 +151,7 @@ export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets"> = 
           offset,
         })),
     );
-    await enableQueues(broker);
+    await enableQueuesAndStreams(broker);
     await broker.groups.of(groupId).resetQueue({ groupId, defaults: kafkaDefaults, partitions });
     return { errorCode: 0, responses };
   },

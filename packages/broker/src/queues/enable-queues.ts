@@ -1,9 +1,0 @@
-import { areQueuesEnabled } from "@millrace/controller/internal";
-import type { BrokerServices } from "../broker-services.js";
-
-/** Raises `metadata.version` before the first record of a share group or a stream application. */
-export async function enableQueues({ controller }: BrokerServices): Promise<void> {
-  if (!areQueuesEnabled(controller.image)) {
-    await controller.submit("enableQueues", {});
-  }
-}
