@@ -94,6 +94,10 @@ export function registerBroker(
   request: RegisterBrokerRequest,
   context: CommandContext,
 ): CommandOutcome<RegisterBrokerResponse> {
+  if (request.nodeId === -1 && !image.brokers.has(context.controllerId)) {
+    // The founder's id looks free until the founder has registered.
+    return refusal("BROKER_NOT_AVAILABLE", "the node that founds the cluster is still starting");
+  }
   const nodeId = request.nodeId === -1 ? freeNodeId(image, request) : request.nodeId;
   const known = image.brokers.get(nodeId);
   const problem = registrationProblem(image, { ...request, nodeId }, known);

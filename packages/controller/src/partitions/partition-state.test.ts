@@ -263,7 +263,7 @@ describe("a new incarnation", () => {
   });
 
   it("that asks for an id gets its former one by its address, and the next free one else", () => {
-    const cluster = TestCluster.of(3);
+    const cluster = TestCluster.of(0);
     const ask = (nodeUrl: string) =>
       cluster.run("registerBroker", {
         nodeId: -1,
@@ -274,6 +274,11 @@ describe("a new incarnation", () => {
         softwareVersion: "1.0.0",
         nodeUrl,
       }).nodeId;
+    // Id 0 is the controller's, also before its broker has registered.
+    expect(() => ask("ws://early:9092")).toThrow("BROKER_NOT_AVAILABLE");
+    for (const nodeId of [0, 1, 2]) {
+      cluster.register(nodeId);
+    }
     cluster.fence(2);
     expect(ask("ws://node-2:9092")).toBe(2);
     expect(ask("ws://new:9092")).toBe(3);
