@@ -275,7 +275,10 @@ export abstract class Client implements AsyncDisposable {
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> = {},
   ): Table<KeyIn, KeyOut, ValueIn, ValueOut> {
-    return this.#adopt(new Table(this, this.#open, name, options));
+    const { metadata, runtime } = this.#open;
+    return this.#adopt(
+      new Table(this, { metadata, runtime, lookUps: this.#lookUps }, name, options),
+    );
   }
 
   /**

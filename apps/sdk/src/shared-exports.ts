@@ -190,6 +190,7 @@ export type { Table, TableOptions, TableWaitOptions } from "./table/table.js";
 // Tracing
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
 export { cbor } from "./typed/cbor-serde.js";
+export type { RegistryOptions } from "./typed/schema-ids.js";
 export {
   bytes,
   InvalidDataError,

@@ -2,6 +2,7 @@
 // adds the message's path. The id stands in front of the data or in a header.
 
 import { textBytes } from "@millrace/client-core";
+import type { RecordHeader } from "@millrace/protocol";
 import { ByteReader } from "./encoding/byte-reader.js";
 import { ByteWriter } from "./encoding/byte-writer.js";
 import { DataError } from "./encoding/data-error.js";
@@ -54,14 +55,18 @@ function readIndexes(reader: ByteReader): readonly number[] {
   return indexes.length === 0 ? [0] : indexes;
 }
 
+function idHeaderOf(part: RecordPart, headers: readonly RecordHeader[]): Uint8Array | undefined {
+  const name = idHeaderName(part);
+  return headers.findLast(({ key }) => key === name)?.value ?? undefined;
+}
+
 /** Returns the id from the header, else from the prefix; undefined if there is none. */
 export function readSchemaId(
   part: RecordPart,
   data: Uint8Array,
-  headers: readonly { readonly key: string; readonly value: Uint8Array | null }[],
+  headers: readonly RecordHeader[],
 ): SchemaId | undefined {
-  const name = idHeaderName(part);
-  const header = headers.findLast(({ key }) => key === name)?.value ?? undefined;
+  const header = idHeaderOf(part, headers);
   const bytes = header ?? data;
   const length = bytes[0] === ID_MAGIC ? ID_BYTES : bytes[0] === GUID_MAGIC ? GUID_BYTES : 0;
   if (length === 0 || bytes.length < length) {
@@ -85,6 +90,23 @@ export function readSchemaId(
       }
     },
   };
+}
+
+/** Returns data that can be read without its headers: an id from a header is put in front. */
+export function withPrefix(
+  part: RecordPart,
+  data: Uint8Array,
+  headers: readonly RecordHeader[],
+): Uint8Array {
+  const header = idHeaderOf(part, headers);
+  return header === undefined ? data : prefixed(header, data);
+}
+
+function prefixed(prefix: Uint8Array, payload: Uint8Array): Uint8Array {
+  const framed = new Uint8Array(prefix.length + payload.length);
+  framed.set(prefix);
+  framed.set(payload, prefix.length);
+  return framed;
 }
 
 /** Returns JSON without its id. No JSON text begins with one of the two magic bytes. */
@@ -154,11 +176,7 @@ export class SchemaStamp {
       record.headers = others === undefined ? this.#onlyHeader : [...others, this.#header];
       return;
     }
-    const prefix = this.#header.value;
     const payload = typeof data === "string" ? textBytes(data) : data;
-    const framed = new Uint8Array(prefix.length + payload.length);
-    framed.set(prefix);
-    framed.set(payload, prefix.length);
-    record[this.#part] = framed;
+    record[this.#part] = prefixed(this.#header.value, payload);
   }
 }

@@ -3,4 +3,11 @@
  * @packageDocumentation
  */
 export { Client } from "../client.js";
+export {
+  type PartSchema,
+  SchemaNeeded,
+  type TopicPart,
+  topicPart,
+} from "../typed/registered-serde.js";
+export { registryOptions, schemasOf } from "../typed/schema-ids.js";
 export { serdeLike, toSerde } from "../typed/serde.js";

@@ -3,12 +3,14 @@
 import { isMillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { TypedConsumer } from "../typed/typed-consumer.js";
+import type { TypedRecord } from "../typed/typed-record.js";
 import { OffsetWaits } from "./offset-waits.js";
-import { dropTombstones, idOf, loadRow, type Row } from "./rows.js";
+import { dropTombstones, loadRow, type Row } from "./rows.js";
 
 const RETRY_MS = 200;
 
 export interface TableReaderHooks<Key, Value> {
+  idOf(record: TypedRecord<Key, unknown>): string;
   /** Asks the cluster, because the consumer notices added partitions only periodically. */
   countPartitions(): Promise<number>;
   /** The rows are complete; the reader keeps them current from now on. */
@@ -116,14 +118,15 @@ export class TableReader<Key, Value> {
   }
 
   async #follow(): Promise<void> {
-    for await (const { key, value, partition, offset, timestamp, untyped } of this.#consumer) {
+    for await (const record of this.#consumer) {
+      const { key, value, partition, offset, timestamp, untyped } = record;
       this.#reloadIfAdded(partition);
       if (this.#isClosed) {
         return;
       }
       const isTombstone = untyped.value === null;
       const row = { key, value: isTombstone ? undefined : (value as Value), partition, timestamp };
-      this.#apply(idOf(untyped.key ?? ""), { ...row, isTombstone });
+      this.#apply(this.#hooks.idOf(record), { ...row, isTombstone });
       this.#waits.advance(partition, offset + 1);
     }
   }

@@ -5,33 +5,28 @@ import {
   type ClusterClient,
   type OptionTable,
   optional,
+  readArgument,
   readOptions,
-  refusal,
+  textOf,
   underSignal,
 } from "@millrace/client-core";
-import type { CloseOptions, Producer, ProducerRecord } from "@millrace/client-producer";
-import { withoutPrefix } from "@millrace/client-schemas/internal";
+import type { CloseOptions } from "@millrace/client-producer";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-import { PendingWork } from "../pending-work.js";
-import {
-  json,
-  present,
-  type Serde,
-  type SerdeLike,
-  serdeLike,
-  text,
-  toSerde,
-} from "../typed/serde.js";
-import { Topic, type TopicClient } from "../typed/topic.js";
-import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
-import type { TypedProducerRecord } from "../typed/typed-record.js";
+import type { PendingWork } from "../pending-work.js";
+import { type RegistryOptions, registryOptions, SchemaIds } from "../typed/schema-ids.js";
+import { type SerdeLike, serdeLike } from "../typed/serde.js";
+import type { TopicClient } from "../typed/topic.js";
+import { type OnInvalid, onInvalidOption, TypedConsumer } from "../typed/typed-consumer.js";
+import { TypedProducer } from "../typed/typed-producer.js";
+import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
 import { TableReader } from "./table-reader.js";
+import { type TableTypes, tableTypes } from "./table-types.js";
 
 /** The types of a table's keys and values, and its response to invalid records. */
-export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> {
+export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOptions {
   /** Default: `text()`. */
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   /** Default: `json()`. */
@@ -53,6 +48,7 @@ const tableOptions = {
   key: optional(serdeLike),
   value: optional(serdeLike),
   onInvalid: onInvalidOption,
+  ...registryOptions,
 };
 const waitOptions = { signal: optional(abortSignal) } satisfies OptionTable<TableWaitOptions>;
 
@@ -65,47 +61,36 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly name: string;
   readonly #runtime: ClientRuntime;
   readonly #metadata: ClusterClient["metadata"];
-  readonly #topic: Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>;
+  readonly #client: TopicClient;
+  readonly #types: TableTypes<KeyIn, KeyOut, ValueIn, ValueOut>;
+  readonly #ids: SchemaIds;
   readonly #onInvalid: OnInvalid;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
   #rows: ReadonlyMap<string, Row<KeyOut, ValueOut>> | undefined;
-  #producer: Producer | undefined;
+  #producer: TypedProducer<KeyIn, ValueIn | null> | undefined;
   /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
   #stoppedBy: MillraceError | undefined;
 
   /** @internal */
   constructor(
     client: TopicClient,
-    { metadata, runtime }: Pick<ClusterClient, "metadata" | "runtime">,
+    {
+      lookUps,
+      metadata,
+      runtime,
+    }: Pick<ClusterClient, "metadata" | "runtime"> & { readonly lookUps: PendingWork },
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ) {
     const given = readOptions(options, tableOptions) as typeof options & { onInvalid: OnInvalid };
-    if ([given.key, given.value].some((like) => like !== undefined && "~codec" in like)) {
-      throw refusal("a table cannot use avro() or protobuf(); read the topic with client.topic()");
-    }
-    const key = toSerde(given.key ?? (text() as unknown as Serde<KeyIn, KeyOut>));
-    const value = toSerde(given.value ?? (json() as Serde<ValueIn, ValueOut>));
-    const isJson = given.value === undefined || "~standard" in given.value;
-    // Fetched bytes are views of a whole response, which a stored key or value must not keep alive.
-    this.#topic = new Topic<KeyIn, KeyOut, ValueIn | null, ValueOut | null>(
-      client,
-      name,
-      {
-        key: {
-          serialize: (data) => key.serialize(data),
-          deserialize: (bytes) => key.deserialize(new Uint8Array(present(bytes))),
-        },
-        value: {
-          serialize: (data) => (data === null ? null : value.serialize(data)),
-          deserialize: (bytes) =>
-            bytes && value.deserialize(new Uint8Array(isJson ? withoutPrefix(bytes) : bytes)),
-        },
-      },
-      new PendingWork(runtime.clock),
-    );
-    this.name = this.#topic.name;
+    const { idIn, register = false } = given;
+    const registry = client.schemas;
+    this.name = readArgument(name, "name", textOf("a topic's name"));
+    this.#client = client;
+    this.#types = tableTypes(given, registry);
+    const { schemas } = this.#types;
+    this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
     this.#runtime = runtime;
     this.#metadata = metadata;
     this.#onInvalid = given.onInvalid;
@@ -207,7 +192,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     const { signal } = readOptions(options, waitOptions);
     this.#assertRunning();
     const record = this.#recordOf(key, value);
-    this.#producer ??= this.#topic.producer().untyped;
+    const { serdes } = this.#types;
+    this.#producer ??= new TypedProducer(this.name, serdes, this.#client.producer(), this.#ids);
     const sentWith = this.#reader;
     const { partition, offset } = await this.#producer.send(record, { signal });
     // After a reload the offset may belong to a topic or a log that no longer exists.
@@ -228,14 +214,16 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #read(): TableReader<KeyOut, ValueOut> {
-    const consumer = this.#topic.consumer({
+    const consumer = this.#client.consumer({
+      topics: [this.name],
       // Every replica of a table must hold the same rows, whenever it reads them.
       onExpired: "deliver",
       from: "earliest",
       onOutOfRange: "earliest",
-      onInvalid: this.#onInvalid,
     });
-    return new TableReader(consumer, this.#runtime.clock, {
+    const typed = new TypedConsumer(this.#types.serdes, consumer, this.#onInvalid);
+    return new TableReader(typed, this.#runtime.clock, {
+      idOf: this.#types.idOfRecord,
       countPartitions: async () => {
         await this.#metadata.refresh([this.name]);
         return (await this.#metadata.topic(this.name)).partitions.length;
@@ -300,15 +288,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #idOf(key: KeyIn): string {
-    return idOf(this.#recordOf(key, null).key as Uint8Array | string);
+    const record = serialize(this.name, this.#types.serdes, this.#recordOf(key, null));
+    return idOf(record.key as Uint8Array | string);
   }
 
-  #recordOf(key: KeyIn, value: ValueIn | null): ProducerRecord {
-    const record = this.#topic.record({ key, value } as TypedProducerRecord<KeyIn, ValueIn | null>);
-    if (record.key === null || record.key === undefined) {
-      throw this.#invalid("a key cannot be null");
-    }
-    return record;
+  #recordOf(key: KeyIn, value: ValueIn | null): TypedProducerRecord<KeyIn, ValueIn | null> {
+    return { key, value } as TypedProducerRecord<KeyIn, ValueIn | null>;
   }
 
   #invalid(problem: string): MillraceError {

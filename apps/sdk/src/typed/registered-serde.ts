@@ -20,7 +20,9 @@ import {
   checkedJson,
   InvalidDataError,
   innerOfNullable,
+  nullable,
   present,
+  type Serde,
   type SerdeLike,
 } from "./serde.js";
 import type { StandardSchema } from "./standard-schema.js";
@@ -38,16 +40,17 @@ export interface TopicPart<In, Out> {
   readonly serde: PartSerde<In, Out>;
   /** Undefined if the registry is not involved. */
   readonly schema?: PartSchema | undefined;
+  /** For Avro and Protobuf: writes and reads the data of this very schema, without an id. */
+  readonly bare?: Serde<In, Out> | undefined;
 }
 
 /** Interrupts the reading of a record whose schema must be fetched first. */
 export class SchemaNeeded extends Error {
-  readonly part: RecordPart;
-  readonly load: () => Promise<void>;
+  /** Prepares the next reading. It rejects only for reasons that are unrelated to the record. */
+  readonly load: (registry: SchemaRegistry) => Promise<void>;
 
-  constructor(part: RecordPart, load: () => Promise<void>) {
+  constructor(load: SchemaNeeded["load"]) {
     super("the record's schema is not loaded");
-    this.part = part;
     this.load = load;
   }
 }
@@ -64,25 +67,30 @@ function converting<T>(work: () => T): T {
   }
 }
 
-function codecSerde<In, Out>(
-  codec: SchemaCodec<In, Out>,
-  part: RecordPart,
-  registry: SchemaRegistry,
-): PartSerde<In, Out> {
+function codecSerde<In, Out>(codec: SchemaCodec<In, Out>, part: RecordPart): PartSerde<In, Out> {
   const { schemaType } = codec.source;
   const readers = new Map<number | string, PayloadReader<Out>>();
-  const load = async (id: number | string): Promise<void> => {
-    // Any other failure is unrelated to the record, so `onInvalid` must not skip it.
+  /** The last id that proved unusable, until a record has failed with it. */
+  let unusable: { readonly id: number | string; readonly error: InvalidDataError } | undefined;
+  const fetchReader = async (registry: SchemaRegistry, id: number | string) => {
     const writer = await fetchSource(registry, id).catch((error: unknown) => {
       throw isNotFound(error) ? invalid(`the registry has no schema ${id}`) : error;
     });
     if (writer.schemaType !== schemaType) {
       throw invalid(`its schema ${id} is ${writer.schemaType}, not ${schemaType}`);
     }
-    readers.set(
-      id,
-      converting(() => codec.readerOf(writer)),
-    );
+    return converting(() => codec.readerOf(writer));
+  };
+  const load = async (registry: SchemaRegistry, id: number | string): Promise<void> => {
+    try {
+      readers.set(id, await fetchReader(registry, id));
+    } catch (error) {
+      // Any other failure is unrelated to the record, so `onInvalid` must not skip it.
+      if (!(error instanceof InvalidDataError)) {
+        throw error;
+      }
+      unusable = { id, error };
+    }
   };
   return {
     serialize: (data) => converting(() => codec.write(data)),
@@ -92,11 +100,28 @@ function codecSerde<In, Out>(
         throw invalid("it has no schema id, neither in a header nor in front of the data");
       }
       const reader = readers.get(found.id);
-      if (reader === undefined) {
-        throw new SchemaNeeded(part, () => load(found.id));
+      if (reader !== undefined) {
+        return converting(() => found.read(reader, schemaType === "PROTOBUF"));
       }
-      return converting(() => found.read(reader, schemaType === "PROTOBUF"));
+      if (unusable?.id !== found.id) {
+        throw new SchemaNeeded((registry) => load(registry, found.id));
+      }
+      const { error } = unusable;
+      unusable = undefined;
+      throw error;
     },
+  };
+}
+
+function bareSerde<In, Out>(codec: SchemaCodec<In, Out>): Serde<In, Out> {
+  let read: PayloadReader<Out> | undefined;
+  return {
+    serialize: (data) => converting(() => codec.write(data)),
+    deserialize: (bytes) =>
+      converting(() => {
+        read ??= codec.readerOf(codec.source);
+        return read(present(bytes), codec.indexes ?? []);
+      }),
   };
 }
 
@@ -121,18 +146,15 @@ function jsonSchemaOf(validator: StandardSchema, part: RecordPart): string {
 /** Returns the serde of a key or a value, and the schema that its records refer to. */
 export function topicPart<In, Out>(
   like: SerdeLike<In, Out>,
-  options: {
-    readonly part: RecordPart;
-    readonly register: boolean;
-    readonly registry: SchemaRegistry;
-  },
+  options: { readonly part: RecordPart; readonly register: boolean },
 ): TopicPart<In, Out> {
-  const { part, register, registry } = options;
+  const { part, register } = options;
   const inner = innerOfNullable(like);
   if (inner !== undefined) {
-    const { serde, schema } = topicPart(inner, options);
+    const { bare, serde, schema } = topicPart(inner, options);
     return {
       schema,
+      bare: bare && (nullable(bare) as Serde<In, Out>),
       serde: {
         serialize: (data) => (data === null ? null : serde.serialize(data)),
         deserialize: (bytes, record) =>
@@ -144,7 +166,8 @@ export function topicPart<In, Out>(
     const codec = like["~codec"];
     const { source, indexes } = codec;
     return {
-      serde: codecSerde(codec, part, registry),
+      serde: codecSerde(codec, part),
+      bare: bareSerde(codec),
       schema: { part, source, indexes, defaultPlace: "prefix" },
     };
   }

@@ -1,13 +1,54 @@
 // Finds the ids of a topic's schemas, adds them to records, and holds back sends until then.
 
-import { abortedError, onAbort } from "@millrace/client-core";
+import {
+  abortedError,
+  onAbort,
+  oneOf,
+  optional,
+  refusal,
+  trueOrFalse,
+} from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
 import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
 import { findVersion, SchemaStamp } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
-import type { PartSchema } from "./registered-serde.js";
+import type { PartSchema, TopicPart } from "./registered-serde.js";
+
+/** The options that decide how written records refer to their schemas. */
+export interface RegistryOptions {
+  /**
+   * Registers the schemas of validators, `avro()` and `protobuf()` under `TOPIC-key` and
+   * `TOPIC-value` before the first send. Default false: a validator does not use the registry, and
+   * an Avro or Protobuf schema must be registered already.
+   */
+  readonly register?: boolean | undefined;
+  /** Where records carry the schema's id. Default: `"header"` for JSON, else `"prefix"`. */
+  readonly idIn?: IdPlace | undefined;
+}
+
+export const registryOptions = {
+  register: optional(trueOrFalse),
+  idIn: optional(oneOf("header", "prefix")),
+};
+
+/**
+ * Returns the schemas of a topic's key and value.
+ * @throws MillraceError `INVALID_CONFIG_VALUE` if an option would have no effect
+ */
+export function schemasOf(
+  parts: readonly Pick<TopicPart<never, unknown>, "schema">[],
+  { register, idIn }: RegistryOptions,
+): PartSchema[] {
+  const schemas = parts.flatMap(({ schema }) => schema ?? []);
+  if (schemas.length === 0 && (register === true || idIn !== undefined)) {
+    throw refusal(
+      `${register ? "register" : "idIn"}: the topic has no schema; use avro(), protobuf(), or a validator with register: true`,
+    );
+  }
+  return schemas;
+}
 
 export interface SchemaIdsOptions {
   readonly topic: string;

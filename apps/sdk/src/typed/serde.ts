@@ -121,7 +121,9 @@ export function toSerde<In, Out>(like: SerdeLike<In, Out>): Serde<In, Out> {
 }
 
 function refuseWithoutTopic(): never {
-  throw new TypeError("avro() and protobuf() need the registry; pass them to client.topic()");
+  throw new TypeError(
+    "avro() and protobuf() need the registry; pass them as the key or the value of a topic",
+  );
 }
 
 /** @param checkSent a further check of a sent value, after its conversion to JSON */

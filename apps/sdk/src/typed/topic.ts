@@ -6,16 +6,7 @@ import type {
   QueueConsumer,
   QueueConsumerOptions,
 } from "@millrace/client-consumer";
-import {
-  oneOf,
-  optional,
-  readArgument,
-  readOptions,
-  refusal,
-  rule,
-  textOf,
-  trueOrFalse,
-} from "@millrace/client-core";
+import { optional, readArgument, readOptions, rule, textOf } from "@millrace/client-core";
 import type {
   Producer,
   ProducerOptions,
@@ -24,10 +15,10 @@ import type {
   SendOptions,
   SentRecords,
 } from "@millrace/client-producer";
-import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
+import type { SchemaRegistry } from "@millrace/client-schemas";
 import type { PendingWork } from "../pending-work.js";
 import { topicPart } from "./registered-serde.js";
-import { SchemaIds } from "./schema-ids.js";
+import { type RegistryOptions, registryOptions, SchemaIds, schemasOf } from "./schema-ids.js";
 import { bytes, type Serde, type SerdeLike, serdeLike } from "./serde.js";
 import {
   readTypedConsumerOptions,
@@ -47,30 +38,17 @@ export interface TopicClient {
 }
 
 /** How a topic's keys and values are written, read and checked. */
-export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> {
+export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOptions {
   /** Default: a key is optional, is sent as a string or bytes, and is read as bytes. */
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   readonly value: SerdeLike<ValueIn, ValueOut>;
-  /**
-   * Registers the schemas of validators, `avro()` and `protobuf()` under `TOPIC-key` and
-   * `TOPIC-value` before the first send. Default false: a validator does not use the registry, and
-   * an Avro or Protobuf schema must be registered already.
-   */
-  readonly register?: boolean | undefined;
-  /** Where records carry the schema's id. Default: `"header"` for JSON, else `"prefix"`. */
-  readonly idIn?: IdPlace | undefined;
 }
 
 const typesRule = rule<object>(
   "the types of keys and values, such as { value: json() }",
   (types) => typeof types === "object" && types !== null,
 );
-const topicTypes = {
-  key: optional(serdeLike),
-  value: serdeLike,
-  register: optional(trueOrFalse),
-  idIn: optional(oneOf("header", "prefix")),
-};
+const topicTypes = { key: optional(serdeLike), value: serdeLike, ...registryOptions };
 
 /**
  * A topic whose records have types. Makes typed producers and consumers, and sends through a
@@ -104,19 +82,10 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
       ValueOut
     >;
     const registry = client.schemas;
-    const keys = topicPart(key ?? (anyKey as Serde<KeyIn, KeyOut>), {
-      part: "key",
-      register,
-      registry,
-    });
-    const values = topicPart(value, { part: "value", register, registry });
-    const schemas = [keys.schema, values.schema].filter((schema) => schema !== undefined);
-    if (schemas.length === 0 && (register || idIn !== undefined)) {
-      throw refusal(
-        `${register ? "register" : "idIn"}: the topic has no schema; use avro(), protobuf(), or a validator with register: true`,
-      );
-    }
-    this.#serdes = { key: keys.serde, value: values.serde };
+    const keys = topicPart(key ?? (anyKey as Serde<KeyIn, KeyOut>), { part: "key", register });
+    const values = topicPart(value, { part: "value", register });
+    const schemas = schemasOf([keys, values], { register, idIn });
+    this.#serdes = { key: keys.serde, value: values.serde, registry };
     this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
   }
 

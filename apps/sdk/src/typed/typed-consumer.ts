@@ -22,13 +22,7 @@ import {
 } from "@millrace/client-core";
 import { SchemaNeeded } from "./registered-serde.js";
 import type { Issue } from "./standard-schema.js";
-import {
-  asMisfit,
-  deserialize,
-  issuesOf,
-  type TopicSerdes,
-  type TypedRecord,
-} from "./typed-record.js";
+import { deserialize, issuesOf, type TopicSerdes, type TypedRecord } from "./typed-record.js";
 
 /**
  * For a record whose key or value does not fit. `"fail"`: the loop ends with `INVALID_RECORD`, and
@@ -173,9 +167,7 @@ export async function readTyped<Key, Value>(
   const { onInvalid, serdes } = how;
   try {
     if (needed !== undefined) {
-      await needed.load().catch((error: unknown) => {
-        throw asMisfit(record, needed.part, error);
-      });
+      await needed.load(serdes.registry);
     }
     return deserialize(serdes, record);
   } catch (error) {

@@ -4,6 +4,7 @@ import type { ConsumerRecord } from "@millrace/client-consumer";
 import { copyOptions, readArgument } from "@millrace/client-core";
 import { describeCauses } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
+import type { SchemaRegistry } from "@millrace/client-schemas";
 import {
   isMillraceError,
   MillraceError,
@@ -17,13 +18,15 @@ import type { Issue } from "./standard-schema.js";
 
 /** A serde that also sees the record, whose headers may name the schema. */
 export interface PartSerde<In, Out> extends Pick<Serde<In, Out>, "serialize"> {
-  deserialize(bytes: Uint8Array | null, record: ConsumerRecord): Out;
+  deserialize(bytes: Uint8Array | null, record: Pick<ConsumerRecord, "headers">): Out;
 }
 
 /** The serdes of a topic. */
 export interface TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly key: PartSerde<KeyIn, KeyOut>;
   readonly value: PartSerde<ValueIn, ValueOut>;
+  /** The registry that has the schemas of the records that are read. */
+  readonly registry: SchemaRegistry;
 }
 
 type WithKey<Key> = null extends Key ? { readonly key?: Key | undefined } : { readonly key: Key };
@@ -111,13 +114,9 @@ function fitting<T>(place: Place, part: "key" | "value", work: () => T): T {
   try {
     return work();
   } catch (error) {
-    throw asMisfit(place, part, error);
+    throw error instanceof InvalidDataError ? misfit(place, part, error) : error;
   }
 }
-
-/** Turns an `InvalidDataError` into `INVALID_RECORD`, and leaves other errors as they are. */
-export const asMisfit = (place: Place, part: "key" | "value", error: unknown): unknown =>
-  error instanceof InvalidDataError ? misfit(place, part, error) : error;
 
 function misfit(place: Place, part: "key" | "value", error: InvalidDataError): MillraceError {
   const { topic, partition, offset } = place;

@@ -11,6 +11,7 @@ export {
   type SchemaId,
   SchemaStamp,
   withoutPrefix,
+  withPrefix,
 } from "../schema-id.js";
 export { isNotFound } from "../schema-registry.js";
 export {

@@ -5,6 +5,7 @@ import type { Serde, SerdeLike } from "millrace";
 import { serdeLike, toSerde } from "millrace/internal";
 import { simpleName, topicName } from "../streams-options.js";
 import type { Untyped } from "../topology/graph.js";
+import { topicSerde } from "../topology/topic-serde.js";
 
 /** Operators run inside a transaction's step, which cannot wait. */
 export const syncFunction: Rule<(...parameters: Untyped[]) => Untyped> = (value, name) => {
@@ -17,15 +18,19 @@ export const syncFunction: Rule<(...parameters: Untyped[]) => Untyped> = (value,
   return value as () => unknown;
 };
 
-const serdeRule: Rule<Serde<Untyped, Untyped>> = (value, name) => {
+/** The serde of a state or a `keyBy` topic. Those have no subjects, so a schema could not evolve. */
+export const serdeOption = optional((value, name): Serde<Untyped, Untyped> => {
   const like: SerdeLike<Untyped, Untyped> = serdeLike(value, name);
-  if ("~codec" in like) {
-    throw refusal(`${name}: streams cannot use avro() or protobuf(); use JSON, cbor() or a serde`);
+  if (topicSerde(like, "value").schema !== undefined) {
+    throw refusal(
+      `${name}: avro() and protobuf() are for input and output topics; use cbor() here`,
+    );
   }
   return toSerde(like);
-};
+});
 
-export const serdeOption = optional(serdeRule);
+/** The type of an input's or an output's keys or values. */
+export const typeOption = optional(serdeLike);
 
 export const readName = (name: string): string => readArgument(name, "name", simpleName);
 export const readTopic = (topic: string): string => readArgument(topic, "topic", topicName);

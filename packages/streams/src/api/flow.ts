@@ -1,15 +1,17 @@
 // The untyped content of a stream: a node's output, and the serdes that describe its records.
 
-import type { Serde } from "millrace";
+import type { RegistryOptions, SerdeLike } from "millrace";
+import { schemasOf } from "millrace/internal";
 import { defaultKey, defaultValue, type Sink } from "../operators/topics.js";
 import { unpackBytes } from "../state/packed.js";
 import { type Graph, type Node, type Output, outputOf, type Untyped } from "../topology/graph.js";
+import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import { readTopic } from "./arguments.js";
 
 export interface Flow {
   readonly graph: Graph;
   readonly output: Output;
-  readonly key: Serde<Untyped, unknown>;
+  readonly key: TopicSerde;
 }
 
 /** Adds a node, and returns the flow of its records, whose keys are unchanged. */
@@ -25,15 +27,17 @@ export const keyReaderOf =
   (id: string): unknown =>
     key.deserialize(unpackBytes(id));
 
+interface SinkTypes extends RegistryOptions {
+  readonly key?: Sink["key"];
+  readonly value?: SerdeLike<Untyped, unknown> | undefined;
+}
+
 /** Declares a topic that the application writes. */
-export function sinkOf(
-  flow: Flow,
-  topic: string,
-  {
-    key,
-    value = defaultValue,
-  }: { readonly key?: Sink["key"]; readonly value?: Sink["value"] | undefined } = {},
-): Sink {
-  flow.graph.sinks.set(readTopic(topic), { key: key === undefined ? flow.key : defaultKey, value });
-  return { topic, key, value };
+export function sinkOf(flow: Flow, topic: string, types: SinkTypes): Sink {
+  const { idIn, register } = types;
+  const key = types.key === undefined ? flow.key : defaultKey;
+  const value = types.value ? topicSerde(types.value, "value", register) : defaultValue;
+  const schemas = schemasOf([key, value], types);
+  flow.graph.sinks.set(readTopic(topic), { key, value });
+  return { topic, key: types.key, value, schemas, idIn, register };
 }

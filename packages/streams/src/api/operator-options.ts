@@ -1,6 +1,6 @@
 // The options of a stream's operators.
 
-import type { SerdeLike } from "millrace";
+import type { RegistryOptions, SerdeLike } from "millrace";
 import type { Processor, TimerEvent } from "../operators/process.js";
 import type { GraceOptions } from "../operators/windows.js";
 import type { StreamRecord } from "../topology/graph.js";
@@ -17,7 +17,7 @@ export interface KeyByOptions<Key, Value> {
 }
 
 /** Options of `to`. */
-export interface SinkOptions<Key, Value> {
+export interface SinkOptions<Key, Value> extends RegistryOptions {
   /** Computes the written key. Default: the record's key. */
   readonly key?: ((record: StreamRecord<Key, Value>) => string | null) | undefined;
   /** The serde of the values. Default: JSON; bytes stay bytes, and null is a tombstone. */
@@ -28,6 +28,8 @@ export interface SinkOptions<Key, Value> {
 export interface ProcessOptions<Key, State, Out> extends StateOptions<State> {
   /** Runs when the event time reaches a key's timer. */
   readonly onTimer?: Processor<TimerEvent<Key>, State, Out> | undefined;
+  /** Registers the schemas of the serdes that `send` gets, as `to` does. */
+  readonly register?: boolean | undefined;
 }
 
 /** Options of a join of two streams. */
@@ -36,6 +38,8 @@ export interface JoinOptions<Left, Right> extends GraceOptions {
   readonly withinMs: number;
   /** The topic for the late records of both streams. Default: they are only counted. */
   readonly late?: string | undefined;
+  /** Registers the schema of Avro or Protobuf keys for the topic `late`. */
+  readonly register?: boolean | undefined;
   /** The serde for storing this stream's values. Default: as for `state`. */
   readonly left?: SerdeLike<Left> | undefined;
   /** The serde for storing the other stream's values. Default: as for `state`. */

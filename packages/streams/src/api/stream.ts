@@ -11,6 +11,7 @@ import {
   rule,
 } from "@millrace/client-core";
 import type { SerdeLike } from "millrace";
+import { registryOptions } from "millrace/internal";
 import { type Processor, processNode } from "../operators/process.js";
 import { sessionOutput } from "../operators/sessions.js";
 import { statelessNode, withValue } from "../operators/stateless.js";
@@ -48,7 +49,7 @@ import {
   type SessionOptions,
   type StateOptions,
 } from "./aggregations.js";
-import { checkFunctions, readName, serdeOption, syncFunction } from "./arguments.js";
+import { checkFunctions, readName, serdeOption, syncFunction, typeOption } from "./arguments.js";
 import { extend, extendTo, type Flow, keyReaderOf, sinkOf } from "./flow.js";
 import type { JoinOptions, KeyByOptions, ProcessOptions, SinkOptions } from "./operator-options.js";
 
@@ -58,7 +59,9 @@ const joinOptions = {
   late: optional(topicName),
   left: serdeOption,
   right: serdeOption,
+  register: registryOptions.register,
 };
+const outputOptions = { value: typeOption, ...registryOptions };
 const keyByOptions = {
   key: serdeOption,
   value: serdeOption,
@@ -120,6 +123,9 @@ export class Stream<Key, Value> {
     other: Stream<OtherKey, Other>,
   ): Stream<Key | OtherKey, Value | Other> {
     readArgument(other, "other", streamRule);
+    if (this.#flow.key.schema?.source.schema !== other.#flow.key.schema?.source.schema) {
+      throw refusal("merge: the keys have different schemas; give both new keys with keyBy()");
+    }
     const node = statelessNode([this.#flow.output, other.#flow.output], (emit) => emit);
     return new Stream(extend(this.#flow, node));
   }
@@ -233,7 +239,12 @@ export class Stream<Key, Value> {
     options: ProcessOptions<NonNullable<Key>, State, Out> = {},
   ): Stream<Key, Out> {
     checkFunctions({ onRecord });
-    const { onTimer, state } = readOptions(options, {
+    const {
+      onTimer,
+      state,
+      register = false,
+    } = readOptions(options, {
+      register: registryOptions.register,
       state: serdeOption,
       onTimer: optional(syncFunction),
     });
@@ -242,6 +253,7 @@ export class Stream<Key, Value> {
       codec: codecOf(state),
       onRecord,
       onTimer,
+      register,
       readKey: keyReaderOf(this.#flow),
     });
     return new Stream(extend(this.#flow, node));
@@ -249,7 +261,7 @@ export class Stream<Key, Value> {
 
   /** Writes the records to an existing topic, with their event time as the timestamp. */
   to(topic: string, options: SinkOptions<Key, Value> = {}): void {
-    const given = readOptions(options, { key: optional(syncFunction), value: serdeOption });
+    const given = readOptions(options, { key: optional(syncFunction), ...outputOptions });
     this.#flow.graph.add(sinkNode(this.#flow.output, sinkOf(this.#flow, topic, given)));
   }
 
@@ -275,11 +287,11 @@ export class Stream<Key, Value> {
     const { isLeftJoin, joiner, other } = join;
     readArgument(other, "other", streamRule);
     checkFunctions({ joiner });
-    const { late, left, right, ...span } = readOptions(join.options, joinOptions);
+    const { late, left, right, register, ...span } = readOptions(join.options, joinOptions);
     const sideOf = (flow: Flow, value: typeof left) => ({
       output: flow.output,
       codec: codecOf(value),
-      late: late === undefined ? undefined : sinkOf(flow, late, { value }),
+      late: late === undefined ? undefined : sinkOf(flow, late, { value, register }),
     });
     const output = streamJoinOutput({
       ...span,
@@ -347,10 +359,10 @@ export class WindowedStream<Key, Value, Windows extends TimeWindows | SessionWin
   /** Writes the records whose windows have closed to an existing topic. */
   late(
     topic: string,
-    options: Pick<SinkOptions<Key, Value>, "value"> = {},
+    options: Omit<SinkOptions<Key, Value>, "key"> = {},
   ): WindowedStream<Key, Value, Windows> {
     const copy = new WindowedStream<Key, Value, Windows>(this.#flow, this.#windows);
-    copy.#late = sinkOf(this.#flow, topic, readOptions(options, { value: serdeOption }));
+    copy.#late = sinkOf(this.#flow, topic, readOptions(options, outputOptions));
     return copy;
   }
 

@@ -11,13 +11,14 @@ import { defaultKey, defaultValue, inputOf, sourceNode } from "../operators/topi
 import { readStreamsOptions, type StreamsConfig, type StreamsOptions } from "../streams-options.js";
 import type { Counters } from "../task/task.js";
 import { Graph, outputOf, type StreamRecord, type Untyped } from "../topology/graph.js";
+import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import type { StreamsHealth } from "../worker/health.js";
 import { persist } from "../worker/persist.js";
 import { Worker } from "../worker/worker.js";
-import { readTopic, serdeOption, syncFunction } from "./arguments.js";
+import { readTopic, syncFunction, typeOption } from "./arguments.js";
 import { Stream, StreamTable } from "./stream.js";
 
-/** The types of a topic's records, as serdes or Standard Schema validators. */
+/** The types of a topic's records, as serdes, validators, `avro()` or `protobuf()`. */
 export interface SourceTypes<Key, Value> {
   /** Default: text. */
   readonly key?: SerdeLike<Untyped, Key> | undefined;
@@ -37,7 +38,12 @@ export interface StreamsRunOptions {
   readonly signal?: AbortSignalLike | undefined;
 }
 
-const sourceTypes = { key: serdeOption, value: serdeOption };
+const sourceTypes = { key: typeOption, value: typeOption };
+
+const serdesOf = (types: SourceTypes<unknown, unknown>, otherKey: TopicSerde) => ({
+  key: types.key ? topicSerde(types.key, "key") : otherKey,
+  value: types.value ? topicSerde(types.value, "value") : defaultValue,
+});
 
 /**
  * A stream application. Describe it with `stream` and `table`, then call `run` in one or more
@@ -72,7 +78,8 @@ export class Streams {
     options: SourceOptions<Key, Value> = {},
   ): Stream<Key, Value> {
     const table = { ...sourceTypes, timestamp: optional(syncFunction) };
-    const { key = defaultKey, value = defaultValue, timestamp } = readOptions(options, table);
+    const { timestamp, ...types } = readOptions(options, table);
+    const { key, value } = serdesOf(types, defaultKey);
     const input = inputOf({ topic: readTopic(topic), role: "stream", key, value, timestamp });
     const node = this.#graph.add(sourceNode(input));
     return new Stream({ graph: this.#graph, output: outputOf(node), key });
@@ -83,7 +90,7 @@ export class Streams {
     topic: string,
     options: SourceTypes<Key, Value> = {},
   ): StreamTable<Key, Value, Value | null> {
-    const { key = text(), value = defaultValue } = readOptions(options, sourceTypes);
+    const { key, value } = serdesOf(readOptions(options, sourceTypes), text());
     const source = topicTable({ topic: readTopic(topic), key, value });
     const output = outputOf(this.#graph.add(source.node));
     return new StreamTable(source, new Stream({ graph: this.#graph, output, key }));

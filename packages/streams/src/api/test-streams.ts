@@ -10,13 +10,13 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import { crc32c, type Random, silentLogger } from "@millrace/runtime";
-import { ConsumerRecord, type ProducerRecord, type Serde, type SerdeLike } from "millrace";
-import { toSerde } from "millrace/internal";
+import { ConsumerRecord, type ProducerRecord, type Serde } from "millrace";
 import { defaultKey, defaultValue } from "../operators/topics.js";
 import { memoryStore } from "../state/memory-store.js";
 import { type Counters, Task } from "../task/task.js";
 import type { Graph, StreamRecord, Untyped } from "../topology/graph.js";
 import { layoutOf } from "../topology/layout.js";
+import { topicSerde } from "../topology/topic-serde.js";
 import type { SourceTypes } from "./streams.js";
 import { Streams } from "./streams.js";
 
@@ -124,11 +124,11 @@ export class StreamsTester {
       throw new MillraceError("INVALID_ARGUMENT", `the application writes ${topics}, not ${topic}`);
     }
     const sink = this.#graph.sinks.get(topic) ?? { key: defaultKey, value: defaultValue };
-    const key = toSerde((types.key ?? sink.key) as SerdeLike<Untyped, Key>);
-    const value = toSerde((types.value ?? sink.value) as SerdeLike<Untyped, Value>);
+    const key = topicSerde<Untyped, unknown>(types.key ?? sink.key, "key");
+    const value = topicSerde<Untyped, unknown>(types.value ?? sink.value, "value");
     const records = (this.#unread.get(topic) ?? []).map((record) => ({
-      key: key.deserialize(record.key),
-      value: value.deserialize(record.value),
+      key: key.deserialize(record.key) as Key,
+      value: value.deserialize(record.value) as Value,
       timestamp: record.timestamp,
       headers: record.headers,
     }));

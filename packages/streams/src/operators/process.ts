@@ -4,11 +4,11 @@
 import { kindOf } from "@millrace/client-core";
 import { takeRecord } from "@millrace/client-producer/internal";
 import type { ProducerRecord, SerdeLike } from "millrace";
-import { toSerde } from "millrace/internal";
 import type { Codec } from "../state/codec.js";
-import type { Node, Output, Push, StreamRecord, Untyped } from "../topology/graph.js";
+import type { Node, Output, Push, StreamRecord, TaskContext, Untyped } from "../topology/graph.js";
+import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import { withValue } from "./stateless.js";
-import { assertTime, defaultValue, requireKey } from "./topics.js";
+import { assertTime, defaultValue, requireKey, sendStamped } from "./topics.js";
 
 /** The durable value of the current key. */
 export interface KeyState<State> {
@@ -62,16 +62,37 @@ export interface Processing {
   readonly codec: Codec<unknown>;
   readonly onRecord: Processor<Untyped, Untyped, unknown>;
   readonly onTimer: Processor<Untyped, Untyped, unknown> | undefined;
+  readonly register: boolean;
   readKey(id: string): unknown;
 }
 
+function senderOf(task: TaskContext, register: boolean) {
+  const serdes = new WeakMap<object, TopicSerde>();
+  const serdeOf = (like: SerdeLike<Untyped, unknown>): TopicSerde => {
+    const serde = serdes.get(like) ?? topicSerde(like, "value", register);
+    serdes.set(like, serde);
+    return serde;
+  };
+  return (
+    record: OutputRecord<unknown>,
+    like: SerdeLike<Untyped, unknown> | undefined,
+    timestamp: number,
+  ): void => {
+    const { schema, serialize } = like ? serdeOf(like) : defaultValue;
+    const taken = takeRecord({ ...record, value: serialize(record.value) }, timestamp);
+    const { topic } = taken;
+    sendStamped(task, taken, schema ? task.stampsOf({ topic, schemas: [schema], register }) : []);
+  };
+}
+
 export function processNode(parent: Output, processing: Processing): Node {
-  const { codec, name, onRecord, onTimer, readKey } = processing;
+  const { codec, name, onRecord, onTimer, readKey, register } = processing;
   return {
     parents: [parent],
     store: { name, kind: "process" },
     create(task, emit) {
       const state = task.state(name);
+      const send = senderOf(task, register);
       let running: { id: string | null; timestamp: number; isTimer: boolean } | undefined;
       const current = () => {
         if (running === undefined) {
@@ -112,10 +133,7 @@ export function processNode(parent: Output, processing: Processing): Node {
           },
           delete: () => state.delete(keyOf("t")),
         },
-        send(record, serde) {
-          const value = (serde ? toSerde(serde) : defaultValue).serialize(record.value);
-          task.send(takeRecord({ ...record, value }, current().timestamp));
-        },
+        send: (record, like) => send(record, like, current().timestamp),
       };
 
       const call = (

@@ -1,9 +1,10 @@
 // Tables: the latest value of each key, read from a topic or aggregated from a stream.
 
-import type { Serde } from "millrace";
+import { withPrefix } from "@millrace/client-schemas/internal";
 import type { Codec } from "../state/codec.js";
 import { pack, unpackBytes } from "../state/packed.js";
 import type { Node, Output, Push, StreamRecord, Untyped } from "../topology/graph.js";
+import { NO_HEADERS, type TopicSerde } from "../topology/topic-serde.js";
 import { withValue } from "./stateless.js";
 import { type InputOptions, inputOf, requireKey } from "./topics.js";
 
@@ -11,7 +12,8 @@ import { type InputOptions, inputOf, requireKey } from "./topics.js";
 export interface TableSource {
   readonly node: Node;
   readonly name: string;
-  read(text: string): unknown;
+  /** @throws SchemaNeeded */
+  read(text: string, hasSchemaIds: boolean): unknown;
 }
 
 /** An aggregation over the records of a key or a window. */
@@ -36,9 +38,17 @@ export const fold = (
 /** The table stores the topic's bytes, because a schema may read another type than it writes. */
 export function topicTable(options: Pick<InputOptions, "key" | "topic" | "value">): TableSource {
   const { topic: name, value: serde } = options;
-  const value: Serde<unknown, { value: unknown; packed: string } | null> = {
+  const { readWithId } = serde;
+  const value: TopicSerde = {
     serialize: (data) => (data === null ? null : serde.serialize(data)),
     deserialize: (bytes) => bytes && { value: serde.deserialize(bytes), packed: pack(bytes) },
+    readWithId:
+      readWithId &&
+      ((bytes, source) =>
+        bytes && {
+          value: readWithId(bytes, source),
+          packed: pack(withPrefix("value", bytes, source.headers)),
+        }),
   };
   const node: Node = {
     parents: [],
@@ -57,7 +67,11 @@ export function topicTable(options: Pick<InputOptions, "key" | "topic" | "value"
       return { inputs: [push] };
     },
   };
-  return { node, name, read: (text) => serde.deserialize(unpackBytes(text)) };
+  const read: TableSource["read"] = (text, hasSchemaIds) =>
+    hasSchemaIds && readWithId
+      ? readWithId(unpackBytes(text), NO_HEADERS)
+      : serde.deserialize(unpackBytes(text));
+  return { node, name, read };
 }
 
 export function aggregatedTable(parent: Output, aggregation: Aggregation): TableSource {
@@ -91,7 +105,7 @@ export function tableJoinNode(
       const state = task.state(table.name);
       const push: Push = (record, id) => {
         const stored = id === null ? undefined : state.get(id);
-        const row = stored === undefined ? undefined : table.read(stored);
+        const row = stored === undefined ? undefined : table.read(stored, task.hasSchemaIds);
         emit(withValue(record, joiner(record, row)), id);
       };
       return { inputs: [push] };

@@ -1,8 +1,11 @@
 // The nodes that read and write topics.
 
 import { isBytes, kindOf, textBytes } from "@millrace/client-core";
+import type { TakenRecord } from "@millrace/client-producer/internal";
+import { idHeaderName, type SchemaStamp, withoutPrefix } from "@millrace/client-schemas/internal";
 import { MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
-import { type ConsumerRecord, json, nullable, type Serde, text } from "millrace";
+import { type ConsumerRecord, json, nullable, type RecordHeader, text } from "millrace";
+import { SchemaNeeded } from "millrace/internal";
 import { writeExactJson } from "../state/codec.js";
 import { pack, unpack } from "../state/packed.js";
 import type {
@@ -14,20 +17,19 @@ import type {
   TaskContext,
   Untyped,
 } from "../topology/graph.js";
+import type { OutputSchemas, TopicSerde } from "../topology/topic-serde.js";
 
-type AnySerde = Serde<Untyped, unknown>;
-
-export const defaultKey: AnySerde = nullable(text());
+export const defaultKey: TopicSerde = nullable(text());
 const nullableJson = nullable(json<unknown>());
 
 /** Reads JSON. Writes bytes as they are, null as a tombstone, and other values as JSON. */
-export const defaultValue: AnySerde = {
+export const defaultValue: TopicSerde = {
   serialize: (value) => (isBytes(value) ? value : nullableJson.serialize(value)),
-  deserialize: nullableJson.deserialize,
+  deserialize: (bytes) => nullableJson.deserialize(bytes && withoutPrefix(bytes)),
 };
 
 /** The default for values that the application reads back itself. */
-export const exactJson: AnySerde = { serialize: writeExactJson, deserialize: json().deserialize };
+export const exactJson: TopicSerde = { serialize: writeExactJson, deserialize: json().deserialize };
 
 export interface InputOptions extends Omit<Input, "decode"> {
   readonly timestamp?: ((record: StreamRecord<Untyped, Untyped>) => number) | undefined;
@@ -35,16 +37,19 @@ export interface InputOptions extends Omit<Input, "decode"> {
 
 export function inputOf({ timestamp: timeOf, ...input }: InputOptions): Input {
   const { key: keySerde, value: valueSerde, role } = input;
-  const decode: Input["decode"] = (source) => {
+  const decode: Input["decode"] = (source, hasSchemaIds) => {
     let part = "key";
     try {
-      const keyBytes = source.key;
+      const keyBytes = hasSchemaIds ? keyWithoutId(keySerde, source) : source.key;
       const id = keyBytes && pack(keyBytes);
       // A packed key that is text is the decoded key already.
       const isText = keySerde === defaultKey && id !== null && unpack(id) === id;
       const key = isText ? id : keySerde.deserialize(keyBytes);
       part = "value";
-      const value = valueSerde.deserialize(source.value);
+      const value =
+        hasSchemaIds && valueSerde.readWithId
+          ? valueSerde.readWithId(source.value, source)
+          : valueSerde.deserialize(source.value);
       part = "timestamp";
       const record = { key, value, timestamp: source.timestamp, headers: source.headers };
       if (timeOf !== undefined) {
@@ -55,10 +60,17 @@ export function inputOf({ timestamp: timeOf, ...input }: InputOptions): Input {
       }
       return { record, id };
     } catch (cause) {
-      throw undecodable(source, part, cause);
+      throw cause instanceof SchemaNeeded ? cause : undecodable(source, part, cause);
     }
   };
   return { ...input, decode };
+}
+
+/** Equal Avro or Protobuf keys must address the same state, whatever their schema ids are. */
+function keyWithoutId(serde: TopicSerde, source: ConsumerRecord): Uint8Array | null {
+  return serde.readWithId === undefined
+    ? source.key
+    : (serde.serialize(serde.readWithId(source.key, source)) as Uint8Array | null);
 }
 
 export function undecodable(source: ConsumerRecord, part: string, cause: unknown): MillraceError {
@@ -93,20 +105,46 @@ export const sourceNode = (input: Input): Node => ({
   create: (_, emit) => ({ inputs: [emit] }),
 });
 
-export interface Sink {
-  readonly topic: string;
-  readonly value: AnySerde;
+export interface Sink extends OutputSchemas {
+  readonly value: TopicSerde;
   /** Replaces the record's key. */
   readonly key?: ((record: StreamRecord<Untyped, Untyped>) => string | null) | undefined;
 }
 
-export function writerOf(task: TaskContext, { topic, key: keyOf, value: serde }: Sink): Push {
+const KEY_ID_HEADER = idHeaderName("key");
+const VALUE_ID_HEADER = idHeaderName("value");
+
+const without = (headers: readonly RecordHeader[], name: string): readonly RecordHeader[] =>
+  headers.some(({ key }) => key === name) ? headers.filter(({ key }) => key !== name) : headers;
+
+export function writerOf(task: TaskContext, sink: Sink): Push {
+  const { topic, key: keyOf, value: serde } = sink;
+  let stamps: readonly SchemaStamp[] | undefined;
   return (record, id) => {
-    const { headers, timestamp } = record;
     const key = keyOf === undefined ? id && unpack(id) : defaultKey.serialize(keyOf(record));
     const value = serde.serialize(record.value);
-    task.send({ topic, partition: undefined, key, value, headers, timestamp });
+    let { headers } = record;
+    // The input's schema ids describe only a key or bytes that pass unchanged.
+    headers = keyOf === undefined ? headers : without(headers, KEY_ID_HEADER);
+    headers = isBytes(record.value) ? headers : without(headers, VALUE_ID_HEADER);
+    stamps ??= task.stampsOf(sink);
+    const { timestamp } = record;
+    sendStamped(task, { topic, partition: undefined, key, value, headers, timestamp }, stamps);
   };
+}
+
+/** Adds the schema ids to a record and sends it. Without them the step is repeated anyway. */
+export function sendStamped(
+  task: TaskContext,
+  record: TakenRecord,
+  stamps: readonly SchemaStamp[] | undefined,
+): void {
+  if (stamps !== undefined) {
+    for (const stamp of stamps) {
+      stamp.apply(record);
+    }
+    task.send(record);
+  }
 }
 
 export const sinkNode = (parent: Output, sink: Sink): Node => ({
@@ -130,7 +168,8 @@ export function keyByNode(
           throw new TypeError(`keyBy: a key for ${topic} is null; filter() these records out`);
         }
         const key = typeof content === "string" ? textBytes(content) : content;
-        const { headers, timestamp } = record;
+        const { timestamp } = record;
+        const headers = without(record.headers, KEY_ID_HEADER);
         const value = valueSerde.serialize(record.value);
         const partition = partitionForKey(key, partitions);
         task.send({ topic, partition, key, value, headers, timestamp });

@@ -29,7 +29,7 @@ export interface PendingWorkOptions {
 
 export class PendingWork implements StateJournal {
   readonly store: StateJournal["store"];
-  /** The current step has sent a record whose topic is still being described. */
+  /** The current step has sent a record whose topic or schema is still being looked up. */
   hasUncheckedOutput = false;
   readonly #options: PendingWorkOptions;
   readonly #states = new Map<string, OperatorState>();

@@ -3,12 +3,14 @@
 
 import type { TakenRecord } from "@millrace/client-producer/internal";
 import type { ConsumerRecord } from "millrace";
+import { SchemaNeeded } from "millrace/internal";
 import { undecodable } from "../operators/topics.js";
 import { NO_TIME, type OperatorState } from "../state/operator-state.js";
 import type { StateChanges, StorePosition } from "../state/store.js";
 import type { StreamsConfig } from "../streams-options.js";
 import type { Graph, Push } from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
+import type { TaskRegistry } from "../topology/topic-serde.js";
 import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } from "./checkpoint.js";
 import {
   combine,
@@ -39,6 +41,8 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly runtime: TaskRuntime;
   readonly counters: Counters;
   readonly partition: number;
+  /** Without it, as in `testStreams`, records have no schema ids. */
+  readonly registry?: TaskRegistry;
   /** The offsets at which a task without a checkpoint starts. */
   readonly firstOffsets?: ReadonlyMap<string, number>;
 }
@@ -65,7 +69,7 @@ export class Task {
   #isSettled = false;
 
   constructor(options: TaskOptions) {
-    const { config, counters, firstOffsets, graph, layout, partition, runtime } = options;
+    const { config, counters, firstOffsets, graph, layout, partition, registry, runtime } = options;
     const checkpoint = readCheckpoint(options.store);
     const work = new PendingWork(options);
     const partitionsOf = (topic: string): number => layout.partitions.get(topic) as number;
@@ -76,6 +80,12 @@ export class Task {
     this.#stages = createPipeline(graph, {
       state: (name) => work.state(name),
       send: (record) => work.send(record),
+      hasSchemaIds: registry !== undefined,
+      stampsOf: (output) => {
+        const stamps = registry === undefined ? [] : registry.stampsOf(output);
+        work.hasUncheckedOutput ||= stamps === undefined;
+        return stamps;
+      },
       partitionsOf,
       countLate: () => counters.late++,
     });
@@ -137,7 +147,7 @@ export class Task {
     }
   }
 
-  /** Ends the wait for the description of an output topic. */
+  /** Ends the wait for a schema, or for the description of an output topic. */
   wake(): void {
     if (this.retryAtMs === Number.POSITIVE_INFINITY) {
       this.#failures.retryAtMs = undefined;
@@ -189,7 +199,7 @@ export class Task {
       if (isKeyBy && source.key === null) {
         this.#readWatermark(input, source);
       } else {
-        decoded = input.definition.decode(source);
+        decoded = input.definition.decode(source, this.#options.registry !== undefined);
       }
     } catch (error) {
       return this.#recordFailed(input, source, error);
@@ -229,7 +239,19 @@ export class Task {
 
   #recordFailed(input: TaskInput, source: ConsumerRecord, error: unknown): boolean {
     this.#work.rollBack();
-    return this.#sendLetter(this.#failures.handle(source, error, ++input.attempts));
+    return (
+      !this.#awaitsSchema(error) &&
+      this.#sendLetter(this.#failures.handle(source, error, ++input.attempts))
+    );
+  }
+
+  /** Returns true if the error only asks for a schema, for which the task then waits. */
+  #awaitsSchema(error: unknown): boolean {
+    if (error instanceof SchemaNeeded) {
+      this.#options.registry?.load(error);
+      this.#failures.retryAtMs = Number.POSITIVE_INFINITY;
+    }
+    return error instanceof SchemaNeeded;
   }
 
   #sendLetter(letter: TakenRecord | undefined): boolean {
@@ -285,6 +307,9 @@ export class Task {
         stage.operator.fire?.(key, dueAt);
       } catch (error) {
         this.#work.rollBack();
+        if (this.#awaitsSchema(error)) {
+          return false;
+        }
         const entry = { store: state.name, partition, key, value: state.get(key) as string };
         if (!this.#sendLetter(this.#failures.handle(entry, error, ++stage.attempts))) {
           return false;

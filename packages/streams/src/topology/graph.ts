@@ -2,8 +2,10 @@
 
 import { refusal } from "@millrace/client-core";
 import type { TakenRecord } from "@millrace/client-producer/internal";
-import type { ConsumerRecord, RecordHeader, Serde } from "millrace";
+import type { SchemaStamp } from "@millrace/client-schemas/internal";
+import type { ConsumerRecord, RecordHeader } from "millrace";
 import type { OperatorState } from "../state/operator-state.js";
+import type { OutputSchemas, TopicSerde } from "./topic-serde.js";
 
 /** A record on its way through the operators. */
 export interface StreamRecord<Key, Value> {
@@ -26,6 +28,10 @@ export type Push = (record: StreamRecord<Untyped, Untyped>, id: string | null) =
 export interface TaskContext {
   state(name: string): OperatorState;
   send(record: TakenRecord): void;
+  /** False in `testStreams`, whose records have no schema ids. */
+  readonly hasSchemaIds: boolean;
+  /** Returns undefined while the ids are unknown; the current step then runs again later. */
+  stampsOf(output: OutputSchemas): readonly SchemaStamp[] | undefined;
   partitionsOf(topic: string): number;
   countLate(): void;
 }
@@ -53,10 +59,13 @@ export interface Input {
   readonly role: "stream" | "table" | "keyBy";
   /** The partition count that the user chose for a `keyBy` topic. */
   readonly partitions?: number | undefined;
-  readonly key: Serde<Untyped, unknown>;
-  readonly value: Serde<Untyped, unknown>;
-  /** @throws MillraceError `INVALID_RECORD` */
-  decode(record: ConsumerRecord): { record: StreamRecord<unknown, unknown>; id: string | null };
+  readonly key: TopicSerde;
+  readonly value: TopicSerde;
+  /** @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
+  decode(
+    record: ConsumerRecord,
+    hasSchemaIds: boolean,
+  ): { record: StreamRecord<unknown, unknown>; id: string | null };
 }
 
 export interface Node {
@@ -81,10 +90,7 @@ export class Graph {
   /** Each node comes after its parents. */
   readonly nodes: Node[] = [];
   /** The topics of `to` and `late`, with the serdes that `testStreams` reads them with. */
-  readonly sinks = new Map<
-    string,
-    { key: Serde<Untyped, unknown>; value: Serde<Untyped, unknown> }
-  >();
+  readonly sinks = new Map<string, { key: TopicSerde; value: TopicSerde }>();
   #isFrozen = false;
 
   constructor(name: string) {

@@ -21,7 +21,10 @@ import { persist } from "./persist.js";
 const MISSING_COMMIT_MS = 60_000;
 
 export interface WorkerParts
-  extends Pick<TaskOptions, "budget" | "checkOutput" | "config" | "counters" | "graph"> {
+  extends Pick<
+    TaskOptions,
+    "budget" | "checkOutput" | "config" | "counters" | "graph" | "registry"
+  > {
   readonly client: ClusterClient;
   readonly consumer: Consumer;
   readonly deployment: Deployment;
@@ -135,7 +138,7 @@ export class OwnedTask {
     this.process();
   }
 
-  /** Continues a task that waits for the description of an output topic. */
+  /** Continues a task that waits for a schema, or for the description of an output topic. */
   wake(): void {
     this.#task?.wake();
     this.process();

@@ -11,6 +11,7 @@ import { Committer } from "./committer.js";
 import type { TaskHealth } from "./health.js";
 import { OutputTopics } from "./output-topics.js";
 import { OwnedTask, type WorkerParts } from "./owned-task.js";
+import { RegistryLookups } from "./registry-lookups.js";
 import { followClock, purgeKeyByTopics, watchInputs } from "./upkeep.js";
 
 /** The uncommitted work of a process, beside the commit in flight. */
@@ -22,7 +23,7 @@ const LAST_COMMIT_MS = 10_000;
 const RESTART_MS = 500;
 
 export interface WorkerOptions
-  extends Omit<WorkerParts, "budget" | "checkOutput" | "client" | "consumer"> {
+  extends Omit<WorkerParts, "budget" | "checkOutput" | "client" | "consumer" | "registry"> {
   readonly client: ClusterClient;
   /** Creates the consumer, so that closing the client ends the run. */
   readonly sdk: Millrace;
@@ -66,15 +67,19 @@ export class Worker {
       client,
       known: options.deployment.topics,
       signal: this.#stopping.signal,
-      onDescribed: () => {
-        for (const task of this.#tasks.values()) {
-          this.#guard(() => task.wake());
-        }
-      },
+      onDescribed: () => this.#wakeAll(),
+    });
+    const registry = new RegistryLookups({
+      registry: sdk.schemas,
+      runtime: client.runtime,
+      signal: this.#stopping.signal,
+      onDone: () => this.#wakeAll(),
+      onError: (error) => this.#failUnlessStopping(error),
     });
     this.#parts = {
       ...options,
       consumer: this.#consumer,
+      registry,
       budget: { bytes: BUDGET_BYTES },
       checkOutput: (record, bytes) => outputs.check(record, bytes),
     };
@@ -186,6 +191,12 @@ export class Worker {
   #processAll(): void {
     for (const task of this.#tasks.values()) {
       this.#guard(() => task.process());
+    }
+  }
+
+  #wakeAll(): void {
+    for (const task of this.#tasks.values()) {
+      this.#guard(() => task.wake());
     }
   }
 
