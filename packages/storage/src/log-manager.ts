@@ -283,8 +283,11 @@ export class LogManager {
     const offsets = await loadStoredOffsets(this.#runtime.fileSystem, this.path);
     const found = await this.#directory.partitionDirectories();
     const names = [...new Set([...found, ...offsets.names])].sort();
-    if (options.indispensable !== undefined && this.isController && names.length > 0) {
-      await assertLogIsThere(this.#runtime.fileSystem, `${this.path}/${options.indispensable}`);
+    const { indispensable } = options;
+    // The first start may have ended while it created that log.
+    const wasUsed = offsets.names.size > 0 || found.some((name) => name !== indispensable);
+    if (indispensable !== undefined && this.isController && wasUsed) {
+      await assertLogIsThere(this.#runtime.fileSystem, `${this.path}/${indispensable}`);
     }
     const deleted = await this.#directory.emptyDeleted();
     await this.#reserve.open();
