@@ -7,7 +7,7 @@ import { ClusterHost } from "./cluster/cluster-host.js";
 import type { FaultKind } from "./cluster/faults.js";
 
 const kinds: FaultKind[] = ["kill", "power loss", "freeze", "slow disk", "reset"];
-const count = Number(process.env["FORMATION_SEEDS"] ?? 20);
+const count = Number(process.env["FORMATION_SEEDS"] ?? 30);
 const seeds = Array.from({ length: count }, (_, at) => at + 1);
 
 /** Starts new nodes beside `disturb`, and expects that they all serve one cluster afterwards. */
