@@ -6,7 +6,7 @@ import type { Timer } from "./clock.js";
 /** The longest delay that platforms take. */
 export const MAX_PLATFORM_DELAY_MS = 2 ** 31 - 1;
 
-/** Starts one platform timer of at most `MAX_PLATFORM_DELAY_MS`; returns the way to cancel it. */
+/** Starts one platform timer of at most `MAX_PLATFORM_DELAY_MS`; returns its cancel function. */
 export type StartTimer = (delayMs: number, callback: () => void) => () => void;
 
 /** `Clock.setTimer`, however long: long delays are walked in steps. */

@@ -61,7 +61,7 @@ export interface StorageConfig {
   /** ... and whenever this much was written. Default 64 MiB. */
   readonly checkpointBytes: number;
   /**
-   * A producer that wrote nothing for so long is forgotten. Default one day (Kafka's
+   * A producer that wrote nothing for this long is forgotten. Default one day (Kafka's
    * producer.id.expiration.ms).
    */
   readonly producerIdExpirationMs: number;

@@ -112,7 +112,7 @@ export interface FetchSessionLimits {
   readonly maxSessions: number;
   /** The limit for all sessions together; beyond it, fetches are served without a session. */
   readonly maxPartitions: number;
-  /** A session unused for so long may lose its slot. */
+  /** A session unused for this long may lose its slot. */
   readonly evictionMs: number;
 }
 

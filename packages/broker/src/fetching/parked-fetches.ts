@@ -19,7 +19,7 @@ export interface ParkOptions {
   /** Bytes that end the wait, over all partitions. */
   readonly minBytes: number;
   readonly maxWaitMs: number;
-  /** Given a function that ends the wait early; returns the way to take it back. */
+  /** Given a function that ends the wait early; returns the unsubscribe function. */
   readonly onCancel: (end: () => void) => () => void;
 }
 

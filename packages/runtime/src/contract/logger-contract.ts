@@ -78,7 +78,7 @@ export function loggerContract(
 export interface DiagnosticsSubject {
   readonly diagnostics: Diagnostics;
   /**
-   * Subscribes as a tool would; returns the way to unsubscribe. Absent where the platform has no
+   * Subscribes as a tool would; returns the unsubscribe function. Absent where the platform has no
    * subscribers.
    */
   subscribe?(name: string, listener: (message: unknown) => void): () => void;

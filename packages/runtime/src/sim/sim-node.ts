@@ -119,7 +119,7 @@ export class SimNode {
 
   /**
    * Crashes it at its disk's mutation number `index` (see `disk.operationCount`), which may be done
-   * in part or not at all. Returns the way to call that off.
+   * in part or not at all. Returns the cancel function.
    */
   crashAtOperation(index: number, options: CrashOptions = {}): () => void {
     const stop = this.disk.onOperation((operation) => {
@@ -131,7 +131,7 @@ export class SimNode {
     return stop;
   }
 
-  /** Freezes the process: nothing of it runs for so long, then all that came due, in a burst. */
+  /** Freezes the process: nothing of it runs for this long, then all that came due, in a burst. */
   pause(durationMs: number): void {
     if (this.#process?.isAlive === true) {
       countFault(this.#world, "node.pause");

@@ -4,7 +4,7 @@ type Keyboard = NodeJS.ReadableStream & { setRawMode?: (isRaw: boolean) => unkno
 
 const CTRL_C = "\u0003";
 
-/** Returns the way to give the keyboard back. */
+/** Returns the function that releases the keyboard. */
 export function keysFrom(
   keyboard: Keyboard,
   keys: Readonly<Record<string, () => void>>,

@@ -98,7 +98,7 @@ function flushPolicy({ config }: TopicDescription): string | undefined {
   return isKnown ? flushPolicyText(parseLogConfig(Object.fromEntries(values))) : undefined;
 }
 
-/** Partitions in which readers of committed records stand still, and for whom. */
+/** The partitions in which an open transaction blocks readers of committed records. */
 const waitingReaders = ({ partitions }: TopicDescription): readonly string[] =>
   partitions.flatMap(({ openTransaction: open, partition }) =>
     open === null

@@ -35,10 +35,10 @@ export async function withShortPath<Value>(
 }
 
 /**
- * - `dead`: nobody listens there any more.
+ * - `dead`: no process listens there.
  * - `gone`: no such socket, or the other side hung up without a word.
  * - `answered`: it sent something.
- * - `alive`: somebody listens and has not spoken yet, or it cannot be told.
+ * - `alive`: a process listens and has sent nothing yet, or the state is unknown.
  */
 export type ProbeOutcome = "dead" | "gone" | "answered" | "alive";
 

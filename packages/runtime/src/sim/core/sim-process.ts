@@ -41,7 +41,7 @@ export class SimProcess implements EventOwner {
     this.#held.push(event);
   }
 
-  /** Frozen: nothing of it runs for so long; then everything that came due runs in a burst. */
+  /** Frozen: nothing of it runs for this long; then everything that came due runs in a burst. */
   pause(durationMs: number): void {
     const resumeAt = this.#world.scheduler.nowMs + durationMs;
     if (!this.#isAlive || resumeAt <= this.#resumeAt) {

@@ -141,7 +141,7 @@ export class SimDisk {
     this.#stallMs = durationMs;
   }
 
-  /** Called before each mutation; may crash the node. Returns the way to stop. */
+  /** Called before each mutation; may crash the node. Returns the unsubscribe function. */
   onOperation(listener: (operation: DiskOperation) => void): () => void {
     this.#listeners.add(listener);
     return () => {

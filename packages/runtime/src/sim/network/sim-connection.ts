@@ -14,7 +14,7 @@ import type { Pipe, Segment } from "./pipe.js";
 
 /** `onDrain` fires when the buffer falls from above to below this. */
 const lowMarkBytes = 64 * 1024;
-/** A peer that does not answer a close gets so long, as with `ws`. */
+/** A peer that does not answer a close gets this long, as with `ws`. */
 const closeTimeoutMs = 30_000;
 /** RFC 6455, section 5.5: a control frame holds 125 bytes, 2 of them the code. */
 const maxReasonBytes = 123;
