@@ -97,5 +97,6 @@ function describedTopic(topic: Topic, figures: Figures): Outcome<TopicDescriptio
     config,
     partitions: partitions.map((partition) => figures.get(keyOf(topic, partition)) ?? partition),
     ...(topic.backup && { backup: topic.backup }),
+    ...(topic.readOnlyReason !== undefined && { readOnlyReason: topic.readOnlyReason }),
   }));
 }

@@ -138,6 +138,8 @@ export interface TopicDescription {
   readonly replicationFactor: number;
   readonly config: readonly TopicConfigEntry[];
   readonly partitions: readonly PartitionDescription[];
+  /** The reason why a mirror keeps clients from writing, with the remedy; absent if they can. */
+  readonly readOnlyReason?: string | undefined;
   /** The topic's size in the object store, and the time of its last complete backup. */
   readonly backup?: { readonly sizeBytes: number; readonly timeMs: number } | undefined;
 }

@@ -17,6 +17,12 @@ export async function watchMirror(
     await client.admin().mirrors.create("stock", { from: source.url });
     await page.getByRole("link", { name: "Mirrors" }).click();
     await page.getByText(`from ${source.url}`).waitFor();
+    await page.getByRole("link", { name: "stock", exact: true }).click();
+    await page.getByText("is a read-only mirror").waitFor();
+    await page.getByLabel("Search in values, keys and headers").waitFor();
+    await page.getByRole("button", { name: "Send…" }).waitFor({ state: "detached" });
+    await look();
+    await page.getByRole("link", { name: "Mirrors" }).click();
   } finally {
     await source.stop();
   }

@@ -72,9 +72,12 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     const queue = await inspectQueue(page, client, look);
     report.check("a queue shows its records by state, and a delayed one is cancelled", queue);
     await inspectSchemas(page, client, { base, look });
-    report.check("two schema versions are compared, and an Avro record is found decoded", true);
+    report.check(
+      "schemas are compared; an Avro record is found, sent and shown as a dead letter",
+      true,
+    );
     await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });
-    report.check("a mirror is listed, and so is its source's outage", true);
+    report.check("a mirror is listed with its outage, and its topic offers no Send", true);
     const access = await letSomebodyRead(page, client, look);
     report.check("a new user may read once a rule says so", access.isAllowed, access);
     report.check(

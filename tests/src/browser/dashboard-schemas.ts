@@ -34,4 +34,41 @@ export async function inspectSchemas(
   await page.getByRole("button", { name: '{"id":9007199254740993}' }).click();
   await page.getByText("PROTOBUF schema").waitFor();
   await look();
+  await sendEncoded(page, look);
+  await showDeadLetter(page, client, base);
+}
+
+async function sendEncoded(page: Page, look: () => Promise<void>): Promise<void> {
+  const dialog = page.getByRole("dialog");
+  const send = async (value: string): Promise<void> => {
+    await dialog.getByLabel("Value", { exact: true }).fill(value);
+    await dialog.getByRole("button", { name: "Send", exact: true }).click();
+  };
+  await page.getByRole("button", { name: "Send again…" }).click();
+  await dialog.getByText("version 2 of parcels-value").waitFor();
+  await send('{"id":"seven"}');
+  await dialog.getByText("Value: it does not match").waitFor();
+  await look();
+  await send('{"id":7,"carrier":"rail"}');
+  await page.getByText("at offset 2").waitFor();
+}
+
+/** The dead letter is the record that the form has sent. */
+async function showDeadLetter(page: Page, client: Millrace, base: string): Promise<void> {
+  const end = new AbortController();
+  const consumer = client.consumer({ topics: "parcels", group: "sorter", from: "earliest" });
+  await consumer.run(
+    ({ offset }) => {
+      if (offset === 2) {
+        setTimeout(() => end.abort(), 300);
+        throw new Error("no rail today");
+      }
+    },
+    { deadLetter: "parcels-dead", signal: end.signal },
+  );
+  await consumer.close();
+  await page.goto(`${base}/#/dead-letters/parcels-dead`);
+  await page.getByRole("link", { name: '{"id":7,"carrier":"rail"}' }).waitFor();
+  await page.getByRole("button", { name: "Drop 1" }).click();
+  await page.getByText("Nothing is waiting here").waitFor();
 }

@@ -22,6 +22,8 @@ export interface Harness {
   startConsumer(topic: string): void;
   /** The same as a member of a consumer group that misses a silent member after `sessionTimeoutMs`. */
   joinGroup(topic: string, group: string, sessionTimeoutMs: number): void;
+  /** Works on a queue, and fails the first attempt of the job "0". */
+  workQueue(topic: string, group: string): void;
   /** How many partitions the page reads. */
   partitionCount(): number;
   /** All numbers received so far, in the order they came. */

@@ -15,6 +15,7 @@ import { groupScenario } from "./group-scenario.js";
 import { httpScenario } from "./http-scenario.js";
 import { loginScenario } from "./login-scenario.js";
 import { pageScenario } from "./page-scenario.js";
+import { queueScenario } from "./queue-scenario.js";
 import { Report } from "./report.js";
 
 const pageSource = fileURLToPath(new URL("../../src/browser/page", import.meta.url));
@@ -50,6 +51,7 @@ async function main(): Promise<boolean> {
     await pageScenario({ browser, report, bundle: page, dataDirectory: join(folder, "data") });
     const groups = join(folder, "groups");
     await groupScenario({ browser, report, bundle: page, dataDirectory: groups });
+    await queueScenario({ browser, report, bundle: page });
     await exampleScenario({ browser, report, bundle: example });
     await dashboardScenario({ browser, report, dataDirectory: join(folder, "dashboard") });
     await httpScenario({ browser, report, dataDirectory: join(folder, "http") });

@@ -20,7 +20,7 @@ export {
   type SchemaCodec,
   type SchemaSource,
 } from "../schema-serde.js";
-export { fetchSource, findVersion, resolveSource } from "../schema-sources.js";
-export { type JsonCodec, loadJsonCodec } from "./json-codec.js";
+export { fetchSource, findVersion } from "../schema-sources.js";
+export { latestVersion, loadPartEncoder, type PartEncoder } from "./part-encoder.js";
 export { type DecodedPart, RecordDecoder } from "./record-decoder.js";
 export { schemaText } from "./schema-text.js";

@@ -1,7 +1,7 @@
 // Decodes the registered keys and values of any topic to JSON, for the CLI and the dashboard.
 
 import { isMillraceError, type RecordHeader, reasonOf } from "@millrace/protocol";
-import type { Clock } from "@millrace/runtime";
+import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { DataError } from "../encoding/data-error.js";
 import type { SchemaType } from "../schema.js";
 import { type RecordPart, readSchemaId, type SchemaId } from "../schema-id.js";
@@ -32,9 +32,18 @@ function idOf(record: StoredRecord, part: RecordPart): SchemaId | undefined {
   return data === null ? undefined : readSchemaId(part, data, record.headers);
 }
 
+/** The header of a dead letter that names the topic whose schemas its data has. */
+const ORIGIN_HEADER = "__dlq.errors.topic";
+const decoder = createTextDecoder();
+
+function subjectOf({ headers, topic }: StoredRecord, part: RecordPart): string {
+  const origin = headers.findLast(({ key }) => key === ORIGIN_HEADER)?.value;
+  return `${origin ? decoder.decode(origin) : topic}-${part}`;
+}
+
 /**
  * Other binary data may begin with the magic byte, so a prefix counts as an id only if the topic
- * has the subject `TOPIC-key` or `TOPIC-value`.
+ * has the subject `TOPIC-key` or `TOPIC-value`. For a dead letter, that is its original topic.
  */
 export class RecordDecoder {
   readonly #registry: SchemaRegistry;
@@ -65,7 +74,7 @@ export class RecordDecoder {
           continue;
         }
         const { id, place } = found;
-        const subject = `${record.topic}-${part}`;
+        const subject = subjectOf(record, part);
         if (place === "prefix" && !this.#subjects.has(subject) && !this.#failures.has(subject)) {
           await this.#attempt(subject, () => this.#findSubject(subject));
         }
@@ -80,7 +89,7 @@ export class RecordDecoder {
   /** Returns undefined for a key or a value that is not registered. */
   decode(record: StoredRecord, part: RecordPart): DecodedPart | undefined {
     const found = idOf(record, part);
-    if (!found || (found.place === "prefix" && !this.#subjects.has(`${record.topic}-${part}`))) {
+    if (!found || (found.place === "prefix" && !this.#subjects.has(subjectOf(record, part)))) {
       return undefined;
     }
     const { id } = found;

@@ -173,7 +173,14 @@ export const topicDescription = map({
   config: topicFields.config,
   /** Absent if the topic has no backup. */
   backup: sparse<TopicBackup>(topicBackup, undefined),
-}) as Schema<Infer<ReturnType<typeof map<typeof topicFields>>> & { readonly backup?: TopicBackup }>;
+  /** The reason why a mirror keeps clients from writing; absent if they can write. */
+  readOnlyReason: sparse<string | undefined>(text(), undefined),
+}) as Schema<
+  Infer<ReturnType<typeof map<typeof topicFields>>> & {
+    readonly backup?: TopicBackup;
+    readonly readOnlyReason?: string | undefined;
+  }
+>;
 
 export const describeTopicsResponse = map({ topics: array(topicDescription) });
 

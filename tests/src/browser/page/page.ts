@@ -1,7 +1,14 @@
 // The test page: the SDK's browser entry, bundled as an application would bundle it, behind a few functions that
 // a script can call from outside.
 
-import { type Consumer, type ConsumerOptions, cbor, isMillraceError, Millrace } from "millrace";
+import {
+  type Consumer,
+  type ConsumerOptions,
+  cbor,
+  isMillraceError,
+  Millrace,
+  type QueueRecord,
+} from "millrace";
 import type { Failure, Harness, HarnessHost } from "../harness.js";
 
 let client: Millrace | undefined;
@@ -60,6 +67,23 @@ const harness: Harness = {
   },
   startConsumer: (topic) => void consume(topic),
   joinGroup: (topic, group, sessionTimeoutMs) => void consume(topic, { group, sessionTimeoutMs }),
+  workQueue: (topic, group) => {
+    const handle = (job: QueueRecord): void => {
+      if (job.text() === "0" && job.deliveryCount === 1) {
+        throw new Error("the first attempt fails");
+      }
+      received.push(Number(job.text()));
+    };
+    connected()
+      .consumer({ mode: "queue", topics: [topic], group, from: "earliest" })
+      .run(handle, {
+        concurrency: 4,
+        retry: { attempts: 2, backoffMs: 10 },
+      })
+      .catch((error: unknown) => {
+        consumerFailure = failureOf(error);
+      });
+  },
   partitionCount: () => consumer?.partitions().length ?? 0,
   received: () => received,
   consumerFailure: () => consumerFailure,

@@ -1,7 +1,7 @@
 // Topics in full: configuration with its sources, and every partition's state on this node.
 
 import { goalOf, type PartitionImage, type TopicImage } from "@millrace/controller";
-import { copyOf, roundsOf } from "@millrace/controller/internal";
+import { copyOf, readOnlyReason, roundsOf } from "@millrace/controller/internal";
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../../broker-services.js";
@@ -46,6 +46,7 @@ function found(broker: BrokerServices, topic: TopicImage, access: Access): Descr
     errorCode: 0,
     errorMessage: null,
     isInternal: topic.isInternal,
+    readOnlyReason: readOnlyReason(broker.controller.image, topic.topicId),
     replicationFactor: topic.partitions[0] === undefined ? 0 : goalOf(topic.partitions[0]).length,
     config: config.map(({ key, value, source }) => ({ key, value, source })),
     partitions: topic.partitions.map((image) => describePartition(broker, image)),

@@ -5,13 +5,11 @@ import type { ClusterClient } from "@millrace/client-core";
 import { type IdPlace, SchemaRegistry, type SchemaVersion } from "@millrace/client-schemas";
 import {
   DataError,
-  isNotFound,
-  loadJsonCodec,
+  latestVersion,
+  loadPartEncoder,
   type RecordPart,
-  resolveSource,
-  SchemaStamp,
 } from "@millrace/client-schemas/internal";
-import { isMillraceError, reasonOf } from "@millrace/protocol";
+import { reasonOf } from "@millrace/protocol";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
@@ -40,32 +38,27 @@ export function addEncodingOptions(command: Command): Command {
     .option("--message <name>", "the value's Protobuf message (default: the schema's first)");
 }
 
-/** A broker without a registry, and a user who may not read the subject, produce plain records. */
-const meansNoSchema = (error: unknown): boolean =>
-  isNotFound(error) ||
-  (isMillraceError(error) &&
-    (error.code === "UNSUPPORTED_VERSION" || error.code.endsWith("_AUTHORIZATION_FAILED")));
-
 async function partEncoder(
   registry: SchemaRegistry,
   { part, version }: { readonly part: RecordPart; readonly version: SchemaVersion },
   options: EncodingOptions,
 ): Promise<Encode> {
-  const source = await resolveSource(registry, version);
-  const isJson = source.schemaType === "JSON";
-  const codec = await loadJsonCodec(source, part === "value" ? options.message : undefined);
-  const validate = isJson
-    ? (await import("./json-validation.js")).jsonValidation(source)
-    : undefined;
-  const place = options.idIn ?? (isJson ? "header" : "prefix");
-  const stamp = new SchemaStamp(version, { part, place, indexes: codec.indexes });
+  const { fromJson, source, stamp } = await loadPartEncoder(registry, version, {
+    part,
+    idIn: options.idIn,
+    message: part === "value" ? options.message : undefined,
+  });
+  const validate =
+    source.schemaType === "JSON"
+      ? (await import("./json-validation.js")).jsonValidation(source)
+      : undefined;
   const encode = (bytes: Uint8Array): Uint8Array => {
     if (!isUtf8(bytes)) {
       throw new DataError("it is not UTF-8");
     }
     const text = Buffer.from(bytes).toString();
     validate?.(text);
-    return codec.fromJson(text);
+    return fromJson(text);
   };
   return (record) => {
     const bytes = record[part];
@@ -93,16 +86,14 @@ export async function createEncoder(
   const encoders: Encode[] = [];
   for (const part of ["key", "value"] as const) {
     const subject = `${topic}-${part}`;
-    const version = await registry
-      .get(subject, "latest", { signal, timeoutMs: LOOKUP_TIMEOUT_MS })
-      .catch((cause: unknown) => {
-        if (meansNoSchema(cause)) {
-          return undefined;
-        }
-        signal.throwIfAborted();
-        const message = `The schema of ${subject} cannot be looked up: ${reasonOf(cause)}`;
-        throw new CliError(message, { exitCode: exitCodes.TEMPORARY, hint: RAW_HINT, cause });
-      });
+    const version = await latestVersion(registry, subject, {
+      signal,
+      timeoutMs: LOOKUP_TIMEOUT_MS,
+    }).catch((cause: unknown) => {
+      signal.throwIfAborted();
+      const message = `The schema of ${subject} cannot be looked up: ${reasonOf(cause)}`;
+      throw new CliError(message, { exitCode: exitCodes.TEMPORARY, hint: RAW_HINT, cause });
+    });
     if (version !== undefined) {
       encoders.push(await partEncoder(registry, { part, version }, options));
     }

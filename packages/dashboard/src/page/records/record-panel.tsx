@@ -23,7 +23,7 @@ export function RecordPanel({
 }: {
   readonly record: ConsumerRecord;
   readonly onClose?: () => void;
-  readonly onSendAgain: (record: ConsumerRecord) => void;
+  readonly onSendAgain: ((record: ConsumerRecord) => void) | undefined;
 }): JSX.Element {
   const { headers, offset, partition, timestamp } = record;
   return (
@@ -48,9 +48,11 @@ export function RecordPanel({
         )}
       </header>
       <div class="actions">
-        <Button icon="again" onClick={() => onSendAgain(record)}>
-          Send again…
-        </Button>
+        {onSendAgain && (
+          <Button icon="again" onClick={() => onSendAgain(record)}>
+            Send again…
+          </Button>
+        )}
         <CopyButton label="Copy the record as JSON" text={() => encodeRecordLine(record)}>
           JSON
         </CopyButton>

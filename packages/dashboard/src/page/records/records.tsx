@@ -44,13 +44,16 @@ const columns: readonly Column<ConsumerRecord>[] = [
 export function RecordsView({
   topic,
   partitionCount,
+  canSend,
 }: {
   readonly topic: string;
   readonly partitionCount: number;
+  readonly canSend: boolean;
 }): JSX.Element {
   const query = readQuery(route.value.query);
   const records = useRecords(topic, partitionCount, query);
   const [sending, setSending] = useState<{ record: ConsumerRecord | undefined }>();
+  const send = canSend ? (record?: ConsumerRecord) => setSending({ record }) : undefined;
   const found = records.live?.found ?? records.search?.found ?? [];
   const at = route.value.query.get("at") ?? "";
   // A record that was opened stays open, also when newer ones push it out of the list.
@@ -75,17 +78,12 @@ export function RecordsView({
         "Watch live, or stop",
         () => setQuery({ from: query.from === "live" ? "" : "live", at: "" }),
       ],
-      p: ["Send a record", () => setSending({ record: undefined })],
+      ...(send && { p: ["Send a record", send] }),
     }),
   );
   return (
     <>
-      <Toolbar
-        query={query}
-        from={records.from}
-        partitionCount={partitionCount}
-        onSend={() => setSending({ record: undefined })}
-      />
+      <Toolbar query={query} from={records.from} partitionCount={partitionCount} onSend={send} />
       <Problem error={records.error} />
       <ReadFailures records={records} />
       <div class={`records ${open === undefined ? "" : "with-panel"}`}>
@@ -103,11 +101,7 @@ export function RecordsView({
           <NothingFound records={records} isFiltered={query.search !== "" || query.key !== ""} />
         )}
         {open === undefined ? null : (
-          <RecordPanel
-            record={open}
-            onClose={() => setQuery({ at: "" })}
-            onSendAgain={(record) => setSending({ record })}
-          />
+          <RecordPanel record={open} onClose={() => setQuery({ at: "" })} onSendAgain={send} />
         )}
       </div>
       <Foot records={records} found={found} topic={topic} />
@@ -163,7 +157,7 @@ function NothingFound({
   }
   return isWholeLog ? (
     <Empty title="No records here">
-      <p>There is no committed record in {partitions}. Send one with the button above.</p>
+      <p>There is no committed record in {partitions}.</p>
     </Empty>
   ) : (
     <Empty title="No records from this position on">

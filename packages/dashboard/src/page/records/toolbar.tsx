@@ -52,7 +52,7 @@ export function Toolbar({
   readonly query: RecordQuery;
   readonly from: From;
   readonly partitionCount: number;
-  readonly onSend: () => void;
+  readonly onSend: (() => void) | undefined;
 }): JSX.Element {
   const position = positionOf(query.from);
   const choose = (value: string): void =>
@@ -122,9 +122,11 @@ export function Toolbar({
         value={query.search}
         onChange={(q) => setQuery({ q, at: "" })}
       />
-      <Button icon="send" look="main" onClick={onSend} title="Send a record (p)">
-        Send…
-      </Button>
+      {onSend && (
+        <Button icon="send" look="main" onClick={() => onSend()} title="Send a record (p)">
+          Send…
+        </Button>
+      )}
       {from.kind === "time" ? <p class="understood">From {fullTime(from.atMs)}</p> : null}
     </search>
   );

@@ -10,6 +10,7 @@ import { link } from "../data/router.js";
 import { useWork } from "../data/use-work.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { linkTo } from "../records/record-panel.js";
+import { loadSchemas, shownBytes } from "../schemas/decoded-records.js";
 import { Button, Empty, notify, Problem, Snippet, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 
@@ -64,8 +65,14 @@ export function DeadLettersView({ topic }: { readonly topic: string | undefined 
 
 const nameOf = ({ record }: FailedRecord): string => `${record.partition}@${record.offset}`;
 
+async function readLetters(topic: string): Promise<DeadLetterTopic> {
+  const letters = await client.deadLetters(topic);
+  await loadSchemas(letters.open.map(({ record }) => record));
+  return letters;
+}
+
 export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Element {
-  const { data, error, reload } = usePolling(() => client.deadLetters(topic), 0, topic);
+  const { data, error, reload } = usePolling(() => readLetters(topic), 0, topic);
   const [cause, setCause] = useState<string>();
   const [out, setOut] = useState<ReadonlySet<string>>(new Set());
   if (data === undefined) {
@@ -156,7 +163,9 @@ const columnsOf = (
   {
     title: "Key",
     class: "data key minor",
-    cell: ({ record }) => <BytesPreview bytes={record.key} length={60} absent="none" />,
+    cell: ({ record }) => (
+      <BytesPreview bytes={shownBytes(record, "key")} length={60} absent="none" />
+    ),
   },
   {
     title: "Cause",
@@ -169,7 +178,7 @@ const columnsOf = (
     class: "data wide minor",
     cell: ({ record }) => (
       <a href={linkTo(record)}>
-        <BytesPreview bytes={record.value} length={120} absent="tombstone" />
+        <BytesPreview bytes={shownBytes(record, "value")} length={120} absent="tombstone" />
       </a>
     ),
   },

@@ -67,6 +67,7 @@ export function TopicView({
           />
         )}
       </div>
+      {data.readOnlyReason === undefined ? null : <p class="quiet">The {data.readOnlyReason}</p>}
       <nav class="tabs" aria-label="Parts of the topic">
         {tabs.map(([label, path]) => (
           <a
@@ -79,7 +80,12 @@ export function TopicView({
         ))}
       </nav>
       {isRecord ? (
-        <OneRecord topic={topic} partition={Number(tab)} offset={Number(rest[1])} />
+        <OneRecord
+          topic={topic}
+          partition={Number(tab)}
+          offset={Number(rest[1])}
+          canSend={data.readOnlyReason === undefined}
+        />
       ) : (
         <Tab tab={tab} topic={data} onChange={reload} />
       )}
@@ -105,7 +111,13 @@ function Tab({
     case "config":
       return <ConfigTable resource={{ topic: topic.name }} />;
     default:
-      return <RecordsView topic={topic.name} partitionCount={topic.partitions.length} />;
+      return (
+        <RecordsView
+          topic={topic.name}
+          partitionCount={topic.partitions.length}
+          canSend={topic.readOnlyReason === undefined}
+        />
+      );
   }
 }
 
@@ -187,8 +199,9 @@ function OneRecord(place: {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
+  readonly canSend: boolean;
 }): JSX.Element {
-  const { offset, partition, topic } = place;
+  const { canSend, offset, partition, topic } = place;
   const { data, error } = usePolling(
     () => findRecord(topic, partition, offset),
     0,
@@ -215,7 +228,7 @@ function OneRecord(place: {
         <a href={to(offset + 1)}>{count(offset + 1)} →</a>
       </nav>
       {"record" in data ? (
-        <RecordPanel record={data.record} onSendAgain={setAgain} />
+        <RecordPanel record={data.record} onSendAgain={canSend ? setAgain : undefined} />
       ) : (
         <Empty title={absenceOf(offset, data)}>
           <p>

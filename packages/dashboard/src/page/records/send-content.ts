@@ -1,0 +1,137 @@
+// Converts between a record and the fields of the send form.
+
+import {
+  DataError,
+  idHeaderName,
+  latestVersion,
+  loadPartEncoder,
+  type PartEncoder,
+  type RecordPart,
+} from "@millrace/client-schemas/internal";
+import type { ConsumerRecord, ProducerRecord } from "millrace";
+import { decodedPart } from "../schemas/decoded-records.js";
+import { callOptions, registry } from "../schemas/registry.js";
+import { hex } from "./cbor-text.js";
+import { textOf } from "./decoding.js";
+
+export type Encoding = "schema" | "text" | "hex" | "null";
+
+/** The user's input, and its encoding as bytes. */
+export interface Typed {
+  readonly text: string;
+  /** Undefined: the topic's schema if it has one, else text. */
+  readonly encoding: Encoding | undefined;
+}
+
+export const NO_KEY: Typed = { text: "", encoding: "null" };
+export const NO_TEXT: Typed = { text: "", encoding: undefined };
+
+type Encoders = { [Part in RecordPart]?: PartEncoder };
+
+const parts = ["key", "value"] as const;
+const labels = { key: "Key", value: "Value" };
+
+/** Returns the encoders of the topic's registered keys and values. */
+export async function loadEncoders(topic: string): Promise<Encoders> {
+  const encoders: Encoders = {};
+  for (const part of parts) {
+    const version = await latestVersion(registry(), `${topic}-${part}`, callOptions);
+    if (version !== undefined) {
+      encoders[part] = await loadPartEncoder(registry(), version, { part });
+    }
+  }
+  return encoders;
+}
+
+export const encodingsOf = (encoder: PartEncoder | undefined): readonly Encoding[] =>
+  encoder === undefined ? ["text", "hex", "null"] : ["schema", "text", "hex", "null"];
+
+export const encodingOf = ({ encoding }: Typed, encoder: PartEncoder | undefined): Encoding =>
+  encoding ?? (encoder === undefined ? "text" : "schema");
+
+export function typedOf(record: ConsumerRecord, part: RecordPart): Typed {
+  const bytes = record[part];
+  if (bytes === null) {
+    return NO_KEY;
+  }
+  const decoded = decodedPart(record, part);
+  if (decoded !== undefined && "json" in decoded) {
+    return { text: decoded.json, encoding: undefined };
+  }
+  const text = textOf(bytes);
+  return text === undefined ? { text: hex(bytes), encoding: "hex" } : { text, encoding: "text" };
+}
+
+/** The form hides the headers with schema ids, because they follow from the key and the value. */
+const shownHeaders = (record: ConsumerRecord | undefined): ConsumerRecord["headers"] =>
+  (record?.headers ?? []).filter(({ key }) => parts.every((part) => key !== idHeaderName(part)));
+
+export const headerText = (record: ConsumerRecord | undefined): string =>
+  shownHeaders(record)
+    .map(({ key, value }) => `${key}: ${value === null ? "" : (textOf(value) ?? hex(value))}`)
+    .join("\n");
+
+/** `name: value` on each line. */
+function headersOf(text: string): { key: string; value: string }[] {
+  return text
+    .split("\n")
+    .filter((line) => line.trim() !== "")
+    .map((line) => {
+      const colon = line.indexOf(":");
+      if (colon < 1) {
+        throw new Error(`Headers: expected "name: value", not "${line}"`);
+      }
+      return { key: line.slice(0, colon).trim(), value: line.slice(colon + 1).trim() };
+    });
+}
+
+function bytesOf({ encoding, text }: Typed, part: RecordPart): string | Uint8Array | null {
+  if (encoding !== "hex") {
+    return encoding === "null" ? null : text;
+  }
+  const digits = text.replace(/\s+/g, "");
+  if (!/^([\da-f]{2})*$/i.test(digits)) {
+    throw new Error(`${labels[part]}: expected pairs of hexadecimal digits, such as 00ff1a`);
+  }
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+}
+
+function encoded(text: string, part: RecordPart, { fromJson, version }: PartEncoder): Uint8Array {
+  try {
+    JSON.parse(text);
+    return fromJson(text);
+  } catch (cause) {
+    const problem = cause instanceof DataError ? cause.describe() : (cause as Error).message;
+    const schema = `version ${version.version} of ${version.subject}`;
+    throw new Error(`${labels[part]}: it does not match ${schema}: ${problem}`, { cause });
+  }
+}
+
+type Content = { -readonly [Name in "key" | "value" | "headers"]: ProducerRecord[Name] };
+
+/** Returns what the form sends. The unchanged fields of an `original` keep their bytes. */
+export function contentOf(
+  form: Readonly<Record<RecordPart, Typed>> & { readonly headers: string },
+  original: ConsumerRecord | undefined,
+  encoders: Encoders,
+): Content {
+  const headers =
+    form.headers === headerText(original) ? shownHeaders(original) : headersOf(form.headers);
+  const content: Content = { key: null, value: null, headers };
+  for (const part of parts) {
+    const typed = form[part];
+    const encoder = encoders[part];
+    const before = original && typedOf(original, part);
+    if (original && before?.text === typed.text && before.encoding === typed.encoding) {
+      const ids = original.headers.filter(({ key }) => key === idHeaderName(part));
+      content[part] = original[part];
+      content.headers = [...(content.headers ?? []), ...ids];
+    } else if (encoder !== undefined && encodingOf(typed, encoder) === "schema") {
+      content[part] = encoded(typed.text, part, encoder);
+      encoder.stamp.apply(content);
+    } else {
+      content[part] = bytesOf(typed, part);
+    }
+  }
+  return content;
+}
