@@ -76,7 +76,9 @@ describe("the HTTP API", () => {
   it("is absent with --no-http-api", async () => {
     const server = await start({ topics, noHttpApi: true });
     for (const path of ["topics/orders", "openapi.json"]) {
-      expect((await fetch(`${originOf(server)}/v1/${path}`)).status).toBe(404);
+      const response = await fetch(`${originOf(server)}/v1/${path}`);
+      expect(response.status).toBe(404);
+      expect(await response.text()).toContain("--no-http-api");
     }
   });
 });

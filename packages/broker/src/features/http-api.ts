@@ -1,5 +1,7 @@
 // The HTTP API for topics: sending, reading and signed links.
 
+import { failure } from "../http/responses.js";
+import type { Route } from "../http/route.js";
 import { EventStreams } from "../http-api/event-streams.js";
 import { httpApiRoutes } from "../http-api/routes.js";
 import { SharedReads } from "../http-api/shared-reads.js";
@@ -7,11 +9,20 @@ import type { Feature, FeatureContext } from "./feature.js";
 
 const TRIM_INTERVAL_MS = 10_000;
 
+const refusals = (["GET", "POST"] as const).map(
+  (method): Route => ({
+    method,
+    path: "/v1/**",
+    access: "public",
+    respond: () => failure(404, "the HTTP API is off; start the broker without --no-http-api"),
+  }),
+);
+
 export function httpApiFeature(broker: FeatureContext, isOn: boolean): Feature {
   const shared = new SharedReads(broker);
   const streams = new EventStreams(broker.runtime.clock, shared);
   return {
-    routes: isOn ? httpApiRoutes(broker, shared, streams) : [],
+    routes: isOn ? httpApiRoutes(broker, shared, streams) : refusals,
     timers: [
       { name: "batches of HTTP readers", intervalMs: TRIM_INTERVAL_MS, run: () => shared.trim() },
     ],

@@ -115,6 +115,15 @@ describe("an unknown path or method", () => {
       expect((await client.request("http://broker:9092/readyz")).status).toBe(200);
     }));
 
+  it("is told the right routes after an unknown path", () =>
+    withRoutes(false, async ({ send }) => {
+      const { body } = await send("GET /v1/topic/orders");
+      const { message } = JSON.parse(Buffer.from(body).toString());
+      expect(message).toContain("GET /v1/topic/orders");
+      expect(message).toContain("POST /v1/topics/:topic");
+      expect(message).not.toContain("/subjects");
+    }));
+
   it("gets 404 or 405 elsewhere, and 503 while the broker starts", () =>
     withRoutes(false, async ({ statusOf }) => {
       expect([await statusOf("GET /nothing"), await statusOf("PUT /health")]).toEqual([404, 405]);

@@ -2,13 +2,13 @@
 // body, and converts errors. Only a route that is declared public is served without these steps.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import { HttpBodyError, type HttpRequest, type HttpResponse } from "@millrace/runtime";
+import { HttpBodyError, type HttpRequest, type HttpResponse, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { createCaller } from "../requests/caller.js";
 import { preflight, sharedWith } from "./cors.js";
 import { logIn, loginRequired } from "./login.js";
 import { decodeParams, parseQuery, splitAt } from "./query.js";
-import { errorResponse, eventStream, failure, notFound } from "./responses.js";
+import { errorResponse, eventStream, failure } from "./responses.js";
 import type { OperationRoute, Route, RouteRequest, Site } from "./route.js";
 import { Router } from "./router.js";
 
@@ -24,6 +24,8 @@ export interface HttpContext {
   readonly publicHostProblem?: () => string | undefined;
 }
 
+/** An error repeats this much of a path. */
+const PATH_LENGTH_MAX = 200;
 const noBody = new Uint8Array(0);
 
 /** An EventSource gives up after any status but 200, and reconnects after an empty stream. */
@@ -107,7 +109,13 @@ export class RouteTable {
     if (broker.logins.isRequired) {
       await logIn(http, broker.logins);
     }
-    return allow === "" ? notFound : failure(405, "method not allowed", { allow });
+    const request = `${http.method} ${printable(path, PATH_LENGTH_MAX)}`;
+    if (allow !== "") {
+      return failure(405, `${request}: this path takes only ${allow}`, { allow });
+    }
+    const routes = this.#router.routesBeside(path);
+    const advice = routes.length > 0 ? `; the routes are ${routes.join(", ")}` : "";
+    return failure(404, `${request}: no such path${advice}`);
   }
 }
 

@@ -31,6 +31,12 @@ export class Router<Target> {
     return found && { target: found.data, params: found.params ?? {} };
   }
 
+  /** Returns the routes, such as `GET /v1/topics/:topic`, that begin with the path's first segment. */
+  routesBeside(path: string): string[] {
+    const first = path.split("/")[1];
+    return [...this.#patterns].filter((pattern) => pattern.split("/")[1] === first);
+  }
+
   /** Returns the methods that have a route for the path. */
   methodsAt(path: string): string[] {
     return [...this.#methods].filter((method) => this.find(method, path) !== undefined);
