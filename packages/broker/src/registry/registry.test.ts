@@ -56,6 +56,18 @@ function withRegistry(test: (all) => Promise<void>) {
 }
 
 describe("the schema registry", () => {
+  it.each([
+    ["AVRO", '{\r\n"type": "string"\r\n}'],
+    ["JSON", '{\r\n"type": "string"\r\n}'],
+  ])("ignores a byte-order mark in front of a schema of type %s", (schemaType, schema) =>
+    withRegistry(async ({ send }) => {
+      const register = (text: string) =>
+        send("POST /subjects/s/versions", { schemaType, schema: text });
+      expect(await register(`\uFEFF${schema}`)).toMatchObject({ id: 1 });
+      expect(await register(schema)).toMatchObject({ id: 1 });
+    }),
+  );
+
   it("creates no topic for reads and refusals", () =>
     withRegistry(async ({ send, running }) => {
       expect(await send("GET /subjects")).toEqual([]);

@@ -61,7 +61,8 @@ export function contentOf(fields: Fields): Content {
   }
   return {
     schemaType,
-    schema,
+    // A schema that was read from a file may begin with a byte-order mark.
+    schema: schema.replace(/^\uFEFF/, ""),
     references: references.map(referenceOf),
     metadata: optionalObject(fields, "metadata"),
     ruleSet: optionalObject(fields, "ruleSet"),
