@@ -182,7 +182,7 @@ class Printer {
 
   /** The value of a field that is left out, where the definition has one, as a further argument. */
   otherwise({ name, type, default: value }) {
-    // Nothing is throttled by making clients wait.
+    // Only the responses to a throttled client set this field.
     const text = name === "ThrottleTimeMs" ? "0" : value;
     return text === undefined ? "" : `, ${literal(type, text)}`;
   }

@@ -59,6 +59,8 @@ export class KafkaConnection extends BaseConnection {
   readonly #inService: Received[] = [];
   /** Closes the connection of a client that does not log in. */
   readonly #loginTimer: Timer | undefined;
+  /** The pauses of a throttled client that have yet to end. */
+  #pauses = 0;
   #isClosing = false;
   #isKnown = false;
   #hasLoggedRefusal = false;
@@ -154,7 +156,8 @@ export class KafkaConnection extends BaseConnection {
   /** Whether there is a request whose turn it is. */
   get #canServe(): boolean {
     const [next] = this.#waiting;
-    if (next === undefined || this.#isClosing || this.output.isFull || this.output.isCrowded) {
+    const isHeld = this.#pauses > 0 || this.output.isFull || this.output.isCrowded;
+    if (next === undefined || this.#isClosing || isHeld) {
       return false;
     }
     const last = this.#inService.at(-1);
@@ -178,6 +181,9 @@ export class KafkaConnection extends BaseConnection {
     this.outstanding.add();
     const finish = (answer: Answered): void => {
       received.answer = answer;
+      if (answer.pause !== undefined) {
+        void this.#pauseFor(answer.pause);
+      }
       this.#sendAnswers();
     };
     try {
@@ -202,6 +208,13 @@ export class KafkaConnection extends BaseConnection {
       const request = `malformed request (${name}, version ${header.apiVersion})`;
       this.#refuse(`${request}: ${wireErrorOf(error).message}; try a newer client`, name);
     }
+  }
+
+  async #pauseFor(pause: Promise<unknown>): Promise<void> {
+    this.#pauses++;
+    await pause;
+    this.#pauses--;
+    this.awaitTurn();
   }
 
   /** A bare token has no room for an error: a failed login closes the connection, as in Kafka. */

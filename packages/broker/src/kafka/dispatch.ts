@@ -23,8 +23,12 @@ const operations = Object.fromEntries(
   names.map(<N extends ApiName>(name: N) => [name, withEntryChecks<N>(kafkaOperations[name])]),
 ) as typeof kafkaOperations;
 
-/** The response to send; undefined when the client expects none. */
-export type Answered = { readonly chunks: readonly Uint8Array[] | undefined };
+export interface Answered {
+  /** The response to send; undefined when the client expects none. */
+  readonly chunks: readonly Uint8Array[] | undefined;
+  /** The connection of a throttled client serves no further request until this resolves. */
+  readonly pause?: Promise<unknown> | undefined;
+}
 
 const isInRange = (name: ApiName, version: number): boolean =>
   version >= apis[name].versions.min && version <= apis[name].versions.max;
@@ -67,10 +71,17 @@ export function serve<N extends ApiName>(
   }
   const { clientId, body: request } = decodeRequest(name, header.apiVersion, message);
   const operation: KafkaOperation<N> = operations[name];
-  const encode = (body: KafkaAnswer<N>): Answered => ({
+  type Reply = Answered & { readonly body: KafkaAnswer<N> };
+  const encode = (body: KafkaAnswer<N>): Reply => ({
+    body,
     chunks: body === undefined ? undefined : encodeResponse(name, header, body),
   });
-  const refuse = (error: unknown): Answered => {
+  const announce = (reply: Reply, throttleTimeMs: number, pause?: Promise<unknown>): Reply => {
+    const { body } = reply;
+    const isUnchanged = body === undefined || throttleTimeMs === 0;
+    return { ...(isUnchanged ? reply : encode({ ...body, throttleTimeMs })), pause };
+  };
+  const refuse = (error: unknown): Reply => {
     if (!isMillraceError(error)) {
       broker.runtime.logger.error({ api: name, error }, "a request failed unexpectedly");
     }
@@ -88,6 +99,7 @@ export function serve<N extends ApiName>(
     call,
     encode,
     refuse,
+    announce,
     sizeOf,
     requestBytes: message.length,
     isInOrder: true,

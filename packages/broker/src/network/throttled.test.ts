@@ -286,7 +286,8 @@ describe("a client that has used its quota", () => {
           await send();
         }
       };
-      expect(await durationOf(many)).toBeGreaterThan(4);
+      // The last response does not wait.
+      expect(await durationOf(many)).toBeGreaterThan(3);
       const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 10_000 }];
       const request = { maxWaitMs: 0, minBytes: 1, topics: [{ topic: "orders", partitions }] };
       /** Whether there were records. */
@@ -308,6 +309,28 @@ describe("a client that has used its quota", () => {
       const fetching = read();
       expect(await durationOf(() => kafka.request("heartbeat", beat))).toBeLessThan(0.5);
       expect(await fetching).toBe(false);
+    }));
+
+  it("tells Kafka's clients their throttle time at once, and delays their next request", () =>
+    run(async ({ durationOf, running, world }) => {
+      await limit(running, "*", { producer_byte_rate: 1_000, consumer_byte_rate: 1_000 });
+      const kafka = await KafkaClient.open(world.clientRuntime.network);
+      await logInByKafka(world, kafka, "alice");
+      const records = [batchOf(world.clientRuntime, [new Uint8Array(5_000)])];
+      const topicData = [{ name: "orders", partitionData: [{ index: 0, records }] }];
+      const send = async (): Promise<void> => {
+        const sent = await kafka.request("produce", { acks: -1, timeoutMs: 1_000, topicData }, 12);
+        expect(sent.throttleTimeMs).toBeGreaterThan(3_500);
+      };
+      expect(await durationOf(send)).toBeLessThan(0.5);
+      const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 10_000 }];
+      const request = { maxWaitMs: 0, minBytes: 1, topics: [{ topic: "orders", partitions }] };
+      const read = async (): Promise<number> =>
+        (await kafka.request("fetch", request, 12)).throttleTimeMs;
+      const readThrottled = async () => expect(await read()).toBeGreaterThan(3_500);
+      expect(await durationOf(readThrottled)).toBeGreaterThan(3.5);
+      await limit(running, "*", { consumer_byte_rate: 1_000_000 });
+      expect(await read()).toBe(0);
     }));
 });
 

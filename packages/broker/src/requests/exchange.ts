@@ -17,6 +17,11 @@ export interface Exchange<Request, Response, Reply, Context extends Call = Call>
   readonly requestBytes?: number;
   /** The caller's later requests are answered after this one, so its delays must be short. */
   readonly isInOrder?: boolean;
+  /**
+   * For a protocol that announces throttling instead of delaying the reply (KIP-219). Returns the
+   * reply with the throttle time. The caller's next request must wait for `pause`.
+   */
+  readonly announce?: (reply: Reply, throttleMs: number, pause?: Promise<unknown>) => Reply;
   /** The reply precedes the write, so the request's bytes stay counted during a delay. */
   readonly isAnsweredEarly?: boolean;
 }

@@ -1,6 +1,7 @@
 // Applies a caller's quotas. Responses and reads are delayed, so a client that exceeds its quota
 // soon reaches its limit of requests in flight, and stops sending. A producer that is far beyond
-// its quota also waits before the write.
+// its quota also waits before the write. Kafka's clients get the response at once, with the throttle
+// time, and their next request waits.
 
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
@@ -27,7 +28,7 @@ export async function throttled<Reply>(
   exchange: Exchange<unknown, never, Reply>,
   { allowance, quota, run }: Throttling<Reply>,
 ): Promise<Reply> {
-  const { call, isInOrder = false, requestBytes = call.records.length } = exchange;
+  const { announce, call, isInOrder = false, requestBytes = call.records.length } = exchange;
   const { caller } = call;
   const {
     consumer_byte_rate: read,
@@ -71,10 +72,13 @@ export async function throttled<Reply>(
     const sent = exchange.sizeOf(reply);
     read?.use(sent, nowMs);
     own?.use(sent, nowMs);
-    return reply;
+    return announce ? announce(reply, quotas.throttleMs([read, own, time])) : reply;
   }
   const meters = isProduce ? [time, written, own] : [time];
   const delay = quota === "exempt" ? undefined : quotas.wait(meters, isProduce ? {} : patience);
+  if (delay !== undefined && announce !== undefined) {
+    return announce(reply, quotas.throttleMs(meters), delay);
+  }
   if (delay !== undefined) {
     if (exchange.isAnsweredEarly !== true) {
       call.releaseRequest(0);

@@ -265,6 +265,13 @@ export class Quotas {
     return Math.ceil((perSecond * ANSWER_MS) / 1_000);
   }
 
+  /** Returns the time for which a client should send nothing, at most that of one wait. */
+  throttleMs(meters: readonly (Meter | undefined)[]): number {
+    const nowMs = this.#clock.monotonicMs();
+    const owedMs = Math.max(0, ...meters.map((meter) => meter?.waitMs(nowMs) ?? 0));
+    return Math.ceil(Math.min(owedMs, WAIT_MAX_MS));
+  }
+
   /**
    * Undefined: it need not wait. Resolves early, with false, after `maxMs` or when `onCancel`'s
    * callback is called.
