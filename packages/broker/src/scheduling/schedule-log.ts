@@ -1,9 +1,10 @@
 // One partition of `__millrace_scheduled`, as its leader reads and writes it. The topic is
-// compacted, and has three kinds of records:
+// compacted, and has four kinds of records:
 // - an envelope, which a producer wrote;
 // - its tombstone, once the record is delivered or cancelled, with the envelope's offset as a
-// header;
-// - the last delivery to each target partition, which is written before it is sent.
+//   header;
+// - the last delivery to each target partition, which is written before it is sent;
+// - the last checkpoint.
 
 import {
   array,
@@ -33,6 +34,7 @@ import { BatchCursor } from "../partitions/batch-cursor.js";
 import { DECOMPRESSED_BYTES_MAX } from "../partitions/compressed-contents.js";
 import { InternalProducer } from "../partitions/internal-producer.js";
 import { COMMITTED, type Partition } from "../partitions/partition.js";
+import { type Checkpoint, checkpointKind } from "./checkpoint.js";
 
 export interface Target {
   readonly topicId: TopicId;
@@ -49,11 +51,14 @@ export type Delivery = Infer<typeof deliveryKind.body>;
 
 /** Longer than an envelope's key. */
 const deliveryKey = tuple({ topicId: uuid, partition: integer(0) });
+/** Shorter than an envelope's key. */
+const CHECKPOINT_KEY = "checkpoint";
 
 export interface ScheduleListener {
   scheduled(target: Target, record: { offset: Offset; dueAtMs: number; sizeBytes: number }): void;
   finished(offset: Offset): void;
   delivering(target: Target, delivery: Delivery): void;
+  checkpointed(checkpoint: Checkpoint): void;
 }
 
 const OFFSET_HEADER = "offset";
@@ -139,6 +144,11 @@ export class ScheduleLog {
     return this.#write([{ key, value: delivery && encodeRecordValue(deliveryKind, delivery) }]);
   }
 
+  checkpoint(checkpoint: Checkpoint): Promise<void> {
+    const value = encodeRecordValue(checkpointKind, checkpoint);
+    return this.#write([{ key: CHECKPOINT_KEY, value }]);
+  }
+
   /** Stores the tombstones of envelopes, all or none. `keys` has their keys by offset. */
   finish(keys: ReadonlyMap<Offset, { readonly envelopeKey: Uint8Array }>): Promise<void> {
     return this.#write(
@@ -184,12 +194,7 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
   if (keyLength !== ENVELOPE_KEY_BYTES) {
     if (value !== null) {
-      const key = checkedItem(bytes.subarray(keyStart, keyStart + keyLength));
-      const { body, version } = openRecordValue(value);
-      if (version > deliveryKind.version) {
-        throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
-      }
-      listener.delivering(key.as(deliveryKey, "target"), body.as(deliveryKind.body, "delivery"));
+      replayOwnRecord(bytes.subarray(keyStart, keyStart + keyLength), value, listener);
     }
   } else if (value === null) {
     const [header] = readRecordHeaders({ bytes, start: valueStart, end, offset });
@@ -198,5 +203,18 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);
     listener.scheduled(envelope, { offset, dueAtMs, sizeBytes: end - record.start });
+  }
+}
+
+/** Passes on a record that a leader wrote: a delivery or a checkpoint. */
+function replayOwnRecord(key: Uint8Array, value: Uint8Array, listener: ScheduleListener): void {
+  const { body, type, version } = openRecordValue(value);
+  if (type === deliveryKind.type && version <= deliveryKind.version) {
+    const target = checkedItem(key).as(deliveryKey, "target");
+    listener.delivering(target, body.as(deliveryKind.body, "delivery"));
+  } else if (type === checkpointKind.type && version <= checkpointKind.version) {
+    listener.checkpointed(body.as(checkpointKind.body, "checkpoint"));
+  } else {
+    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
   }
 }

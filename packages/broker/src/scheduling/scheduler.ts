@@ -4,6 +4,7 @@
 import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
 import type { Partition } from "../partitions/partition.js";
+import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
 import { Lane, openEnvelope, type ScheduleCounts, type SchedulerServices } from "./lane.js";
 import { type ScheduleListener, ScheduleLog, type Target } from "./schedule-log.js";
 import { type WaitingRecord, WaitingRecords } from "./waiting-records.js";
@@ -14,6 +15,8 @@ const LOOK_MS = 500;
 const STEP_RECORDS = 10_000;
 const RUNNING_LANES_MAX = 32;
 const RETRY_MS = 200;
+/** A checkpoint follows each tombstone within this time, long before compaction removes it. */
+const CHECKPOINT_MS = 300_000;
 
 export class Scheduler {
   readonly #services: SchedulerServices;
@@ -36,6 +39,9 @@ export class Scheduler {
   #following: Promise<void> | undefined;
   #isLoaded = false;
   #timer: Timer | undefined;
+  #checkpointTimer: Timer | undefined;
+  /** The newest checkpoint that the load has read. */
+  #loadedCheckpoint: Checkpoint | undefined;
 
   constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
     this.#services = services;
@@ -126,6 +132,7 @@ export class Scheduler {
     this.#log.close();
     this.#unwatch();
     this.#timer?.cancel();
+    this.#checkpointTimer?.cancel();
   }
 
   #laneAt(offset: Offset): Lane | undefined {
@@ -157,7 +164,15 @@ export class Scheduler {
         (this.#lanes[lane - 1] as Lane).waitingCount += 1;
       }
     },
-    finished: (offset) => this.#laneAt(offset)?.remove(offset),
+    finished: (offset) => {
+      this.#laneAt(offset)?.remove(offset);
+      this.#checkpointLater();
+    },
+    checkpointed: (checkpoint) => {
+      if (!this.#isLoaded) {
+        this.#loadedCheckpoint = checkpoint;
+      }
+    },
     delivering: (target, delivery) => {
       // Later ones are this leader's own.
       if (!this.#isLoaded) {
@@ -165,6 +180,21 @@ export class Scheduler {
       }
     },
   };
+
+  #checkpointLater(): void {
+    if (this.#checkpointTimer !== undefined || !this.isLed) {
+      return;
+    }
+    this.#checkpointTimer = this.#services.runtime.clock.setTimer(CHECKPOINT_MS, () => {
+      this.#checkpointTimer = undefined;
+      if (this.#isLoaded) {
+        // The write fails only with the leadership, and the next leader reads the same tombstones.
+        this.#log.checkpoint(checkpointOf(this.#waiting, this.#position)).catch(() => undefined);
+      } else {
+        this.#checkpointLater();
+      }
+    });
+  }
 
   #follow(): void {
     this.#following ??= this.#readToEnd().then(() => {
@@ -202,6 +232,11 @@ export class Scheduler {
       return;
     }
     this.#isLoaded = true;
+    const checkpoint = this.#loadedCheckpoint;
+    this.#loadedCheckpoint = undefined;
+    for (const offset of checkpoint ? finishedBy(checkpoint, this.#waiting) : []) {
+      this.#laneAt(offset)?.remove(offset);
+    }
     const { topicsById } = this.#services.controller.image;
     for (const lane of this.#lanes) {
       if (lane.hasWork || !topicsById.has(lane.topicId)) {

@@ -116,6 +116,15 @@ export class WaitingRecords {
     return found;
   }
 
+  /** Iterates over the offsets of the records before `end`, in ascending order. */
+  *offsetsBefore(end: Offset): Generator<Offset> {
+    for (let index = 0; index < this.#length && (this.#offsets[index] as number) < end; index++) {
+      if (this.#lanes[index] !== REMOVED) {
+        yield this.#offsets[index] as number;
+      }
+    }
+  }
+
   #at(index: number): WaitingRecord {
     return {
       offset: this.#offsets[index] as number,

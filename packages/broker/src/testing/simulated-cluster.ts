@@ -171,13 +171,13 @@ class WireNodes implements NodeRequests {
     this.#secret = secret;
   }
 
-  request: NodeRequests["request"] = async (nodeId, api, body, { channel }) => {
+  request: NodeRequests["request"] = async (nodeId, api, body, { channel, records }) => {
     const key = `${nodeId} ${channel}`;
     const connecting = this.#connections.get(key) ?? this.#connect(nodeId);
     this.#connections.set(key, connecting);
     try {
       const connection = await connecting;
-      const answer = await connection.request(api, body);
+      const answer = await connection.request(api, body, records);
       if (answer.error !== "NONE") {
         throw new MillraceError(answer.error as "UNKNOWN_SERVER_ERROR", answer.message ?? "");
       }
