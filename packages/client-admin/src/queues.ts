@@ -22,7 +22,7 @@ export interface QueuePartition {
   readonly delayed: number;
   /** The timestamp of the oldest unfinished record; null for none. */
   readonly oldestTimestamp: TimestampMs | null;
-  /** So many records are running or delayed that the partition hands out no new one. */
+  /** The partition is at its limit of running and delayed records, and hands out no new one. */
   readonly isFull: boolean;
 }
 

@@ -22,6 +22,7 @@ export async function readTopic(client: Millrace, topic: string): Promise<Consum
   await using consumer = client.consumer({
     partitions: [...open.keys()].map((partition) => ({ topic, partition })),
     from: "earliest",
+    onExpired: "deliver",
   });
   for await (const record of consumer) {
     const end = open.get(record.partition);

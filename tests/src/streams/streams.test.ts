@@ -67,6 +67,25 @@ it("restores a memory store from the changelog, and a disk store from its tail",
   expect((await output()).slice(-2)).toEqual([3, 4]);
 });
 
+it("processes expired records, and passes their expiry on only with their own values", async () => {
+  await broker.createTopic("copies");
+  await client.producer().send([
+    { topic: "in", key: "a", value: "1", ttlMs: 1 },
+    { topic: "in", key: "a", value: "2", ttlMs: 3_600_000 },
+  ]);
+  await new Promise((resolve) => setTimeout(resolve, 5));
+  const app = appWith();
+  const input = app.stream("in");
+  input.to("copies");
+  input.count("n").updates().to("out");
+  await runUntil(app, 2);
+  const headersOf = async (topic: string) =>
+    (await broker.records(topic)).flatMap(({ headers }) => headers.map(({ key }) => key));
+  expect(await output()).toEqual([1, 2]);
+  expect(await headersOf("out")).toEqual([]);
+  expect(await headersOf("copies")).toEqual(["__expires.at", "__expires.at"]);
+});
+
 it("emits the last window of a quiet stream whose other partition is empty", async () => {
   const app = appWith({ idleMs: 300 });
   app

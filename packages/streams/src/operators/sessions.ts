@@ -2,7 +2,7 @@
 // is due when the first of them closes.
 
 import { type Node, type Output, outputOf, type Push, type Untyped } from "../topology/graph.js";
-import { withValue } from "./stateless.js";
+import { withResult } from "./stateless.js";
 import { requireKey } from "./topics.js";
 import { lateWriterOf, type SessionWindows, type WindowedAggregation } from "./windows.js";
 
@@ -56,10 +56,10 @@ export function sessionOutput(
         save(id, [...before, [start, end, codec.write(result)], ...after]);
         for (const [oldStart, oldEnd] of touched) {
           if (oldStart !== start || oldEnd !== end) {
-            emit(withValue(record, { start: oldStart, end: oldEnd, result: null }), id);
+            emit(withResult(record, { start: oldStart, end: oldEnd, result: null }), id);
           }
         }
-        emit(withValue(record, { start, end, result }), id);
+        emit(withResult(record, { start, end, result }), id);
       };
 
       const fire = (id: string): void => {

@@ -5,7 +5,7 @@ import type { Codec } from "../state/codec.js";
 import { pack, unpackBytes } from "../state/packed.js";
 import type { Node, Output, Push, StreamRecord, Untyped } from "../topology/graph.js";
 import { NO_HEADERS, type TopicSerde } from "../topology/topic-serde.js";
-import { withValue } from "./stateless.js";
+import { withResult, withValue } from "./stateless.js";
 import { type InputOptions, inputOf, requireKey } from "./topics.js";
 
 /** A table's node, and the way to read its entries. */
@@ -85,7 +85,7 @@ export function aggregatedTable(parent: Output, aggregation: Aggregation): Table
         const key = requireKey(id, name);
         const result = fold(aggregation, state.get(key), record);
         state.set(key, codec.write(result));
-        emit(withValue(record, result), id);
+        emit(withResult(record, result), id);
       };
       return { inputs: [push] };
     },

@@ -2,7 +2,7 @@
 // `START|KEY`, which is due when the window closes.
 
 import { type Node, type Output, outputOf, type Push } from "../topology/graph.js";
-import { withValue } from "./stateless.js";
+import { withResult } from "./stateless.js";
 import { fold } from "./tables.js";
 import { requireKey } from "./topics.js";
 import { lateWriterOf, type TimeWindows, type WindowedAggregation } from "./windows.js";
@@ -41,7 +41,7 @@ export function timeWindowOutput(
           } else {
             state.replace(key, codec.write(result), end + graceMs);
           }
-          emit(withValue(record, { start, end, result }), id);
+          emit(withResult(record, { start, end, result }), id);
         }
       };
 

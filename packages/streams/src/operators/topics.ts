@@ -4,7 +4,7 @@ import { isBytes, kindOf, textBytes } from "@millrace/client-core";
 import type { TakenRecord } from "@millrace/client-producer/internal";
 import { idHeaderName, type SchemaStamp, withoutPrefix } from "@millrace/client-schemas/internal";
 import { MillraceError, partitionForKey, reasonOf } from "@millrace/protocol";
-import { type ConsumerRecord, json, nullable, type RecordHeader, text } from "millrace";
+import { type ConsumerRecord, json, nullable, text } from "millrace";
 import { SchemaNeeded } from "millrace/internal";
 import { writeExactJson } from "../state/codec.js";
 import { pack, unpack } from "../state/packed.js";
@@ -18,6 +18,7 @@ import type {
   Untyped,
 } from "../topology/graph.js";
 import type { OutputSchemas, TopicSerde } from "../topology/topic-serde.js";
+import { without } from "./stateless.js";
 
 export const defaultKey: TopicSerde = nullable(text());
 const nullableJson = nullable(json<unknown>());
@@ -113,9 +114,6 @@ export interface Sink extends OutputSchemas {
 
 const KEY_ID_HEADER = idHeaderName("key");
 const VALUE_ID_HEADER = idHeaderName("value");
-
-const without = (headers: readonly RecordHeader[], name: string): readonly RecordHeader[] =>
-  headers.some(({ key }) => key === name) ? headers.filter(({ key }) => key !== name) : headers;
 
 export function writerOf(task: TaskContext, sink: Sink): Push {
   const { topic, key: keyOf, value: serde } = sink;

@@ -55,6 +55,8 @@ export class Worker {
       topics: graph.inputs.map(({ topic }) => topic),
       from: "earliest",
       assignor: "copartitioned",
+      // The state must not depend on the time at which a record is read.
+      onExpired: "deliver",
       autoCommit: false,
       instanceId: config.instanceId,
       sessionTimeoutMs: config.sessionTimeoutMs,
