@@ -69,7 +69,7 @@ const harness: Harness = {
   joinGroup: (topic, group, sessionTimeoutMs) => void consume(topic, { group, sessionTimeoutMs }),
   workQueue: (topic, group) => {
     const handle = (job: QueueRecord): void => {
-      if (job.text() === "0" && job.deliveryCount === 1) {
+      if (job.text() === "0" && job.attempt !== 2) {
         throw new Error("the first attempt fails");
       }
       received.push(Number(job.text()));
