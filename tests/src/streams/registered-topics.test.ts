@@ -153,6 +153,18 @@ describe("a stream application", () => {
     expect([...table]).toEqual([["a", { amount: 7 }]]);
   });
 
+  it("sends the record of a typed topic as it is", async () => {
+    const out = client.topic("out", { value: z.object({ amount: z.number() }), register });
+    await out.ready();
+    const app = newApp();
+    app.stream("in").process("p", (_, { send }) => send(out.record({ value: { amount: 1 } })));
+    const tester = testStreams(app);
+    tester.write("in", { value: 0 });
+    expect(tester.read("out")).toMatchObject([
+      { value: { amount: 1 }, headers: [{ key: "__value_schema_id" }] },
+    ]);
+  });
+
   it("runs in testStreams without a registry, also through windows", () => {
     const tester = testStreams(joining());
     tester.write("rows", { key: { id: 1 }, value: { text: "one" } });

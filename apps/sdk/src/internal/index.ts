@@ -11,3 +11,4 @@ export {
 } from "../typed/registered-serde.js";
 export { registryOptions, schemasOf } from "../typed/schema-ids.js";
 export { serdeLike, toSerde } from "../typed/serde.js";
+export { isSerialized } from "../typed/topic.js";

@@ -44,6 +44,11 @@ export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOp
   readonly value: SerdeLike<ValueIn, ValueOut>;
 }
 
+const serialized = new WeakSet<object>();
+
+/** Returns whether `Topic.record` made the record, whose value must not be serialized again. */
+export const isSerialized = (record: object): record is ProducerRecord => serialized.has(record);
+
 const typesRule = rule<object>(
   "the types of keys and values, such as { value: json() }",
   (types) => typeof types === "object" && types !== null,
@@ -123,7 +128,9 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * @throws MillraceError `INVALID_RECORD` when it does not fit
    */
   record(record: TypedProducerRecord<KeyIn, ValueIn>): ProducerRecord {
-    return this.#ids.stamp(serialize(this.name, this.#serdes, record));
+    const made = this.#ids.stamp(serialize(this.name, this.#serdes, record));
+    serialized.add(made);
+    return made;
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */

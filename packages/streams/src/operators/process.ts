@@ -4,6 +4,7 @@
 import { kindOf } from "@millrace/client-core";
 import { takeRecord } from "@millrace/client-producer/internal";
 import type { ProducerRecord, SerdeLike } from "millrace";
+import { isSerialized } from "millrace/internal";
 import type { Codec } from "../state/codec.js";
 import type { Node, Output, Push, StreamRecord, TaskContext, Untyped } from "../topology/graph.js";
 import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
@@ -39,7 +40,10 @@ export interface OutputRecord<Value> extends Omit<ProducerRecord, "value"> {
 export interface ProcessContext<State> {
   readonly state: KeyState<State>;
   readonly timer: KeyTimer;
-  /** Writes a record to a topic, in the same transaction. The value is serialized as in `to`. */
+  /**
+   * Writes a record to a topic, in the same transaction. The value is serialized as in `to`, unless
+   * the record comes from a typed topic's `record()`.
+   */
   readonly send: <Value>(record: OutputRecord<Value>, serde?: SerdeLike<Value, unknown>) => void;
 }
 
@@ -78,6 +82,10 @@ function senderOf(task: TaskContext, register: boolean) {
     like: SerdeLike<Untyped, unknown> | undefined,
     timestamp: number,
   ): void => {
+    if (isSerialized(record)) {
+      task.send(takeRecord(record, timestamp));
+      return;
+    }
     const { schema, serialize } = like ? serdeOf(like) : defaultValue;
     const taken = takeRecord({ ...record, value: serialize(record.value) }, timestamp);
     const { topic } = taken;
