@@ -10,6 +10,7 @@ import com.sun.management.OperatingSystemMXBean;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -66,6 +67,8 @@ public final class Driver {
   private final int partitions;
   private final int recordBytes;
   private final List<byte[]> payloads;
+  /** As in src/payload.ts. Empty: the records have no keys. */
+  private final List<byte[]> keys;
   private final Admin admin;
 
   private Driver(JsonNode job) throws IOException {
@@ -75,6 +78,10 @@ public final class Driver {
     partitions = workload.get("partitions").asInt();
     recordBytes = workload.get("recordBytes").asInt();
     payloads = split(Files.readAllBytes(Path.of(job.get("payloadFile").asText())), recordBytes);
+    keys =
+        IntStream.range(0, workload.get("keys").asInt())
+            .mapToObj(index -> ("key-" + index).getBytes(StandardCharsets.UTF_8))
+            .toList();
     admin = Admin.create(connection());
   }
 
@@ -160,9 +167,9 @@ public final class Driver {
     long sent = 0;
     while (sent < recordsMax && failure.get() == null && ((sent & 63) != 0 || sent < recordsMin || System.nanoTime() < end)) {
       byte[] value = payloads.get((int) (sent % payloads.size()));
-      Integer partition = (int) (sent % partitions);
+      byte[] key = keys.isEmpty() ? null : keys.get((int) (sent % keys.size()));
       producer.send(
-          new ProducerRecord<>(topic, partition, null, value),
+          new ProducerRecord<>(topic, key, value),
           (metadata, error) -> failure.compareAndSet(null, error));
       sent++;
     }

@@ -158,7 +158,7 @@ export const clients: readonly Client[] = [
     codecs: ["none"],
     partitions: true,
     runtime: "node",
-    caveat: "a partition is a key",
+    caveat: "a partition is a stream, and the streams take turns",
   },
   {
     name: "rabbitmq",

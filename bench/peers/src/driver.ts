@@ -7,7 +7,7 @@ export interface ProducerPort {
   /** One record, to the only partition. Resolves with its acknowledgement. */
   send(value: Uint8Array): Promise<unknown>;
   /**
-   * Many records in the way the library has for many; record `i` goes to partition `i` modulo the partitions.
+   * Many records in the way the library has for many. Their keys decide their partitions.
    * Resolves when all are acknowledged.
    */
   sendBatch(values: readonly Uint8Array[]): Promise<unknown>;

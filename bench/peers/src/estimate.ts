@@ -18,7 +18,7 @@ const perWorkload: Readonly<Record<string, number>> = {
   idle: 4,
   "beside-disk": 8,
   "partitions-1000": 3,
-  "kafka/partitions-1000": 50,
+  "kafka/partitions-1000": 12,
   "connections-1000": 6,
 };
 const SERVER = 6;

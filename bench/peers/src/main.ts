@@ -55,10 +55,10 @@ function prepareAll(options: Options, results: Results): Client[] {
 }
 
 function expectSameMachine(results: Results, options: Options, machine: Results["machine"]): void {
-  const { cpu, cores } = results.machine;
-  if (!options.again && (cpu !== machine.cpu || cores !== machine.cores)) {
+  const { cpu, cores, node } = results.machine;
+  if (cpu !== machine.cpu || cores !== machine.cores || node !== machine.node) {
     throw new UsageError(
-      `${options.file} is of another machine (${cpu}, ${cores} cores): give another --json, or --again`,
+      `${options.file} is of another machine or Node.js (${cpu}, ${cores} cores, ${node}): delete it, or give another --json`,
     );
   }
 }

@@ -60,6 +60,13 @@ export function createPayloads(content: Content, bytes: number): Uint8Array[] {
   return Array.from({ length: count }, () => make(bytes, next));
 }
 
+/** Returns a source of `count` distinct keys in turn. With a count of 0 it returns undefined. */
+export function createKeys(count: number): () => Buffer | undefined {
+  const keys = Array.from({ length: count }, (_, index) => Buffer.from(`key-${index}`));
+  let next = 0;
+  return () => (count === 0 ? undefined : keys[next++ % count]);
+}
+
 /** A copy of `record` that carries `mark` in its first bytes. */
 export function markPayload(record: Uint8Array, mark: number): Uint8Array {
   const marked = new Uint8Array(record);

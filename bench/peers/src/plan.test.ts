@@ -34,13 +34,17 @@ describe("plan", () => {
     }
   });
 
-  it("measures the wide group against defaults, and connections of Millrace without the sync too", () => {
+  it("measures the wide group against defaults, 100 partitions at each setting, and connections of Millrace without the sync too", () => {
     for (const { durability, steps } of plan(everything).filter(({ group }) => group === "wide")) {
+      const others = steps.filter(({ workload }) => workload.name !== "partitions-100");
+      if (steps.some(({ client }) => client.partitions)) {
+        expect(others.length).toBeLessThan(steps.length);
+      }
       if (durability === "os") {
-        expect(new Set(steps.map(({ workload }) => workload.kind))).toEqual(
+        expect(new Set(others.map(({ workload }) => workload.kind))).toEqual(
           new Set(["connections"]),
         );
-      } else {
+      } else if (others.length > 0) {
         expect(["default", "sync"]).toContain(durability);
       }
     }
@@ -59,13 +63,6 @@ describe("plan", () => {
     expect(
       [...names("millrace", "sync")].filter((name) => !names("millrace", "os").has(name)),
     ).toEqual(["beside-disk"]);
-  });
-
-  it("makes a thousand partitions in one round only", () => {
-    const runs = plan(everything)
-      .filter(({ steps }) => steps.some(({ workload }) => workload.name === "partitions-1000"))
-      .map(({ run }) => run);
-    expect(new Set(runs)).toEqual(new Set([1]));
   });
 
   it("leaves out what a client cannot do", () => {

@@ -4,7 +4,7 @@
 
 import { type Client, durabilities, reasonToSkip, type ServerKind } from "./clients.js";
 import type { Place } from "./results.js";
-import type { Workload } from "./workloads.js";
+import { PARTITIONS_AT_EACH_SETTING, type Workload } from "./workloads.js";
 
 type Group = Workload["group"];
 
@@ -49,17 +49,15 @@ const rotated = <T>(items: readonly T[], by: number): T[] => {
  */
 export function isMeasured(
   workload: Workload,
-  { server, durability, group, run }: Omit<Session, "steps">,
+  { server, durability, group }: Omit<Session, "steps">,
 ): boolean {
-  if (run > (workload.roundsMax ?? run)) {
-    return false;
-  }
   if (workload.group !== group || (workload.kind === "beside-disk" && durability === "os")) {
     return false;
   }
   const isDefault = durabilities[server][0]?.name === durability;
   const isBesideUnsynced = server === "millrace" && workload.kind === "connections";
-  return group === "core" || isDefault || isBesideUnsynced;
+  const isAtEachSetting = group === "core" || workload.name === PARTITIONS_AT_EACH_SETTING;
+  return isAtEachSetting || isDefault || isBesideUnsynced;
 }
 
 function sessionOf(request: PlanRequest, place: Omit<Session, "steps">): Session {

@@ -14,8 +14,8 @@ interface Common {
   readonly content: Content;
   readonly codec: Codec;
   readonly partitions: number;
-  /** Measured in so many rounds at most; undefined: in all. */
-  readonly roundsMax?: number;
+  /** The number of distinct keys, which take turns and decide the partition. 0: no keys. */
+  readonly keys: number;
 }
 
 /** Batches of up to 1 MB, five on their way, for a while; then all of it is read back from the start. */
@@ -80,7 +80,11 @@ const base = {
   content: "random",
   codec: "none",
   partitions: 1,
+  keys: 0,
 } as const;
+
+/** Enough to spread evenly over a thousand partitions. */
+const KEYS = 100_000;
 
 function produce(recordBytes: number, size: string): ProduceWorkload {
   return {
@@ -103,6 +107,7 @@ function compressed(content: Content, codec: Codec): ProduceWorkload {
     recordBytes: 1024,
     content,
     codec,
+    keys: KEYS,
   };
 }
 
@@ -126,8 +131,7 @@ function spreadOver(partitions: number): ProduceWorkload {
     title: `1 KiB over ${partitions.toLocaleString("en")} partition${partitions === 1 ? "" : "s"}`,
     recordBytes: 1024,
     partitions,
-    // Making the topic takes Kafka most of a minute, client by client.
-    ...(partitions < 1_000 ? {} : { roundsMax: 1 }),
+    keys: KEYS,
   };
 }
 
@@ -143,6 +147,8 @@ function connections(count: number): ConnectionsWorkload {
 }
 
 export const partitionCounts = [1, 2, 4, 8, 10, 100, 1_000] as const;
+/** The one workload with many partitions that is measured both synced and not synced. */
+export const PARTITIONS_AT_EACH_SETTING = "partitions-100";
 export const connectionCounts = [1, 10, 100, 1_000] as const;
 /** Twenty records a second is an idle topic: the next record finds nothing on its way. */
 export const IDLE_RATE = 20;

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type * as KafkaJs from "kafkajs";
 import type { Driver } from "../driver.js";
 import type { Job } from "../job.js";
+import { createKeys } from "../payload.js";
 import { cacheDirectory } from "../places.js";
 import { REQUEST_TIMEOUT_MS, retry } from "../worker/retry.js";
 
@@ -25,6 +26,7 @@ interface ConfluentModule {
 
 export async function createDriver(job: Job): Promise<Driver> {
   const { topic, workload } = job;
+  const nextKey = createKeys(workload.keys);
   const require = createRequire(join(cacheDirectory, "confluent", "package.json"));
   const { KafkaJS } = require("@confluentinc/kafka-javascript") as ConfluentModule;
   const kafka = new KafkaJS.Kafka({ kafkaJS: { clientId: "bench", brokers: [job.address] } });
@@ -55,9 +57,9 @@ export async function createDriver(job: Job): Promise<Driver> {
       const sendBatch = (values: readonly Uint8Array[]): Promise<unknown> =>
         producer.send({
           topic,
-          messages: values.map((value, index) => ({
+          messages: values.map((value) => ({
             value: Buffer.from(value.buffer, value.byteOffset, value.byteLength),
-            partition: index % workload.partitions,
+            key: nextKey() ?? null,
           })),
         });
       return { send: (value) => sendBatch([value]), sendBatch, close: () => producer.disconnect() };

@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { CompressionTypes, Kafka, logLevel } from "kafkajs";
 import type { Driver } from "../driver.js";
 import type { Job } from "../job.js";
+import { createKeys } from "../payload.js";
 import { REQUEST_TIMEOUT_MS, retry } from "../worker/retry.js";
 
 // The warning about the partitioner of version 1 would end up in the log of every job.
@@ -12,6 +13,7 @@ process.env["KAFKAJS_NO_PARTITIONER_WARNING"] = "1";
 
 export async function createDriver(job: Job): Promise<Driver> {
   const { topic, workload } = job;
+  const nextKey = createKeys(workload.keys);
   const connect = (): Kafka =>
     new Kafka({
       clientId: "bench",
@@ -54,9 +56,9 @@ export async function createDriver(job: Job): Promise<Driver> {
           topic,
           acks: -1,
           compression,
-          messages: values.map((value, index) => ({
+          messages: values.map((value) => ({
             value: Buffer.from(value.buffer, value.byteOffset, value.byteLength),
-            partition: index % workload.partitions,
+            key: nextKey() ?? null,
           })),
         });
       return {

@@ -3,6 +3,7 @@
 import { type Consumer, Millrace } from "millrace";
 import type { Driver } from "../driver.js";
 import type { Job } from "../job.js";
+import { createKeys } from "../payload.js";
 
 async function readAll(consumer: Consumer, onValue: (value: Uint8Array) => void): Promise<void> {
   for await (const batch of consumer.batches()) {
@@ -18,7 +19,7 @@ export async function createDriver(job: Job): Promise<Driver> {
   const { topic, workload } = job;
   const client = new Millrace(job.address);
   const admin = client.admin();
-  const partitionOf = (index: number): number => index % workload.partitions;
+  const nextKey = createKeys(workload.keys);
   return {
     createTopic: async () => {
       const { partitions } = workload;
@@ -43,9 +44,7 @@ export async function createDriver(job: Job): Promise<Driver> {
       return {
         send: (value) => producer.send({ topic, value }),
         sendBatch: (values) =>
-          producer.send(
-            values.map((value, index) => ({ topic, value, partition: partitionOf(index) })),
-          ),
+          producer.send(values.map((value) => ({ topic, key: nextKey() ?? null, value }))),
         close: () => own.close(),
       };
     },

@@ -4,12 +4,14 @@ import { randomUUID } from "node:crypto";
 import { Admin, Consumer, ListOffsetTimestamps, Producer } from "@platformatic/kafka";
 import type { Driver } from "../driver.js";
 import type { Job } from "../job.js";
+import { createKeys } from "../payload.js";
 import { REQUEST_TIMEOUT_MS, retry } from "../worker/retry.js";
 
 const ACKS_ALL = -1;
 
 export async function createDriver(job: Job): Promise<Driver> {
   const { topic, workload } = job;
+  const nextKey = createKeys(workload.keys);
   const common = {
     clientId: "bench",
     bootstrapBrokers: [job.address],
@@ -52,10 +54,11 @@ export async function createDriver(job: Job): Promise<Driver> {
         producer.send({
           acks: ACKS_ALL,
           ...(workload.codec === "none" ? {} : { compression: workload.codec }),
-          messages: values.map((value, index) => ({
+          messages: values.map((value) => ({
             topic,
             value: Buffer.from(value.buffer, value.byteOffset, value.byteLength),
-            partition: index % workload.partitions,
+            // The library takes undefined for no key, though its types do not.
+            key: nextKey() as Buffer,
           })),
         });
       return { send: (value) => send([value]), sendBatch: send, close: () => producer.close() };

@@ -4,6 +4,7 @@
 import { Redis } from "ioredis";
 import type { Driver } from "../driver.js";
 import type { Job } from "../job.js";
+import { createKeys } from "../payload.js";
 
 /** The records of one reply. Redis applies COUNT to each key. */
 const READ_COUNT = 5_000;
@@ -14,6 +15,7 @@ type Reply = [key: Buffer, entries: [id: Buffer, fields: Buffer[]][]][] | null;
 
 export async function createDriver(job: Job): Promise<Driver> {
   const { topic, workload } = job;
+  const nextKey = createKeys(workload.keys);
   const [host, port] = job.address.split(":");
   const open = (enableAutoPipelining: boolean): Redis =>
     new Redis({ host: host ?? "127.0.0.1", port: Number(port), enableAutoPipelining });
@@ -63,7 +65,9 @@ export async function createDriver(job: Job): Promise<Driver> {
         sendBatch: async (values) => {
           const pipeline = own.pipeline();
           values.forEach((value, index) => {
-            pipeline.xadd(keys[index % keys.length] as string, "*", "v", bytes(value));
+            // A record's key takes the place of the field's name.
+            const field = nextKey() ?? "v";
+            pipeline.xadd(keys[index % keys.length] as string, "*", field, bytes(value));
           });
           for (const [error] of (await pipeline.exec()) ?? []) {
             if (error !== null) {

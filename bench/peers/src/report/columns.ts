@@ -2,7 +2,12 @@
 // other. Pure.
 
 import { clients, durabilities } from "../clients.js";
-import { connectionCounts, partitionCounts, workloads } from "../workloads.js";
+import {
+  connectionCounts,
+  PARTITIONS_AT_EACH_SETTING,
+  partitionCounts,
+  workloads,
+} from "../workloads.js";
 import { allSeries, type Figure, figures } from "./figures.js";
 import type { Column, Row } from "./tables.js";
 
@@ -136,5 +141,12 @@ export const groups = {
     "Partitions",
     partitionColumns(figures.producedPerCpuSecond, "records per CPU second"),
   ),
+  partitionsByPromise: byPromise("Partitions", [
+    column(
+      "100 partitions, records of 1 KiB/s",
+      PARTITIONS_AT_EACH_SETTING,
+      figures.producedPerSecond,
+    ),
+  ]),
   connections: byPromise("Connections", connectionColumns),
 } as const satisfies Record<string, readonly Group[]>;

@@ -1,8 +1,8 @@
 // docs/benchmarks.md, from the results: the method, every table, what failed. Pure.
 
+import { clients, type ServerKind } from "../clients.js";
 import type { Results } from "../results.js";
-import { spread } from "../statistics.js";
-import { IDLE_GAP_MS, limits, workloadNamed } from "../workloads.js";
+import { IDLE_GAP_MS, limits } from "../workloads.js";
 import { aheadText } from "./ahead.js";
 import {
   absences,
@@ -14,6 +14,7 @@ import {
   versionList,
 } from "./appendix.js";
 import { type Group, groups } from "./columns.js";
+import { periodOf, summaryText } from "./summary.js";
 import { cell, number, table } from "./tables.js";
 import { type Target, targetsOf } from "./targets.js";
 
@@ -54,11 +55,10 @@ function targetTable(targets: readonly Target[]): string {
   return ["| | target | figure | |", "| --- | ---: | ---: | --- |", ...lines, ""].join("\n");
 }
 
-const targetText = `What Millrace set itself, computed from this run. A ratio to a peer is one of medians. A ratio to the disk or the socket by
+const targetText = `What Millrace set itself, computed from this run. A ratio without a spread is one of medians. A ratio to the disk or the socket by
 themselves is taken in each round against slices right before and right after that very load, because a virtual disk changes its
 speed by the second; the figures are in docs/benchmarks.md. \`diskRatio\` is that of four parts of load, each between two slices
-of the disk (1 MiB appends, each with \`fdatasync\`), as \`millrace bench produce\` has it. *Back to back* is how the targets are worded and judged;
-a disk that is asked as seldom as the load asks may be slower or quicker, so that is beside it.
+of the disk (1 MiB appends, each with \`fdatasync\`), as \`millrace bench produce\` has it.
 `;
 
 /** Returns the project's own speed targets beside the results, for the terminal. */
@@ -66,28 +66,38 @@ export function targetsText(results: Results): string {
   return `${targetText}\n${targetTable(targetsOf(results))}`;
 }
 
+/** Returns the targets that a run of Millrace alone can show, against the peers of `results`. */
+export function olderTargetsText(results: Results, older: Results): string {
+  const peers = results.measurements.filter(({ client }) => client !== "millrace");
+  const targets = targetsOf({ ...older, measurements: [...older.measurements, ...peers] });
+  const measured = targets.filter(({ figure }) => figure !== undefined);
+  return `\nOn Node.js ${older.machine.node}, against the same peers:\n\n${targetTable(measured)}`;
+}
+
 function plotImage(plots: readonly PlotLink[], name: string): string {
   const plot = plots.find((one) => one.name === name);
   return plot === undefined ? "" : `![${plot.description}](benchmarks/${plot.name}.svg)\n`;
 }
 
-const rounds = (count: number): string => `${count} round${count === 1 ? "" : "s"}`;
-
 function roundsText(results: Results): string {
-  const of = (group: "core" | "wide"): number =>
-    spread(
-      results.measurements
-        .filter(({ workload }) => workloadNamed(workload)?.group === group)
-        .map(({ run }) => run),
-    )?.max ?? 0;
-  const wide = of("wide");
-  const words = wide === 0 ? "" : ` (compression, partitions and connections: of ${rounds(wide)})`;
-  return `Cells are medians of ${rounds(of("core"))}${words}, with the smallest and the largest in parentheses; the best of a column is bold,
-whoever has it. Where that is not Millrace, it is in [one list](#where-a-peer-is-ahead) too.`;
+  const rounds = Math.max(...results.measurements.map(({ run }) => run));
+  return `The run lasted from ${periodOf(results)}. Cells are medians of up to ${rounds} rounds, with the smallest and the largest in parentheses.
+A cell without them has one round, or equal ones. The best of a column is bold.`;
 }
 
-function machineText({ machine }: Results): string {
-  return `Millrace beside Apache Kafka, NATS JetStream, Redis Streams and RabbitMQ streams, with the same workloads. All figures are of one machine: ${machine.cpu}, ${machine.cores} cores,
+const peerTitles: Readonly<Partial<Record<ServerKind, string>>> = {
+  kafka: "Apache Kafka",
+  nats: "NATS JetStream",
+  redis: "Redis Streams",
+  rabbitmq: "RabbitMQ streams",
+};
+
+function machineText({ machine, measurements }: Results): string {
+  const peers = clients
+    .filter(({ name }) => measurements.some(({ client }) => client === name))
+    .flatMap(({ server }) => peerTitles[server] ?? []);
+  const names = new Intl.ListFormat("en-GB").format(new Set(peers));
+  return `Millrace beside ${names}, with the same workloads. All figures are of one machine: ${machine.cpu}, ${machine.cores} cores,
 ${number(machine.memoryBytes / 1e9)} GB of memory, ${machine.kernel}, Node.js ${machine.node}, data on ${machine.fileSystem.split(" ")[0]}. Client and server share its
 cores and its disk: every figure is of both together, and only comparisons within one run mean anything.`;
 }
@@ -96,7 +106,8 @@ function introduction(results: Results, resultFile: string): string {
   return `${machineText(results)} Run it on yours:
 
 \`\`\`sh
-npm run bench:peers -- --all                       # everything, three rounds
+npm run bench:peers -- --all --newest-node         # everything, three rounds
+npm run bench:peers -- --peer millrace --json bench/peers/results/older-node.json
 npm run bench:peers -- --all --plan                # how long that takes
 npm run bench:peers -- --peer kafkajs --quick      # one peer
 npm run bench:peers -- --report                    # this page from ${resultFile}
@@ -112,7 +123,8 @@ const methodText = `- Every server is the real one, in a process of its own on l
 - Every client is a process of its own, new for each measurement. Node.js clients and the Millrace broker all run on the Node.js named above. The clients share one worker and differ in a driver
   (\`bench/peers/src/drivers\`); Kafka's Java client has the same workloads in \`bench/peers/java/Driver.java\`. Kafka's perf tools and
   \`nats bench\` run beside them as they are, with their own content and without a warm-up.
-- The records are the same bytes for all drivers, from a seeded generator: random, or JSON-like where compression is measured. No keys, no headers, one replica.
+- The records are the same bytes for all drivers, from a seeded generator: random, or JSON-like where compression is measured. They have no headers and one replica.
+  Where partitions or codecs are compared, 100,000 keys take turns, and each client's partitioner places them; other records have no key.
 - *Batched*: calls with batches of up to ${limits.batchBytes.toLocaleString("en")} bytes, ${limits.batchesInFlight} on their way; clients that batch by themselves have a batch size of 1 MiB and may
   wait ${limits.lingerMs} ms for more. NATS sends atomic batches of 1,000 messages, Redis a pipeline, RabbitMQ chunks as large as its frame allows.
   Rates count until the last acknowledgement.
@@ -161,10 +173,11 @@ function comparisons(results: Results, plots: readonly PlotLink[]): readonly Sec
     [
       "Partitions",
       plotImage(plots, "partitions"),
-      "Records of 1 KiB per second, spread evenly over 1 to 1,000 partitions, each server at its default (Millrace syncs, the others do not); 1,000 partitions in one round only, because making them takes Kafka most of a minute for each client:\n",
+      "Keyed records of 1 KiB written per second, by number of partitions, each server at its default (Millrace syncs, the others do not):\n",
       tables(groups.partitions),
       "The same per CPU second of client and server together:\n",
       tables(groups.partitionsPerCpu),
+      tables(groups.partitionsByPromise),
       "Reading the same records, per second:\n",
       tables(groups.partitionsRead),
     ],
@@ -176,11 +189,16 @@ function comparisons(results: Results, plots: readonly PlotLink[]): readonly Sec
   ];
 }
 
-export function documentOf(
-  results: Results,
-  { plots, resultFile }: { plots: readonly PlotLink[]; resultFile: string },
-): string {
+interface DocumentParts {
+  readonly plots: readonly PlotLink[];
+  readonly resultFile: string;
+  /** A run of Millrace alone, on an older Node.js. */
+  readonly older?: Results | undefined;
+}
+
+export function documentOf(results: Results, { plots, resultFile, older }: DocumentParts): string {
   const sections: readonly Section[] = [
+    ["Summary", summaryText(results, older)],
     ["Where a peer is ahead", aheadText(results)],
     ["How it is measured", methodText],
     [

@@ -117,16 +117,25 @@ export function allSeries(
   );
 }
 
-/** undefined when there is no such figure. */
-export function figureOf(
+/** Returns one measurement for each round. */
+export function measurementsOf(
   results: Results,
   { client, durability }: Series,
   workload: string,
+): Measurement[] {
+  return results.measurements.filter(
+    (one) => one.client === client && one.durability === durability && one.workload === workload,
+  );
+}
+
+/** undefined when there is no such figure. */
+export function figureOf(
+  results: Results,
+  series: Series,
+  workload: string,
   figure: Figure,
 ): Spread | undefined {
-  const values = results.measurements
-    .filter((one) => one.client === client && one.durability === durability)
-    .filter((one) => one.workload === workload)
+  const values = measurementsOf(results, series, workload)
     .map(figure)
     .filter((value) => value !== undefined);
   return spread(values);

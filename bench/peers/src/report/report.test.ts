@@ -136,6 +136,8 @@ describe("a cell without a figure", () => {
     const results = resultsOf(
       produced("kafkajs/default", 100),
       produced("kafka-perf/default", 100),
+      measured("millrace/sync", "compress-json-lz4", {}),
+      measured("millrace/sync", "partitions-10", {}),
       measured("kafkajs/default", "idle", { produce: { ...phase(5), seconds: 0.001 } }),
     );
     record(results, {
@@ -144,7 +146,8 @@ describe("a cell without a figure", () => {
       failure: "it ended",
     });
     const columns = ["produce-100b", "compress-json-lz4", "idle", "awaited", "partitions-10"];
-    const text = table(results, allSeries(false), columns.map(wanted));
+    const text = table(results, allSeries(false), [...columns, "pipelined"].map(wanted));
+    expect(text).not.toContain("pipelined");
     expect(text).toContain("| Kafka, kafkajs | 100 | – | *short* | *failed* | *not run* |");
     expect(text).toContain("the client has no lz4 (Kafka, kafkajs)");
     expect(text).toContain("the tool has no such workload (Kafka, its perf tools)");
@@ -235,14 +238,14 @@ describe("targets", () => {
     expect(target?.passes).toBe(true);
   });
 
-  it("judge the disk back to back as the targets are worded, and show the paced one beside it", () => {
+  it("judge the tail against the disk, both back to back and paced", () => {
     const one = measured("millrace/sync", "latency-10000", { endToEndMs: latency(3) });
     const beside = { syncMs: latency(0.5), pacedSyncMs: latency(1) };
     const results = resultsOf({ ...one, beside });
     expect(verdict(results, "back to back")).toMatchObject({ figure: 6, passes: false });
     const paced = verdict(results, "one every millisecond");
-    expect(paced).toMatchObject({ figure: 3, isInformation: true });
-    expect(targetsText(results)).toMatch(/one every millisecond.*\| 3 \| for information \|/);
+    expect(paced).toMatchObject({ figure: 3, passes: true });
+    expect(targetsText(results)).toMatch(/one every millisecond.*\| 3 \| pass \|/);
   });
 
   it("hold an idle topic against two round trips and two appends", () => {
@@ -291,6 +294,24 @@ describe("targets", () => {
     });
   });
 
+  it("take the best peer's figure of the same round, and show the spread of the rounds", () => {
+    const rounds = (series: `${string}/${string}`, rates: readonly number[]): Measurement[] =>
+      rates.map((rate, index) =>
+        measured(series, "partitions-100", { consume: phase(rate) }, index + 1),
+      );
+    const results = resultsOf(
+      ...rounds("millrace/sync", [300, 100, 600]),
+      ...rounds("platformatic/default", [200, 100, 300]),
+      ...rounds("redis/default", [900, 10, 10]),
+      ...rounds("redis/strict", [900, 900, 900]),
+    );
+    expect(verdict(results, "Reading, 100 partitions: to the best peer")).toMatchObject({
+      what: expect.stringContaining("platformatic"),
+      spread: { min: 1, median: 1.5, max: 2 },
+      passes: true,
+    });
+  });
+
   it("hold the broker to its highest memory in any workload", () => {
     const small = { ...produced("millrace/sync", 1), serverPeakBytes: 100e6 };
     const large = { ...measured("millrace/os", "idle", {}), serverPeakBytes: 300e6 };
@@ -302,6 +323,15 @@ describe("targets", () => {
 });
 
 describe("the document", () => {
+  it("shows Millrace on an older Node.js beside the newest, and names that run", () => {
+    const newest = resultsOf(produced("millrace/sync", 500), produced("redis/default", 300));
+    const older = resultsOf(produced("millrace/sync", 400));
+    older.machine = { ...machine, node: "v18.0.0" };
+    const text = documentOf(newest, { plots: [], resultFile: "x.json", older });
+    expect(text).toContain("| 500 | 400 | 300 | Redis Streams, ioredis |");
+    expect(text).toContain("Node.js v18.0.0 is from a separate run");
+  });
+
   it("names what failed and what could not be measured", () => {
     const results = resultsOf(produced("millrace/sync", 100));
     record(results, {

@@ -5,7 +5,7 @@ import { clients, reasonToSkip } from "../clients.js";
 import type { Results } from "../results.js";
 import type { Spread } from "../statistics.js";
 import { workloadNamed } from "../workloads.js";
-import { type Figure, figureOf, SECONDS_MIN, type Series } from "./figures.js";
+import { type Figure, figureOf, measurementsOf, SECONDS_MIN, type Series } from "./figures.js";
 
 export interface Column {
   readonly title: string;
@@ -55,6 +55,22 @@ export function winner(
   return count > 1 ? found : undefined;
 }
 
+/** Returns the row with the best median, Millrace aside. */
+export function bestPeer(
+  results: Results,
+  rows: readonly Row[],
+  { workload, figure, best }: Pick<Column, "workload" | "figure" | "best">,
+): { readonly row: Row; readonly spread: Spread } | undefined {
+  return rows
+    .filter(({ client }) => client !== "millrace")
+    .flatMap((row) => {
+      const spread = figureOf(results, row, workload, figure);
+      return spread === undefined ? [] : [{ row, spread }];
+    })
+    .toSorted((left, right) => left.spread.median - right.spread.median)
+    .at(best === "highest" ? -1 : 0);
+}
+
 /** What stands in a cell without a figure, and why, for the legend. */
 interface Gap {
   readonly mark: string;
@@ -69,12 +85,7 @@ function gapOf(results: Results, row: Row, column: Column): Gap {
   if (client !== undefined && reason !== undefined) {
     return { mark: "–", reason: `${reason} (${client.title})` };
   }
-  const measured = results.measurements.filter(
-    (one) =>
-      one.client === row.client &&
-      one.durability === row.durability &&
-      one.workload === column.workload,
-  );
+  const measured = measurementsOf(results, row, column.workload);
   if (measured.some(({ answer }) => answer !== undefined)) {
     const reason = `not measurable: over in less than ${SECONDS_MIN} s, or the memory shrank meanwhile`;
     return { mark: "*short*", reason };
@@ -116,8 +127,11 @@ export function grid(
     .filter(({ cells }) => cells.some((one) => one !== undefined));
 }
 
-/** Rows without any figure are left out; empty when none is left. */
-export function table(results: Results, rows: readonly Row[], columns: readonly Column[]): string {
+/** Leaves out rows without any figure and workloads that did not run. Empty when no row is left. */
+export function table(results: Results, rows: readonly Row[], wanted: readonly Column[]): string {
+  const columns = wanted.filter(({ workload }) =>
+    results.measurements.some((one) => one.workload === workload),
+  );
   const kept = grid(results, rows, columns);
   if (kept.length === 0) {
     return "";

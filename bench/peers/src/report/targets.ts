@@ -1,11 +1,20 @@
 // The targets that Millrace set itself, as ratios of one run's figures, each computed from the results. Ratios to a peer
-// are of the medians over the rounds; ratios to the disk and the socket by themselves are taken in each round, against
-// what was measured beside the load, and shown with their spread. Pure.
+// are of the medians over the rounds, unless they have a spread: those are taken in each round. Pure.
 
 import type { Results } from "../results.js";
 import { type Spread, spread } from "../statistics.js";
 import { IDLE_GAP_MS } from "../workloads.js";
-import { type Figure, figureOf, figures, highest, type Series } from "./figures.js";
+import { defaultRows } from "./columns.js";
+import {
+  allSeries,
+  type Figure,
+  figureOf,
+  figures,
+  highest,
+  measurementsOf,
+  type Series,
+} from "./figures.js";
+import { bestPeer, type Column, type Row } from "./tables.js";
 
 export interface Target {
   readonly what: string;
@@ -58,6 +67,35 @@ class Lookup {
   highest(series: Series, figure: Figure): number | undefined {
     return highest(this.#results, series, figure);
   }
+
+  /** Divides one figure by another in each round that has both. */
+  ratios(above: Side, below: Side, figure: Figure): Spread | undefined {
+    const [ours, theirs] = [above, below].map(({ series, workload }) =>
+      measurementsOf(this.#results, series, workload),
+    );
+    const ratios = (ours ?? []).map((one) => {
+      const other = theirs?.find(({ run }) => run === one.run);
+      return divide(figure(one), other && figure(other));
+    });
+    return spread(ratios.filter((ratio) => ratio !== undefined));
+  }
+
+  /** Returns the best peer's name, and the ratios of synced Millrace to it. */
+  toBestPeer(
+    rows: readonly Row[],
+    column: Pick<Column, "workload" | "figure" | "best">,
+  ): [peer: string, ratios: Spread | undefined] {
+    const { workload, figure } = column;
+    const peer = bestPeer(this.#results, rows, column)?.row;
+    return peer === undefined
+      ? ["none", undefined]
+      : [peer.client, this.ratios({ series: sync, workload }, { series: peer, workload }, figure)];
+  }
+}
+
+interface Side {
+  readonly series: Series;
+  readonly workload: string;
 }
 
 const divide = (left: number | undefined, right: number | undefined): number | undefined =>
@@ -130,6 +168,43 @@ function produceTargets(lookup: Lookup): Target[] {
   ];
 }
 
+/** Keyed records over many partitions or with a codec, and the shares of a plain rate to keep. */
+const shapes = [
+  { name: "1 partition", workload: "partitions-1" },
+  { name: "10 partitions", workload: "partitions-10" },
+  {
+    name: "100 partitions",
+    workload: "partitions-100",
+    keeps: { of: "partitions-1", Writing: 0.8, Reading: 0.8 },
+  },
+  {
+    name: "1,000 partitions",
+    workload: "partitions-1000",
+    keeps: { of: "partitions-1", Writing: 0.6, Reading: 0.5 },
+  },
+  {
+    name: "lz4",
+    workload: "compress-json-lz4",
+    keeps: { of: "compress-json-none", Writing: 0.7, Reading: 0.6 },
+  },
+  { name: "zstd", workload: "compress-json-zstd" },
+];
+
+function shapeTargets(lookup: Lookup, direction: "Writing" | "Reading"): Target[] {
+  const figure = direction === "Writing" ? figures.producedPerSecond : figures.readPerSecond;
+  return shapes.flatMap(({ name, workload, keeps }) => {
+    const what = `${direction}, ${name}`;
+    const [peer, ratios] = lookup.toBestPeer(defaultRows(), { workload, figure, best: "highest" });
+    const toPeer = atLeast(`${what}: to the best peer (${peer})`, 1.2, ratios);
+    if (keeps === undefined) {
+      return [toPeer];
+    }
+    const plain = { series: sync, workload: keeps.of };
+    const kept = lookup.ratios({ series: sync, workload }, plain, figure);
+    return [toPeer, atLeast(`${what}: to one plain partition`, keeps[direction], kept)];
+  });
+}
+
 function awaitedTargets(lookup: Lookup): Target[] {
   return [
     atMost(
@@ -182,6 +257,7 @@ function latencyTargets(lookup: Lookup): Target[] {
       figure,
       by: "lowest",
     });
+  const [peer, toPeer] = lookup.toBestPeer(allSeries(true), { workload, figure, best: "lowest" });
   const name = "End to end at 10,000 records/s, p99";
   const idleName =
     "Idle topic, p99, synced: to two bare `ws` round trips and two writes with `fdatasync` (p99)";
@@ -191,14 +267,12 @@ function latencyTargets(lookup: Lookup): Target[] {
       5,
       lookup.spread(sync, workload, figures.endToEndToSync),
     ),
-    forInformation(
-      atMost(
-        "the same, to one every millisecond, as the load has them",
-        5,
-        lookup.spread(sync, workload, figures.endToEndToPacedSync),
-      ),
+    atMost(
+      "the same, to one every millisecond, as the load has them",
+      3,
+      lookup.spread(sync, workload, figures.endToEndToPacedSync),
     ),
-    atMost(`${name}, both synced: to Kafka's best client`, 1, divide(ours, kafka("strict"))),
+    atMost(`${name}, both synced: to the best peer (${peer})`, 0.5, toPeer),
     atMost(
       `${name}, synced: to Kafka's best client, not synced`,
       1,
@@ -244,6 +318,8 @@ export function targetsOf(results: Results): Target[] {
   const lookup = new Lookup(results);
   return [
     ...produceTargets(lookup),
+    ...shapeTargets(lookup, "Writing"),
+    ...shapeTargets(lookup, "Reading"),
     ...awaitedTargets(lookup),
     ...consumeTargets(lookup),
     ...latencyTargets(lookup),

@@ -1,10 +1,10 @@
 // Writes docs/benchmarks.md and its plots from a file of results, and prints the targets.
 
-import { mkdirSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import { checkout } from "../places.js";
 import { loadResults } from "../results.js";
-import { documentOf, type PlotLink, targetsText } from "./document.js";
+import { documentOf, olderTargetsText, type PlotLink, targetsText } from "./document.js";
 
 interface DrawnPlot extends PlotLink {
   readonly svg: string;
@@ -22,12 +22,17 @@ export async function writeReport(file: string): Promise<void> {
   };
   const plots = await drawPlots(results);
   const docs = join(checkout, "docs");
-  mkdirSync(join(docs, "benchmarks"), { recursive: true });
+  rmSync(join(docs, "benchmarks"), { recursive: true, force: true });
+  mkdirSync(join(docs, "benchmarks"));
   for (const { name, svg } of plots) {
     writeFileSync(join(docs, "benchmarks", `${name}.svg`), `${svg}\n`);
   }
   const resultFile = relative(checkout, file);
-  writeFileSync(join(docs, "benchmarks.md"), documentOf(results, { plots, resultFile }));
+  const older = loadResults(join(dirname(file), "older-node.json"));
+  writeFileSync(join(docs, "benchmarks.md"), documentOf(results, { plots, resultFile, older }));
   process.stdout.write(targetsText(results));
+  if (older !== undefined) {
+    process.stdout.write(olderTargetsText(results, older));
+  }
   process.stderr.write(`docs/benchmarks.md and ${plots.length} plots are written\n`);
 }
