@@ -63,7 +63,7 @@ export class Load {
     return ((this.#read - before) / (performance.now() - startedAtMs)) * 1_000;
   }
 
-  goOnAt(recordsPerSecond: number): void {
+  goOnAt(recordsPerSecond: number | undefined): void {
     this.#recordsPerSecond = recordsPerSecond;
   }
 

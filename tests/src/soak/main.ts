@@ -20,6 +20,7 @@ const about =
   "A busy broker, while clients come and go: do its memory, open files or disk use grow?";
 const values = commandOptions("soak", about, {
   minutes: { kind: "amount", default: 60, help: "how long it lasts" },
+  rate: { kind: "count", help: "records per second; by default half of what the machine can do" },
   json: { kind: "flag", help: "prints the result as JSON" },
 });
 
@@ -92,9 +93,12 @@ try {
   }
   const gauges = new Gauges(broker, directory);
   const load = new Load(client);
+  load.goOnAt(values.rate);
+  // With a given rate, this time only lets the group settle.
   const limit = await load.measureLimit(CALIBRATION_MS);
-  load.goOnAt(limit / 2);
-  say(`${Math.round(limit)} records/s get to the group at most; the soak goes on at half of that`);
+  const rate = values.rate ?? limit / 2;
+  load.goOnAt(rate);
+  say(`the soak runs at ${Math.round(rate)} records/s`);
   const visitors = new Visitors(client, broker.url);
   await visitors.start();
   await gauges.start();
