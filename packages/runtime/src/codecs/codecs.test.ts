@@ -148,7 +148,27 @@ describe("an LZ4 frame", () => {
     expect(() => decompressLz4(Uint8Array.from([...frame, 0]), 8)).toThrow("not an LZ4 frame");
   });
 
-  it("that expands without end is refused before memory is taken for it", () => {
+  it("cannot read what an earlier frame left in the shared buffer", () => {
+    const first = lz4Frame(0, [abcd]);
+    const both = Uint8Array.from([...first, ...lz4Frame(0, [repeatFour])]);
+    expect(() => decompressLz4(both, 100)).toThrow("reaches back");
+  });
+
+  it("keeps its content when another frame is decompressed during its pauses", () => {
+    for (const length of [200_000, 5 * MIB]) {
+      const content = Buffer.alloc(length, "first frame");
+      const other = compressLz4(new Uint8Array(1_000));
+      const steps = lz4Steps(compressLz4(content), length);
+      let step = steps.next();
+      for (; !step.done; step = steps.next()) {
+        decompressLz4(other, 1_000);
+      }
+      decompressLz4(other, 1_000);
+      expect(content.equals(step.value)).toBe(true);
+    }
+  });
+
+  it("that expands without end is refused at the limit", () => {
     // 16 bytes of lengths for each 4,080 of output, again and again.
     const packed = compressLz4(new Uint8Array(32 * MIB));
     expect(packed.length).toBeLessThan(200_000);

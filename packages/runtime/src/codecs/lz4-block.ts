@@ -1,9 +1,7 @@
 // LZ4 blocks (github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md): sequences of a token, literals,
-// and a match of at least 4 bytes at most 65,535 back. Decompression has two passes. The first
-// checks and adds up all lengths, so that malformed or oversized input allocates nothing. The
-// second copies.
+// and a match of at least 4 bytes at most 65,535 back.
 
-import { ByteCopier } from "./byte-copier.js";
+import { ByteCopier, viewOf } from "./byte-copier.js";
 import { malformed } from "./codec-errors.js";
 import { writeUint16 } from "./little-endian.js";
 import { MatchFinder } from "./match-finder.js";
@@ -16,10 +14,19 @@ const MATCH_LIMIT = 12;
 const NIBBLE_MAX = 15;
 const SKIP_SHIFT = 6;
 
-/** Bytes at `from` to before `to` of `input`. */
+/** Decompression copies this many bytes at a time, and so writes past the end of a short copy. */
+export const STRIDE_BYTES = 16;
+
+/** The bytes from `from` to before `to`. */
 export interface Range {
   readonly from: number;
   readonly to: number;
+}
+
+/** The room for a block's content. The output has `STRIDE_BYTES` more behind it. */
+export interface Room extends Range {
+  /** The first byte that a match may refer to. */
+  readonly history: number;
 }
 
 /** Returns the maximum compressed size of a block of `length` bytes. */
@@ -81,13 +88,29 @@ function readLongLength(input: Uint8Array, at: number, to: number): number {
 /** Returns the number of bytes that `readLongLength` took for a length. */
 const longLengthBytes = (length: number): number => 1 + (((length - NIBBLE_MAX) / 255) | 0);
 
+/** Copies word by word, so that a match may read what the same stride has written. */
+function copyStride(source: DataView, from: number, target: DataView, at: number): void {
+  target.setInt32(at, source.getInt32(from, true), true);
+  target.setInt32(at + 4, source.getInt32(from + 4, true), true);
+  target.setInt32(at + 8, source.getInt32(from + 8, true), true);
+  target.setInt32(at + 12, source.getInt32(from + 12, true), true);
+}
+
 /**
- * Returns the decompressed size of a block. It checks that every literal is present, and that no
- * match reaches more than `history` bytes before the block.
+ * Decompresses a block, and returns the end of its content in the output. Most literals and matches
+ * take one stride; `ByteCopier` takes the others.
  * @throws ComputeError `MALFORMED`
  */
-export function measureLz4Block(input: Uint8Array, { from, to }: Range, history: number): number {
-  let length = 0;
+export function readLz4Block(
+  input: Uint8Array,
+  { from, to }: Range,
+  output: Uint8Array,
+  { from: outputAt, to: limit, history }: Room,
+): number {
+  const copier = new ByteCopier(input, output);
+  const source = viewOf(input);
+  const target = viewOf(output);
+  let end = outputAt;
   for (let at = from; at < to; ) {
     const token = input[at++] as number;
     let literals = token >>> 4;
@@ -95,59 +118,42 @@ export function measureLz4Block(input: Uint8Array, { from, to }: Range, history:
       literals = readLongLength(input, at, to);
       at += longLengthBytes(literals);
     }
+    if (literals <= STRIDE_BYTES && at + STRIDE_BYTES <= to && end + STRIDE_BYTES <= limit) {
+      copyStride(source, at, target, end);
+    } else if (at + literals <= to && end + literals <= limit) {
+      copier.literals(at, end, literals);
+    } else {
+      throw malformed("the literals of an LZ4 block do not fit");
+    }
     at += literals;
-    length += literals;
+    end += literals;
     if (at === to) {
-      return length;
+      return end;
     }
     if (at + 2 > to) {
       throw malformed("a sequence of an LZ4 block runs past its end");
     }
-    const distance = (input[at] as number) | ((input[at + 1] as number) << 8);
+    const distance = source.getUint16(at, true);
     at += 2;
-    if (distance === 0 || distance > history + length) {
-      throw malformed("a match of an LZ4 block has no distance, or reaches back too far");
-    }
     let extra = token & NIBBLE_MAX;
     if (extra === NIBBLE_MAX) {
       extra = readLongLength(input, at, to);
       at += longLengthBytes(extra);
     }
-    length += MATCH_BYTES_MIN + extra;
+    const length = MATCH_BYTES_MIN + extra;
+    if (distance === 0 || end - distance < history || end + length > limit) {
+      throw malformed(
+        "a match of an LZ4 block has no distance, reaches back too far or is too long",
+      );
+    }
+    if (distance >= MATCH_BYTES_MIN && length <= 4 * STRIDE_BYTES) {
+      for (let next = end; next < end + length; next += STRIDE_BYTES) {
+        copyStride(target, next - distance, target, next);
+      }
+    } else {
+      copier.match(distance, end, length);
+    }
+    end += length;
   }
   throw malformed("an LZ4 block is empty, or ends with a match");
-}
-
-/** Decompresses a block that `measureLz4Block` accepted. Returns the end of its output. */
-export function readLz4Block(
-  input: Uint8Array,
-  { from, to }: Range,
-  output: Uint8Array,
-  outputAt: number,
-): number {
-  const copier = new ByteCopier(input, output);
-  let end = outputAt;
-  for (let at = from; ; ) {
-    const token = input[at++] as number;
-    let literals = token >>> 4;
-    if (literals === NIBBLE_MAX) {
-      literals = readLongLength(input, at, to);
-      at += longLengthBytes(literals);
-    }
-    copier.literals(at, end, literals);
-    at += literals;
-    end += literals;
-    if (at >= to) {
-      return end;
-    }
-    const distance = (input[at] as number) | ((input[at + 1] as number) << 8);
-    at += 2;
-    let extra = token & NIBBLE_MAX;
-    if (extra === NIBBLE_MAX) {
-      extra = readLongLength(input, at, to);
-      at += longLengthBytes(extra);
-    }
-    copier.match(distance, end, MATCH_BYTES_MIN + extra);
-    end += MATCH_BYTES_MIN + extra;
-  }
 }

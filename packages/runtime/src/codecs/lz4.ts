@@ -6,13 +6,13 @@ import { malformed, tooLarge } from "./codec-errors.js";
 import { readUint32, writeUint32 } from "./little-endian.js";
 import {
   lz4BlockBound,
-  measureLz4Block,
   type Range,
   readLz4Block,
+  STRIDE_BYTES,
   writeLz4Block,
 } from "./lz4-block.js";
-import { scratch } from "./scratch.js";
-import type { Steps } from "./steps.js";
+import { SCRATCH_BYTES_MAX, scratch } from "./scratch.js";
+import { atOnce, type Steps } from "./steps.js";
 import { Xxh32, xxh32 } from "./xxh32.js";
 
 const MAGIC = 0x184d2204;
@@ -29,6 +29,8 @@ const BLOCK_BYTES = 64 * 1024;
 const HEADER_BYTES = 7;
 /** In a block's size: the block is not compressed. */
 const RAW = 0x80000000;
+/** One byte of a block adds at most this to a length. */
+const EXPANSION_MAX = 255;
 
 /** One frame. */
 export function compressLz4(bytes: Uint8Array): Uint8Array {
@@ -63,14 +65,13 @@ interface FrameHeader {
 
 interface Block extends Range {
   readonly isRaw: boolean;
-  /** Bytes it gives. */
-  readonly length: number;
+  /** An upper bound of its content's size. */
+  readonly lengthMax: number;
 }
 
 interface Frame {
+  readonly flags: number;
   readonly blocks: readonly Block[];
-  /** Bytes it gives. */
-  readonly length: number;
   readonly contentChecksum: number | undefined;
   /** Behind it in the input. */
   readonly end: number;
@@ -79,31 +80,60 @@ interface Frame {
 /** One frame or several, one after the other. @throws ComputeError `MALFORMED`, `TOO_LARGE` */
 export function* decompressLz4(bytes: Uint8Array, maxBytes: number): Steps<Uint8Array> {
   const frames: Frame[] = [];
-  let length = 0;
   let position = 0;
   do {
-    const frame = yield* measureFrame(bytes, position, maxBytes - length);
-    if (frame === undefined) {
-      throw tooLarge(maxBytes);
-    }
+    const frame = yield* readFrame(bytes, position);
     frames.push(frame);
-    length += frame.length;
     position = frame.end;
   } while (position < bytes.length);
-  const output = new Uint8Array(length);
+  const room = roomFor(frames, maxBytes) + STRIDE_BYTES;
+  if (room <= SCRATCH_BYTES_MAX) {
+    // The scratch buffer is shared, so this work must not pause.
+    const output = scratch(room);
+    return output.slice(0, atOnce(readContents(bytes, frames, output, maxBytes)));
+  }
+  const output = new Uint8Array(room);
+  const length = yield* readContents(bytes, frames, output, maxBytes);
+  // A view keeps all of its memory.
+  return length * 2 < room ? output.slice(0, length) : output.subarray(0, length);
+}
+
+/** The limit is checked after each block, so the output needs room for one more. */
+function roomFor(frames: readonly Frame[], maxBytes: number): number {
+  let total = 0;
+  let largest = 0;
+  for (const { lengthMax } of frames.flatMap(({ blocks }) => blocks)) {
+    total += lengthMax;
+    largest = Math.max(largest, lengthMax);
+  }
+  return Math.min(total, maxBytes + largest);
+}
+
+/** Returns the length of the frames' content in `output`. */
+function* readContents(
+  bytes: Uint8Array,
+  frames: readonly Frame[],
+  output: Uint8Array,
+  maxBytes: number,
+): Steps<number> {
   let at = 0;
-  for (const { blocks, contentChecksum } of frames) {
+  for (const { blocks, contentChecksum, flags } of frames) {
+    const frameAt = at;
     const content = new Xxh32();
     for (const block of blocks) {
-      const blockAt = at;
+      const from = at;
       if (block.isRaw) {
         output.set(bytes.subarray(block.from, block.to), at);
-        at += block.length;
+        at += block.lengthMax;
       } else {
-        at = readLz4Block(bytes, block, output, at);
+        const history = (flags & INDEPENDENT) === 0 ? frameAt : from;
+        at = readLz4Block(bytes, block, output, { from, to: from + block.lengthMax, history });
+      }
+      if (at > maxBytes) {
+        throw tooLarge(maxBytes);
       }
       if (contentChecksum !== undefined) {
-        content.add(output, blockAt, at);
+        content.add(output, from, at);
       }
       yield;
     }
@@ -111,53 +141,42 @@ export function* decompressLz4(bytes: Uint8Array, maxBytes: number): Steps<Uint8
       throw malformed("the content of an LZ4 frame does not match its checksum");
     }
   }
-  return output;
+  return at;
 }
 
-/** undefined when it gives more than `maxBytes`. */
-function* measureFrame(bytes: Uint8Array, at: number, maxBytes: number): Steps<Frame | undefined> {
+/** Finds the blocks of the frame at `at`. */
+function* readFrame(bytes: Uint8Array, at: number): Steps<Frame> {
   const header = readHeader(bytes, at);
   const { flags, blocksAt } = header;
   const blockChecksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : 4;
   const blocks: Block[] = [];
-  let length = 0;
   let position = blocksAt;
   while (readWord(bytes, position) !== 0) {
-    const block = measureBlock(bytes, position, header, length);
+    const block = findBlock(bytes, position, header);
     blocks.push(block);
-    length += block.length;
-    if (length > maxBytes) {
-      return undefined;
-    }
     position = block.to + blockChecksumBytes;
     yield;
   }
   const end = position + 4;
-  if ((flags & CONTENT_CHECKSUM) === 0) {
-    return { blocks, length, contentChecksum: undefined, end };
-  }
-  return { blocks, length, contentChecksum: readWord(bytes, end), end: end + 4 };
+  return (flags & CONTENT_CHECKSUM) === 0
+    ? { blocks, contentChecksum: undefined, end, flags }
+    : { blocks, contentChecksum: readWord(bytes, end), end: end + 4, flags };
 }
 
-/** The block at `at`, behind `length` bytes of content. */
-function measureBlock(bytes: Uint8Array, at: number, header: FrameHeader, length: number): Block {
-  const { flags, maxBlockBytes } = header;
-  const size = readUint32(bytes, at);
-  const isRaw = (size & RAW) !== 0;
+function findBlock(bytes: Uint8Array, at: number, { flags, maxBlockBytes }: FrameHeader): Block {
+  const word = readUint32(bytes, at);
+  const isRaw = (word & RAW) !== 0;
+  const size = word & ~RAW;
   const from = at + 4;
-  const to = from + (size & ~RAW);
-  if (to > bytes.length || to - from > maxBlockBytes) {
+  const to = from + size;
+  if (to > bytes.length || size > maxBlockBytes) {
     throw malformed("a block of an LZ4 frame is larger than it may be");
   }
   if ((flags & BLOCK_CHECKSUM) !== 0 && readWord(bytes, to) !== xxh32(bytes, from, to)) {
     throw malformed("a block of an LZ4 frame does not match its checksum");
   }
-  const history = (flags & INDEPENDENT) === 0 ? length : 0;
-  const gives = isRaw ? to - from : measureLz4Block(bytes, { from, to }, history);
-  if (gives > maxBlockBytes) {
-    throw malformed("a block of an LZ4 frame gives more than it may");
-  }
-  return { from, to, isRaw, length: gives };
+  const lengthMax = isRaw ? size : Math.min(maxBlockBytes, size * EXPANSION_MAX);
+  return { from, to, isRaw, lengthMax };
 }
 
 function readHeader(bytes: Uint8Array, at: number): FrameHeader {
