@@ -136,6 +136,20 @@ describe("the tail cache", () => {
     expect(cache.sizeBytes).toBe(0);
   });
 
+  it("evicts in the order of writing after a log was cleared and written again", () => {
+    const cache = new TailCache(10.5 * MESSAGE_BYTES);
+    const buffers = (count: number) =>
+      Array.from({ length: count }, () => new ArrayBuffer(MESSAGE_BYTES));
+    const [first, ...others] = hold(cache, buffers(10));
+    first.clear();
+    const bytes = new Uint8Array(MESSAGE_BYTES).subarray(0, 100);
+    const header = readBatchHeader(batchOf({ values: ["x"] }));
+    first.append({ bytes, header, undo: undefined, hold: undefined });
+    first.wrote(1);
+    hold(cache, buffers(9));
+    expect([heldCount([first]), heldCount(others)]).toEqual([1, 0]);
+  });
+
   it("gives all of its memory to one log that is alone", () => {
     const cache = new TailCache(10.5 * MESSAGE_BYTES);
     const tail = new LogTail(cache);

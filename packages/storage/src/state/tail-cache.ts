@@ -49,6 +49,12 @@ export class TailCache {
   #sizeBytes = 0;
   /** How many cached batches are views of each buffer. */
   readonly #holders = new Map<ArrayBufferLike, number>();
+  /**
+   * The turns of batches that their tails dropped. Removing turns visits all of them, so a deleted
+   * topic's logs share one such pass.
+   */
+  readonly #staleTurns = new Map<LogTail, number>();
+  #staleCount = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -66,6 +72,7 @@ export class TailCache {
     const turns = isBusy ? this.#busy : this.#quiet;
     turns.add(tail, batch.bytes.byteLength + BATCH_OVERHEAD_BYTES);
     while (this.#sizeBytes > this.#maxBytes) {
+      this.#removeStaleTurns();
       const larger = this.#quiet.bytes > this.#busy.bytes ? this.#quiet : this.#busy;
       const next = larger.next();
       if (next === undefined) {
@@ -86,8 +93,20 @@ export class TailCache {
     for (const { bytes } of dropped) {
       this.#release(bytes.buffer);
     }
-    const fromQuiet = this.#quiet.forget(tail, dropped.length);
-    this.#busy.forget(tail, dropped.length - fromQuiet);
+    this.#staleTurns.set(tail, (this.#staleTurns.get(tail) ?? 0) + dropped.length);
+    this.#staleCount += dropped.length;
+    if (this.#staleCount * 2 >= this.#quiet.count + this.#busy.count) {
+      this.#removeStaleTurns();
+    }
+  }
+
+  #removeStaleTurns(): void {
+    if (this.#staleCount > 0) {
+      this.#quiet.remove(this.#staleTurns);
+      this.#busy.remove(this.#staleTurns);
+      this.#staleTurns.clear();
+      this.#staleCount = 0;
+    }
   }
 
   #hold(buffer: ArrayBufferLike): void {
@@ -121,6 +140,10 @@ class Turns {
     return this.#bytes;
   }
 
+  get count(): number {
+    return this.#queue.length - this.#head;
+  }
+
   add(tail: LogTail, bytes: number): void {
     this.#queue.push({ tail, bytes });
     this.#bytes += bytes;
@@ -140,19 +163,20 @@ class Turns {
     return turn.tail;
   }
 
-  /** Takes back a tail's first turns. Returns how many there were. */
-  forget(tail: LogTail, count: number): number {
-    let taken = 0;
-    this.#queue = this.#queue.slice(this.#head).filter((turn) => {
-      const isTaken = turn?.tail === tail && taken < count;
-      if (isTaken) {
-        taken++;
+  /** Removes the first turns of each tail, as many as `counts` gives it, and lowers the counts. */
+  remove(counts: Map<LogTail, number>): void {
+    this.#queue = this.#queue.filter((turn) => {
+      if (turn === undefined) {
+        return false;
+      }
+      const count = counts.get(turn.tail) ?? 0;
+      if (count > 0) {
+        counts.set(turn.tail, count - 1);
         this.#bytes -= turn.bytes;
       }
-      return !isTaken;
+      return count === 0;
     });
     this.#head = 0;
-    return taken;
   }
 }
 
