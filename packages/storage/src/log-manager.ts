@@ -365,12 +365,13 @@ export class LogManager {
     const { indexCacheBytes, readBufferBytes, spoilsFreeMemory: spoils } = this.#storage;
     const first = this.#firstFailure;
     const indexCache = new IndexCache(indexCacheBytes);
+    const readBuffers = new BufferPool({ maxFreeBytes: readBufferBytes, spoils });
     const queuedBytes = (): number => this.#queuedBytes;
     return {
       journal,
       io,
-      readBuffers: new BufferPool({ maxFreeBytes: readBufferBytes, spoils }),
-      smallCopies: new SmallCopies(),
+      readBuffers,
+      smallCopies: new SmallCopies(readBuffers),
       get failure() {
         return first.failure;
       },

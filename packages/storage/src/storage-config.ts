@@ -47,7 +47,7 @@ export interface StorageConfig {
    * syncs the limit is at most 16 KiB. Default 64 KiB.
    */
   readonly journalRoundBytesMax: number;
-  /** Recently written batches kept in memory, over all logs. Default 64 MiB. */
+  /** Recently written batches kept in memory, over all logs. Default 32 MiB. */
   readonly tailCacheBytes: number;
   /**
    * Memory of reads from disk, and of batches that left the tail, that is kept to be used again.
@@ -105,7 +105,7 @@ export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   readAheadBytes: 8 * 1024 * 1024,
   journalBytes: 128 * 1024 * 1024,
   journalRoundBytesMax: 64 * 1024,
-  tailCacheBytes: 64 * 1024 * 1024,
+  tailCacheBytes: 32 * 1024 * 1024,
   readBufferBytes: 16 * 1024 * 1024,
   indexCacheBytes: 64 * 1024 * 1024,
   checkpointIntervalMs: 5_000,

@@ -12,9 +12,10 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { AppendOptions, AppendOutcome, AppendRefused } from "../log-types.js";
-import { Hold } from "../state/hold.js";
+import { type HeldBytes, Hold } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";
 import type { ProducerBatch, ProducerUndo, SequencedBatch } from "../state/producer-state.js";
+import { SMALL_BYTES_MAX } from "../state/small-copies.js";
 
 export const refused = (error: WireErrorName, message: string): AppendRefused => ({
   ok: false,
@@ -214,17 +215,11 @@ function accept(
 export const withOutcome = (header: BatchHeader, bytes: Uint8Array): SequencedBatch =>
   header.isControl ? { ...header, isCommit: isCommitMarker(bytes, 0, header) } : header;
 
-/**
- * In memory that is used again where that is worth a count of who looks at it, else in the
- * collector's.
- */
-export function copyOf(
-  { services, storage }: LogState,
-  batches: Uint8Array,
-): { readonly bytes: Uint8Array; readonly hold: Hold | undefined } {
+/** Copies the batches into pooled memory. Small ones share a buffer. */
+export function copyOf({ services, storage }: LogState, batches: Uint8Array): HeldBytes {
   const { readBuffers, smallCopies } = services;
-  if (!readBuffers.keeps(batches.byteLength) && !storage.spoilsFreeMemory) {
-    return { bytes: smallCopies.copy(batches), hold: undefined };
+  if (batches.byteLength <= SMALL_BYTES_MAX && !storage.spoilsFreeMemory) {
+    return smallCopies.copy(batches);
   }
   const copy = readBuffers.take(batches.byteLength);
   copy.bytes.set(batches);

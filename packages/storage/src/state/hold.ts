@@ -9,6 +9,12 @@ interface Holders {
   count: number;
 }
 
+/** Bytes in pooled memory, with a share in them. */
+export interface HeldBytes {
+  readonly bytes: Uint8Array;
+  readonly hold: Hold;
+}
+
 export class Hold {
   readonly #holders: Holders;
   #isOver = false;

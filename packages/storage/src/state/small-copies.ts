@@ -1,29 +1,36 @@
-// Copies of small batches, side by side in chunks of memory: a buffer of its own for each, of
-// thousands a second, costs more than the copying. A chunk is collected when none of its copies is
-// referenced. The tail drops batches in about the order in which they came, whatever log they are
-// of, so the copies of a chunk go together.
+// Copies of small batches, side by side in pooled chunks of memory: a buffer of its own for each, of
+// thousands a second, costs more than the copying. A chunk returns to the pool with the last hold on
+// any of its copies. The tail drops batches in about the order in which they came, whatever log
+// they are of, so the copies of a chunk go together.
+
+import type { BufferPool } from "@millrace/runtime";
+import { type HeldBytes, Hold } from "./hold.js";
 
 const CHUNK_BYTES = 64 * 1024;
-/** A larger one gets memory of its own, or too much of a chunk would be left over. */
-const SMALL_BYTES_MAX = CHUNK_BYTES / 8;
+/** A larger batch gets a buffer of its own, or too much of a chunk would be left over. */
+export const SMALL_BYTES_MAX = CHUNK_BYTES / 4;
 
 export class SmallCopies {
-  #chunk = new Uint8Array(0);
+  readonly #pool: BufferPool;
+  #chunk: HeldBytes | undefined;
   #usedBytes = 0;
 
-  /** Returns a copy of the bytes in memory that is never overwritten. */
-  copy(bytes: Uint8Array): Uint8Array {
-    if (bytes.byteLength > SMALL_BYTES_MAX) {
-      return bytes.slice();
-    }
-    if (this.#usedBytes + bytes.byteLength > this.#chunk.byteLength) {
-      this.#chunk = new Uint8Array(CHUNK_BYTES);
+  constructor(pool: BufferPool) {
+    this.#pool = pool;
+  }
+
+  /** Copies at most `SMALL_BYTES_MAX`. The copy stays unchanged until its hold is released. */
+  copy(bytes: Uint8Array): HeldBytes {
+    if (this.#chunk === undefined || this.#usedBytes + bytes.byteLength > CHUNK_BYTES) {
+      this.#chunk?.hold.release();
+      const buffer = this.#pool.take(CHUNK_BYTES);
+      this.#chunk = { bytes: buffer.bytes, hold: Hold.of(buffer) };
       this.#usedBytes = 0;
     }
     const end = this.#usedBytes + bytes.byteLength;
-    const copy = this.#chunk.subarray(this.#usedBytes, end);
+    const copy = this.#chunk.bytes.subarray(this.#usedBytes, end);
     copy.set(bytes);
     this.#usedBytes = end;
-    return copy;
+    return { bytes: copy, hold: this.#chunk.hold.another() };
   }
 }
