@@ -141,6 +141,9 @@ function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<vo
     }
     const { partition } = target;
     available += partition.availableBytes(entry.fetchOffset, isolation);
+    if (available >= minBytes) {
+      break;
+    }
     watched.push({ partition, offset: entry.fetchOffset, leaderEpoch: partition.leaderEpoch });
   }
   if (available >= minBytes) {
