@@ -80,7 +80,7 @@ public final class Driver {
     payloads = split(Files.readAllBytes(Path.of(job.get("payloadFile").asText())), recordBytes);
     keys =
         IntStream.range(0, workload.get("keys").asInt())
-            .mapToObj(index -> ("key-" + index).getBytes(StandardCharsets.UTF_8))
+            .mapToObj(index -> String.format("%8d", index).replace(' ', 'k').getBytes(StandardCharsets.UTF_8))
             .toList();
     admin = Admin.create(connection());
   }

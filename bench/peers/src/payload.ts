@@ -8,6 +8,7 @@ const POOL_BYTES = 4 * 1024 * 1024;
 const POOL_RECORDS_MAX = 2_048;
 /** Bytes at the start of a record that carry a number in the latency workloads. */
 export const MARK_BYTES = 8;
+const KEY_BYTES = 8;
 
 /** xorshift32: enough for bytes that do not compress. */
 function generator(seed: number): () => number {
@@ -60,11 +61,21 @@ export function createPayloads(content: Content, bytes: number): Uint8Array[] {
   return Array.from({ length: count }, () => make(bytes, next));
 }
 
-/** Returns a source of `count` distinct keys in turn. With a count of 0 it returns undefined. */
+/**
+ * Returns a source of `count` distinct keys in turn. With a count of 0 it returns undefined. The
+ * keys share one buffer, because an object for each would slow down every garbage collection.
+ */
 export function createKeys(count: number): () => Buffer | undefined {
-  const keys = Array.from({ length: count }, (_, index) => Buffer.from(`key-${index}`));
+  if (count === 0) {
+    return () => undefined;
+  }
+  const texts = Array.from({ length: count }, (_, index) => `${index}`.padStart(KEY_BYTES, "k"));
+  const keys = Buffer.from(texts.join(""));
   let next = 0;
-  return () => (count === 0 ? undefined : keys[next++ % count]);
+  return () => {
+    const at = (next++ % count) * KEY_BYTES;
+    return keys.subarray(at, at + KEY_BYTES);
+  };
 }
 
 /** A copy of `record` that carries `mark` in its first bytes. */
