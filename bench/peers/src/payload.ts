@@ -80,8 +80,9 @@ export function createKeys(count: number): () => Buffer | undefined {
 
 /** A copy of `record` that carries `mark` in its first bytes. */
 export function markPayload(record: Uint8Array, mark: number): Uint8Array {
-  const marked = new Uint8Array(record);
-  new DataView(marked.buffer).setFloat64(0, mark);
+  // Pooled: an ArrayBuffer for each record would lengthen the collections of the measured client.
+  const marked = Buffer.from(record);
+  marked.writeDoubleBE(mark);
   return marked;
 }
 
