@@ -1,7 +1,8 @@
 // npm run test:s3
 //
-// Runs the object store's contract and the restore drill against SeaweedFS on loopback, with its
-// telemetry off. `weed` must be on the PATH, or in the variable WEED:
+// Runs the object store's contract, the restore drill and tiered storage against SeaweedFS on
+// loopback, with its telemetry off. With arguments it runs that Node.js program in their place.
+// `weed` must be on the PATH, or in the variable WEED:
 //   micromamba create -y -p DIR -c conda-forge seaweedfs
 
 import { spawn } from "node:child_process";
@@ -16,7 +17,11 @@ import { AwsClient } from "aws4fetch";
 const START_ATTEMPTS = 3;
 const START_MS = 90_000;
 const login = { accessKeyId: "testkey", secretAccessKey: "testsecret" };
-const tests = ["packages/runtime/src/node/objects/", "tests/src/backups/drill.test.ts"];
+const tests = [
+  "packages/runtime/src/node/objects/",
+  "tests/src/backups/drill.test.ts",
+  "tests/src/tiering/real-store.test.ts",
+];
 
 /** The tests must not see the user's own account. */
 const environment = {
@@ -99,7 +104,15 @@ async function runWithServer(directory) {
       AWS_ACCESS_KEY_ID: login.accessKeyId,
       AWS_SECRET_ACCESS_KEY: login.secretAccessKey,
     };
-    const argv = ["node_modules/vitest/vitest.mjs", "run", "--maxWorkers=1", "-t", "S3", ...tests];
+    const vitest = [
+      "node_modules/vitest/vitest.mjs",
+      "run",
+      "--maxWorkers=1",
+      "-t",
+      "S3",
+      ...tests,
+    ];
+    const argv = process.argv.length > 2 ? process.argv.slice(2) : vitest;
     const [code] = await once(spawn(process.execPath, argv, { env, stdio: "inherit" }), "exit");
     return code ?? 1;
   } finally {

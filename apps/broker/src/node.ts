@@ -11,7 +11,7 @@ import {
   type Health,
   type ProcessFigures,
 } from "@millrace/broker";
-import { effectiveBrokerConfig } from "@millrace/broker/internal";
+import { effectiveBrokerConfig, remoteStorageUrl } from "@millrace/broker/internal";
 import { Controller, METADATA_TOPIC, type OtherNodes } from "@millrace/controller";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
@@ -266,6 +266,7 @@ function topicPolicy(config: NodeConfig) {
     maxPartitionsPerTopic: config.broker["max.partitions.per.topic"],
     maxPartitions: config.broker["max.partitions"],
     topicDefaults: config.broker.topicDefaults,
+    hasRemoteStorage: remoteStorageUrl(config.broker) !== undefined,
   };
 }
 

@@ -36,7 +36,11 @@ const isRead = (key: string, fields: string[]): boolean =>
 
 describe("every configuration key has a reader, or is declared to have no effect", () => {
   it.each(Object.entries<TopicConfigKey>(topicConfigKeys))("topic key %s", (key, definition) => {
-    const fields = changedFields(parseLogConfig(), parseLogConfig({ [key]: definition.example }));
+    const base = key.startsWith("local.") ? { "remote.storage.enable": "true" } : {};
+    const fields = changedFields(
+      parseLogConfig(base),
+      parseLogConfig({ ...base, [key]: definition.example }),
+    );
     expect(isRead(key, fields)).toBe(definition.hasNoEffect !== true);
     expect(definition.documentation.startsWith("No effect")).toBe(definition.hasNoEffect === true);
   });

@@ -232,6 +232,11 @@ export const apis = {
     backups.uploadPartitionsRequest,
     backups.uploadPartitionsResponse,
   ),
+  describeLocalStart: forNodes(
+    1073,
+    backups.describeLocalStartRequest,
+    backups.describeLocalStartResponse,
+  ),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   coordinateTxn: forNodes(

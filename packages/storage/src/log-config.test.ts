@@ -13,11 +13,10 @@ describe("parseLogConfig", () => {
     expect(parseLogConfig(Object.fromEntries(entries))).toEqual(parseLogConfig());
   });
 
-  it("takes every example, and none is the default where there is a choice", () => {
+  it("takes every example, and none is the default", () => {
     for (const [name, key] of Object.entries<TopicConfigKey>(topicConfigKeys)) {
       expect(topicConfigProblem(name, key.example), name).toBeUndefined();
-      const hasChoice = name !== "remote.storage.enable";
-      expect(key.example === key.default, name).toBe(!hasChoice);
+      expect(key.example, name).not.toBe(key.default);
     }
   });
 

@@ -24,6 +24,8 @@ export interface LogConfig {
   readonly indexIntervalBytes: number;
   readonly retentionMs: number;
   readonly retentionBytes: number;
+  /** The retention of uploaded segments on disk. Default: the topic is not tiered. */
+  readonly localRetention?: Pick<LogConfig, "retentionMs" | "retentionBytes">;
   readonly maxMessageBytes: number;
   /** The bound of a compressed batch's records. Default: none of its own. */
   readonly maxDecompressedBytes?: number;
@@ -57,6 +59,8 @@ export interface LogConfig {
 
 /** One entry of the time index. */
 const INDEX_BYTES_MIN = 12;
+/** As `local.retention.*`: the value of `retention.*`. */
+const AS_RETENTION = -2;
 
 /** The table offers the usual policies as choices; Kafka takes any list of the two words. */
 const cleanupPolicies: ListKey = {
@@ -67,13 +71,7 @@ const cleanupPolicies: ListKey = {
 };
 
 function parseEntry(name: TopicConfigKeyName, text: string): ParsedValue {
-  const parsed = parseValue(
-    name === "cleanup.policy" ? cleanupPolicies : topicConfigKeys[name],
-    text,
-  );
-  const asksForRemoteStorage =
-    name === "remote.storage.enable" && "value" in parsed && parsed.value === "true";
-  return asksForRemoteStorage ? { expected: "false, because there is no remote storage" } : parsed;
+  return parseValue(name === "cleanup.policy" ? cleanupPolicies : topicConfigKeys[name], text);
 }
 
 /**
@@ -127,13 +125,22 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
     });
   }
   const keepsAll = listItems(text("cleanup.policy")).length === 0;
+  const retentionMs = keepsAll ? -1 : number("retention.ms");
+  const retentionBytes = keepsAll ? -1 : Math.max(-1, number("retention.bytes"));
+  const local = (name: TopicConfigKeyName, total: number): number =>
+    number(name) === AS_RETENTION ? total : number(name);
+  const localRetention = {
+    retentionMs: local("local.retention.ms", retentionMs),
+    retentionBytes: local("local.retention.bytes", retentionBytes),
+  };
   return Object.freeze({
     segmentBytes: number("segment.bytes"),
     segmentMs: number("segment.ms"),
     segmentIndexBytes: Math.max(INDEX_BYTES_MIN, number("segment.index.bytes")),
     indexIntervalBytes: number("index.interval.bytes"),
-    retentionMs: keepsAll ? -1 : number("retention.ms"),
-    retentionBytes: keepsAll ? -1 : Math.max(-1, number("retention.bytes")),
+    retentionMs,
+    retentionBytes,
+    ...(text("remote.storage.enable") === "true" && { localRetention }),
     maxMessageBytes: number("max.message.bytes"),
     maxDecompressedBytes: number("max.decompressed.message.bytes"),
     cleanupPolicy: cleanupPolicy(text("cleanup.policy")),

@@ -116,7 +116,7 @@ const throttledReplicas = withoutEffect<ListKey>({
   documentation: "replicas that catch up limit their own rate.",
 });
 
-const NO_REMOTE_STORAGE = "there is no remote storage.";
+const ALWAYS_UPLOADED = "backups upload every topic.";
 
 /**
  * Every topic configuration key Millrace knows, by its dotted name (Kafka's where Kafka has it).
@@ -165,11 +165,13 @@ export const topicConfigKeys = {
     "Bytes of log between two index entries.",
   ),
   "leader.replication.throttled.replicas": throttledReplicas,
-  "local.retention.bytes": withoutEffect(
-    integer({ default: -2, min: -2, example: 1_073_741_824 }, NO_REMOTE_STORAGE),
+  "local.retention.bytes": integer(
+    { default: -2, min: -2, unit: "bytes", example: 1_073_741_824 },
+    "With remote.storage.enable: the size up to which a partition keeps uploaded segments on disk. -2: retention.bytes. -1: no limit.",
   ),
-  "local.retention.ms": withoutEffect(
-    integer({ default: -2, min: -2, example: 3_600_000 }, NO_REMOTE_STORAGE),
+  "local.retention.ms": integer(
+    { default: -2, min: -2, unit: "ms", example: 3_600_000 },
+    "With remote.storage.enable: how long a partition keeps uploaded segments on disk. -2: retention.ms. -1: no limit.",
   ),
   "max.compaction.lag.ms": integer(
     { default: UNLIMITED, min: 1, unit: "ms", example: 86_400_000, unlimited: "no limit" },
@@ -219,17 +221,18 @@ export const topicConfigKeys = {
   ),
   preallocate: withoutEffect(flag("segment files grow as they are written.")),
   "remote.copy.lag.bytes": withoutEffect(
-    integer({ default: -1, min: -1, example: 1_073_741_824 }, NO_REMOTE_STORAGE),
+    integer({ default: -1, min: -1, example: 1_073_741_824 }, ALWAYS_UPLOADED),
   ),
   "remote.copy.lag.ms": withoutEffect(
-    integer({ default: 0, min: -1, example: 3_600_000 }, NO_REMOTE_STORAGE),
+    integer({ default: 0, min: -1, example: 3_600_000 }, ALWAYS_UPLOADED),
   ),
-  "remote.log.copy.disable": withoutEffect(flag(NO_REMOTE_STORAGE)),
-  "remote.log.delete.on.disable": withoutEffect(flag(NO_REMOTE_STORAGE)),
-  "remote.storage.enable": {
-    ...withoutEffect(flag(`${NO_REMOTE_STORAGE} true is refused.`)),
-    example: "false",
-  },
+  "remote.log.copy.disable": withoutEffect(flag(ALWAYS_UPLOADED)),
+  "remote.log.delete.on.disable": flag(
+    "Allows remote.storage.enable=false on a tiered topic, which deletes the records that are only in the object store.",
+  ),
+  "remote.storage.enable": flag(
+    "Tiered storage: old records leave the disk by local.retention.*, and are read from remote.storage.url.",
+  ),
   "retention.bytes": integer(
     { default: -1, min: -UNLIMITED, unit: "bytes", example: 10_737_418_240, unlimited: "no limit" },
     "The size up to which a partition keeps old segments. -1: no limit.",

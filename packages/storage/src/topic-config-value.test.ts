@@ -33,7 +33,7 @@ it.each([
   ["leader.replication.throttled.replicas", "0-1"],
   ["min.cleanable.dirty.ratio", "1.5"],
   ["min.cleanable.dirty.ratio", ""],
-  ["remote.storage.enable", "True"],
+  ["remote.storage.enable", "yes"],
   ["retention.ms", "1e3"],
   ["retention.ms", "-2"],
 ])("%s refuses %j", (key, value) => {

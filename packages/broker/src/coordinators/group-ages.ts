@@ -62,9 +62,12 @@ export class GroupAges {
     if (known?.offset === offset) {
       return known;
     }
+    if (partition.wholeLog.prepare(offset) === "loading") {
+      return { offset, writtenAtMs: undefined };
+    }
     try {
       const range = { offset, endOffset, maxBytes: 1, minOneBatch: true };
-      const { chunks, release } = await partition.log.read(range);
+      const { chunks, release } = await partition.wholeLog.read(range);
       const [first] = chunks.flatMap((chunk) => [...batchHeaders(chunk)]);
       release?.();
       return { offset, writtenAtMs: first?.header.baseTimestamp };

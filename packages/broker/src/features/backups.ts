@@ -17,6 +17,7 @@ export async function loadBackups(): Promise<Backups> {
 export function backupsFeature(broker: FeatureContext): Feature {
   const url = remoteStorageUrl(broker.config);
   if (url === undefined) {
+    reportUnreachableTiers(broker);
     return {};
   }
   const service = loadBackups().then(({ BackupService }) => new BackupService(broker, url));
@@ -26,9 +27,13 @@ export function backupsFeature(broker: FeatureContext): Feature {
   uploaders.set(broker.shards, async (job) => (await service).uploader.upload(job));
   return {
     async metrics(text) {
-      const { ageMs, problem } = await service;
+      const { ageMs, problem, tiering } = await service;
       text.add("millrace_backup_age_seconds", ageMs / 1000);
       text.add("millrace_backup_failing", Number(problem !== undefined));
+      text.add("millrace_tiered_read_bytes_total", tiering.reader.downloadedBytes);
+      for (const [cause, count] of Object.entries(tiering.reader.faults.counts)) {
+        text.add("millrace_tiered_read_failures_total", count, { cause });
+      }
     },
     close: (waitFor) =>
       waitFor(
@@ -36,4 +41,17 @@ export function backupsFeature(broker: FeatureContext): Feature {
         "timed out waiting for the backup to stop",
       ),
   };
+}
+
+/** A broker that starts without the URL cannot upload, evict, expire or read tiered records. */
+function reportUnreachableTiers({ partitions, runtime }: FeatureContext): void {
+  const work = { operation: "tiered storage" };
+  const findTiered = () => [...partitions].find(({ wholeLog }) => wholeLog.copy !== undefined);
+  const tiered = findTiered();
+  if (tiered !== undefined) {
+    const problem = `topic ${tiered.topic} is tiered: start the broker with its remote.storage.url`;
+    runtime.logger.error({}, problem);
+    runtime.stalls?.blocked(work, problem);
+    partitions.onChange(() => findTiered() ?? runtime.stalls?.resolved(work));
+  }
 }

@@ -61,6 +61,7 @@ function damageAt(partition: Partition, offset: number): string | undefined {
   const { damage } = partition.log;
   return damage !== undefined &&
     offset < partition.highWatermark &&
+    !partition.wholeLog.isRemote(offset) &&
     partition.availableBytes(offset, UNCOMMITTED) === 0
     ? damage
     : undefined;
@@ -178,7 +179,8 @@ export class FetchReader<Slice extends LogSlice> {
     const isFirst = this.#slices.size === 0;
     const hasRoom = this.#bytesLeft >= (isFirst ? 0 : 1);
     const availableBytes = hasRoom ? partition.availableBytes(entry.fetchOffset, isolation) : 0;
-    if (availableBytes === 0) {
+    // The read reports a failed download.
+    if (availableBytes === 0 && partition.wholeLog.prepare(entry.fetchOffset) !== "failed") {
       this.#answers[index] = found(entry, partition, undefined);
       return undefined;
     }

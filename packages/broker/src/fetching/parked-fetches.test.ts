@@ -30,6 +30,7 @@ function partition(end = { offset: 0 }): {
     isRemoved: false,
     leaderEpoch: 0,
     logStartOffset: 0,
+    wholeLog: { prepare: () => undefined },
     availableBytes: (offset: number) => counted.push(offset) && end.offset - offset,
     readableEnd: () => end.offset,
     watch(callback: () => void) {

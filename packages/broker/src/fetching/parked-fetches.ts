@@ -106,8 +106,11 @@ function watchAll({ isolation, watched, minBytes }: ParkOptions, end: () => void
       countedTo = Math.max(countedTo, partition.readableEnd(isolation));
     };
     countNew();
+    const remoteState = partition.wholeLog.prepare(offset);
     return partition.watch(() => {
-      if (partition.isRemoved || partition.leaderEpoch !== leaderEpoch) {
+      const hasLoaded =
+        remoteState !== undefined && partition.wholeLog.prepare(offset) !== remoteState;
+      if (partition.isRemoved || partition.leaderEpoch !== leaderEpoch || hasLoaded) {
         end();
         return;
       }

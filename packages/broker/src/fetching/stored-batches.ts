@@ -5,6 +5,7 @@
 import { batchHeaders, readBatchHeader } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
 import { COMMITTED, type Partition } from "../partitions/partition.js";
+import type { AbortedBatches, WholeSlice } from "../partitions/whole-log.js";
 import type { ReadRange } from "./fetch-reader.js";
 
 /** Positions in a record batch (RecordBatch v2). */
@@ -27,8 +28,6 @@ export interface StoredSlice extends LogSlice {
   readonly isEmptyTail: boolean;
 }
 
-type AbortedRanges = Partition["log"]["producers"]["transactions"]["aborted"];
-
 /**
  * Returns whole batches with records, or the empty tail. `withoutAborted`: a reader of committed
  * records gets gaps in place of aborted batches, as in a log that Kafka has compacted.
@@ -41,10 +40,12 @@ export function readStoredBatches(
 ): StoredSlice | Promise<StoredSlice> {
   const { isolation, maxBytes, minOneBatch, offset } = range;
   const endOffset = partition.readableEnd(isolation);
-  const { aborted, areUsed } = partition.log.producers.transactions;
-  const mayHaveAborted = areUsed && isolation === COMMITTED;
-  const dropped = mayHaveAborted && withoutAborted ? aborted : undefined;
-  const finish = (slice: LogSlice): StoredSlice | Promise<StoredSlice> => {
+  const { wholeLog } = partition;
+  const { transactions } = partition.log.producers;
+  const abortedOnDisk = transactions.areUsed ? transactions.aborted : undefined;
+  const finish = (slice: WholeSlice): StoredSlice | Promise<StoredSlice> => {
+    const aborted = isolation === COMMITTED ? (slice.aborted ?? abortedOnDisk) : undefined;
+    const dropped = withoutAborted ? aborted : undefined;
     const isWhole = dropped === undefined && !slice.chunks.some(hasEmptyBatch);
     const chunks = isWhole ? slice.chunks : withRecords(slice.chunks, dropped);
     if (chunks.length > 0 || slice.sizeBytes === 0) {
@@ -52,18 +53,18 @@ export function readStoredBatches(
         ...slice,
         chunks,
         sizeBytes: isWhole ? slice.sizeBytes : sizeOf(chunks),
-        aborted: mayHaveAborted ? abortedIn(chunks, aborted) : [],
+        aborted: aborted ? abortedIn(chunks, aborted) : [],
         isEmptyTail: false,
       };
     }
-    if (slice.nextOffset < endOffset) {
+    if (slice.nextOffset < endOffset && wholeLog.prepare(slice.nextOffset) !== "loading") {
       slice.release?.();
       return readStoredBatches(partition, { ...range, offset: slice.nextOffset }, withoutAborted);
     }
     const last = slice.chunks.flatMap(batchesOf).slice(-1);
     return { ...slice, chunks: last, sizeBytes: sizeOf(last), aborted: [], isEmptyTail: true };
   };
-  const slice = partition.log.read({ offset, maxBytes, minOneBatch, endOffset });
+  const slice = wholeLog.read({ offset, maxBytes, minOneBatch, endOffset });
   return slice instanceof Promise ? slice.then(finish) : finish(slice);
 }
 
@@ -90,7 +91,7 @@ const batchesOf = (chunk: Uint8Array): Uint8Array[] =>
 /** Returns the batches that have records and lie in none of the `dropped` transactions. */
 const withRecords = (
   chunks: readonly Uint8Array[],
-  dropped: AbortedRanges | undefined,
+  dropped: AbortedBatches | undefined,
 ): Uint8Array[] =>
   chunks.flatMap(batchesOf).filter((batch) => {
     const { baseOffset, isControl, isTransactional, producerId, recordCount } =
@@ -100,7 +101,7 @@ const withRecords = (
   });
 
 /** Lists each aborted transaction that has records in the chunks, with the first of these. */
-function abortedIn(chunks: readonly Uint8Array[], ranges: AbortedRanges): AbortedTransaction[] {
+function abortedIn(chunks: readonly Uint8Array[], ranges: AbortedBatches): AbortedTransaction[] {
   const found: AbortedTransaction[] = [];
   const awaitingMarker = new Set<number>();
   for (const chunk of chunks) {

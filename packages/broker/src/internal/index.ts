@@ -8,4 +8,4 @@ export { loadMirrors } from "../features/mirrors.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export type { Backup, Shortfall } from "../remote/backups.js";
 export type { RestoreReport } from "../remote/restore.js";
-export { remoteStorageUrlKey } from "../remote-storage-url.js";
+export { remoteStorageUrl, remoteStorageUrlKey } from "../remote-storage-url.js";

@@ -121,6 +121,10 @@ export const metricsCatalogue = {
     "Time since the last complete backup began; without one, since the broker started.",
   ),
   millrace_backup_failing: gauge("1 if the last backup failed, is incomplete or is overdue."),
+  millrace_tiered_read_bytes_total: counter("Bytes of tiered records downloaded for readers."),
+  millrace_tiered_read_failures_total: counter(
+    "Failed downloads of tiered records, by cause: unavailable or damaged.",
+  ),
   millrace_mirror_problems: gauge("Lasting problems of a mirror on this node, by cause."),
   millrace_mirror_lag_records: gauge("Offsets that a mirror's partitions on this node lack."),
   millrace_mirror_lag_seconds: gauge(

@@ -46,7 +46,9 @@ export class PartitionRole {
 
   /** Whether clients are served here. */
   get isLeading(): boolean {
-    return this.#current === undefined || this.#current instanceof ReplicaLeader;
+    return this.#current === undefined
+      ? !this.#isSuspended
+      : this.#current instanceof ReplicaLeader;
   }
 
   /**
@@ -96,7 +98,9 @@ export class PartitionRole {
 
   /** Takes the role again, after the log was truncated. */
   resume(image: PartitionImage): void {
-    this.#current &&= { highWatermark: Math.min(this.highWatermark, this.#log.flushedOffset) };
+    const { flushedOffset, logStartOffset } = this.#log;
+    const highWatermark = Math.min(Math.max(this.highWatermark, logStartOffset), flushedOffset);
+    this.#current &&= { highWatermark };
     this.#isSuspended = false;
     this.update(image);
   }

@@ -9,7 +9,7 @@ import type {
   TopicImage,
 } from "@millrace/controller";
 import { METADATA_TOPIC, topicConfig } from "@millrace/controller";
-import { readOnlyReason } from "@millrace/controller/internal";
+import { copiedPartition, readOnlyReason } from "@millrace/controller/internal";
 import type { LeaderEpoch, NodeId, WireErrorName } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
@@ -27,6 +27,7 @@ import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
 import { type BatchChecks, Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
 import { Traffic } from "./traffic.js";
+import type { Tiering } from "./whole-log.js";
 
 export interface PartitionSetOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "diagnostics" | "logger" | "stalls">;
@@ -72,6 +73,7 @@ const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
+  readonly tiering: Tiering;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
   readonly #contents: CompressedContents;
@@ -84,6 +86,7 @@ export class PartitionSet {
 
   private constructor(options: PartitionSetOptions) {
     this.#options = options;
+    this.tiering = { runtime: options.runtime, controller: options.controller, remote: undefined };
     this.#logger = options.runtime.logger.child({ component: "partitions" });
     this.#contents = new CompressedContents(options.runtime);
     this.#producers = new ProducerOwners(options.controller);
@@ -251,6 +254,11 @@ export class PartitionSet {
         }
       } else if (record.kind === "config" && record.body.resourceType === "topic") {
         reconfigured.add(record.body.resourceName);
+      } else {
+        const copied = copiedPartition(record);
+        if (copied !== undefined) {
+          this.#update(copied.topicId, copied.partition);
+        }
       }
     }
     for (const topicId of created) {
@@ -364,6 +372,7 @@ export class PartitionSet {
       checks,
       replication,
       traffic,
+      tiering: this.tiering,
       changes: runtime.diagnostics.channel("millrace:partition"),
     });
   }

@@ -29,6 +29,7 @@ import { PartitionRole } from "./partition-role.js";
 import type { ProducerOwners } from "./producer-owners.js";
 import type { Sender } from "./sender.js";
 import { Traffic } from "./traffic.js";
+import { type Tiering, WholeLog } from "./whole-log.js";
 
 /**
  * The low byte of a batch's attributes, whose lowest three bits name the codec (RecordBatch v2).
@@ -76,6 +77,7 @@ export interface PartitionOptions {
   /** Absent on a node that is alone. */
   readonly replication?: Replication | undefined;
   readonly traffic?: Traffic;
+  readonly tiering?: Tiering;
   /** The diagnostics channel for changes of the role and the offsets. */
   readonly changes?: DiagnosticsChannel | undefined;
 }
@@ -97,7 +99,10 @@ export class Partition {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
+  /** The records on this node's disk. */
   readonly log: Log;
+  /** The log with its tiered records. */
+  readonly wholeLog: WholeLog;
   /** Counted for the whole topic. */
   readonly traffic: Traffic;
   readonly #checks: BatchChecks;
@@ -111,7 +116,7 @@ export class Partition {
   constructor(
     log: Log,
     image: PartitionImage,
-    { changes, checks, replication, traffic = new Traffic() }: PartitionOptions,
+    { changes, checks, replication, tiering, traffic = new Traffic() }: PartitionOptions,
   ) {
     this.topic = log.topic;
     this.topicId = log.topicId;
@@ -120,6 +125,8 @@ export class Partition {
     this.traffic = traffic;
     this.#image = image;
     this.#checks = checks;
+    const leaderEpoch = (): number => this.leaderEpoch;
+    this.wholeLog = new WholeLog(log, { tiering, leaderEpoch, notify: () => this.#notify() });
     this.#role = new PartitionRole({
       log,
       image,
@@ -132,6 +139,7 @@ export class Partition {
       }
     });
     this.#changes = changes;
+    this.#align();
     this.#notify();
   }
 
@@ -176,7 +184,7 @@ export class Partition {
   }
 
   get logStartOffset(): number {
-    return this.log.logStartOffset;
+    return this.wholeLog.startOffset;
   }
 
   /** Whether this node leads, and every replica that may lead next has exactly its log. */
@@ -190,15 +198,27 @@ export class Partition {
    * their epochs. The caller must keep appends away until the partition has a new leader epoch.
    */
   async cutBack(offset: number): Promise<void> {
-    const { log } = this;
+    if (!this.isLeading) {
+      throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
+    }
+    await this.#whileSuspended(() => this.wholeLog.cutBack(offset));
+  }
+
+  /** Keeps clients away from a leader until its log continues the tier. */
+  #align(): void {
+    if (this.isLeading && !this.wholeLog.isAligned) {
+      void this.#whileSuspended(() => this.wholeLog.align());
+    }
+  }
+
+  async #whileSuspended(truncate: () => Promise<void>): Promise<void> {
     this.#role.suspend();
     try {
-      await (offset > log.logStartOffset
-        ? log.truncateTo(offset)
-        : log.truncateFullyAndStartAt(offset));
+      await truncate();
     } finally {
       if (!this.#wasRemoved) {
         this.#role.resume(this.#image);
+        this.#align();
         this.#notify();
       }
     }
@@ -211,13 +231,17 @@ export class Partition {
 
   update(image: PartitionImage): void {
     this.#image = image;
+    this.wholeLog.refresh();
     this.#role.update(this.#image);
+    this.#align();
     this.#notify();
   }
 
   updateConfig(config: LogConfig): void {
     this.log.updateConfig(config);
+    this.wholeLog.refresh();
     this.#role.update(this.#image);
+    this.#align();
   }
 
   /** Wakes all waiters, because the topic was deleted or the replica moves to another node. */
@@ -373,16 +397,27 @@ export class Partition {
    * far.
    */
   offsetProblem(offset: number): string | undefined {
-    const { logStartOffset, logEndOffset } = this.log;
+    const { logStartOffset } = this;
+    const { logEndOffset } = this.log;
     return offset < logStartOffset || offset > logEndOffset
       ? `offset ${offset} is outside ${logStartOffset} to ${logEndOffset}`
       : undefined;
   }
 
-  /** Bytes a consumer could read from `offset` on; cheap, and never 0 when there is something. */
+  /**
+   * Bytes a consumer could read from `offset` on; cheap, and never 0 when there is something on
+   * disk. Tiered records count once they are downloaded, and this call starts their download.
+   */
   availableBytes(offset: number, isolation: Isolation): number {
     const end = this.readableEnd(isolation);
-    return offset >= end ? 0 : this.log.availableBytes(offset, end);
+    if (offset >= end) {
+      return 0;
+    }
+    const remote = this.wholeLog.prepare(offset);
+    if (remote === undefined) {
+      return this.log.availableBytes(offset, end);
+    }
+    return remote === "ready" ? Number.MAX_SAFE_INTEGER : 0;
   }
 
   /**
@@ -401,7 +436,7 @@ export class Partition {
   }): LogSlice | Promise<LogSlice> {
     const view =
       isolation === COMMITTED ? "committed" : isolation === STORED ? "batches" : "records";
-    return this.log.read({ ...range, view, endOffset: this.readableEnd(isolation) });
+    return this.wholeLog.read({ ...range, view, endOffset: this.readableEnd(isolation) });
   }
 
   #publish(changes: DiagnosticsChannel): void {

@@ -277,7 +277,9 @@ export class QueuePartition implements HeldQueue {
   #offer(): Offer | undefined {
     const { settings } = this.#options;
     const end = this.partition.readableEnd(settings.isolation(this.#defaults));
-    return this.#window.offer(this.#nowMs(), end, settings.locksMax);
+    const offer = this.#window.offer(this.#nowMs(), end, settings.locksMax);
+    // The end of the download wakes the queue.
+    return offer && this.partition.wholeLog.prepare(offer.first) === "loading" ? undefined : offer;
   }
 
   /** Returns the batch of an offset, or a promise if the lease or the batch has to be fetched. */

@@ -78,7 +78,7 @@ export class QueueSettings {
     const found =
       timestamp === LATEST_TIMESTAMP
         ? undefined
-        : await partition.log.offsetForTimestamp(timestamp);
+        : await partition.wholeLog.offsetForTimestamp(timestamp);
     return Math.min(found?.offset ?? end, end);
   }
 

@@ -2,6 +2,7 @@
 
 import { isMillraceError, type TopicId } from "@millrace/protocol";
 import {
+  type ByteRange,
   type ObjectStore,
   ObjectStoreError,
   randomUuid,
@@ -90,8 +91,7 @@ export class Archive {
   }
 
   /** Writes a new marker. Copies of other generations do not count, and are uploaded again. */
-  async beginGeneration(): Promise<string> {
-    const generation = this.#randomName();
+  async beginGeneration(generation = this.#randomName()): Promise<string> {
     await this.#writeDocument(`clusters/${this.#cluster}`, markerFormat, { generation });
     return generation;
   }
@@ -119,16 +119,24 @@ export class Archive {
     bytes: Uint8Array,
   ): Promise<ObjectRef> {
     const name = `${padded(place.commit)}-${this.#randomName()}.${extension}`;
-    const crc = await this.#crc(bytes);
+    const crc = await this.crc(bytes);
     await this.store.put(this.keyOf(place, name), bytes);
     return { name, sizeBytes: bytes.length, crc };
   }
 
-  /** @throws MillraceError `CORRUPT_MESSAGE` if the object is missing or damaged */
-  async read(place: Place, { crc, name, sizeBytes }: ObjectRef): Promise<Uint8Array> {
+  /**
+   * Reads an object; with `position`, the part of it that the size and the CRC describe.
+   * @throws MillraceError `CORRUPT_MESSAGE` if the object is missing or damaged
+   */
+  async read(
+    place: Place,
+    { crc, name, sizeBytes }: ObjectRef,
+    position?: number,
+  ): Promise<Uint8Array> {
     const key = this.keyOf(place, name);
-    const bytes = await this.#get(key);
-    if (bytes.length !== sizeBytes || (await this.#crc(bytes)) !== crc) {
+    const range = position === undefined ? undefined : { position, length: sizeBytes };
+    const bytes = await this.#get(key, range);
+    if (bytes.length !== sizeBytes || (await this.crc(bytes)) !== crc) {
       throw damaged(key, "is damaged");
     }
     return bytes;
@@ -150,9 +158,9 @@ export class Archive {
     return `logs/${this.#cluster}/${generation}/${topicId}/${partition}/${name}`;
   }
 
-  async #get(key: string): Promise<Uint8Array> {
+  async #get(key: string, range?: ByteRange): Promise<Uint8Array> {
     try {
-      return await this.store.get(key);
+      return await this.store.get(key, range);
     } catch (error) {
       const isMissing = error instanceof ObjectStoreError && error.code === "NOT_FOUND";
       throw isMissing ? damaged(key, "is missing") : error;
@@ -168,7 +176,7 @@ export class Archive {
   }
 
   /** Works in slices, so that a large chunk does not delay the broker's clients. */
-  async #crc(bytes: Uint8Array): Promise<number> {
+  async crc(bytes: Uint8Array): Promise<number> {
     const { clock, compute } = this.runtime;
     let crc = compute.crc32c(bytes.subarray(0, CHECKED_BYTES_PER_TURN));
     for (let at = CHECKED_BYTES_PER_TURN; at < bytes.length; at += CHECKED_BYTES_PER_TURN) {

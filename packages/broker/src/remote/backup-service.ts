@@ -6,7 +6,9 @@ import { createAbortController } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import { Archive } from "./archive.js";
 import { collectGarbage } from "./collect-garbage.js";
+import { hasSlept } from "./has-slept.js";
 import { Round } from "./round.js";
+import { TieringService } from "./tiering-service.js";
 import { type BackupContext, problemText, Uploader } from "./uploader.js";
 
 const TICK_MS = 250;
@@ -22,6 +24,7 @@ const collection = { operation: "the deletion of expired backups" };
 
 export class BackupService {
   readonly uploader: Uploader;
+  readonly tiering: TieringService;
   readonly #context: BackupContext;
   readonly #stop = createAbortController();
   readonly #startedMs: number;
@@ -44,6 +47,7 @@ export class BackupService {
     };
     this.#context = { broker, signal, openArchive };
     this.uploader = new Uploader(this.#context);
+    this.tiering = new TieringService(this.#context, this.uploader);
     this.#startedMs = runtime.clock.nowMs();
     this.#running = this.#run();
   }
@@ -67,19 +71,13 @@ export class BackupService {
 
   async close(): Promise<void> {
     this.#stop.abort(new MillraceError("BROKER_NOT_AVAILABLE", "the broker is stopping"));
-    await Promise.all([this.#running, this.#work, this.uploader.whenIdle()]);
+    await Promise.all([this.#running, this.#work, this.uploader.whenIdle(), this.tiering.stopped]);
   }
 
   async #run(): Promise<void> {
     const { broker, signal } = this.#context;
     const { clock, stalls } = broker.runtime;
-    // The sleep rejects only when the broker stops.
-    while (
-      await clock.sleep(TICK_MS, signal).then(
-        () => true,
-        () => false,
-      )
-    ) {
+    while (await hasSlept(clock, TICK_MS, signal)) {
       const { problem } = this;
       if (problem === undefined) {
         stalls?.resolved(backup);

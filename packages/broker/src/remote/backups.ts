@@ -13,6 +13,7 @@ import {
   listSnapshots,
   type SnapshotName,
 } from "./archive.js";
+import { batchesOf } from "./blocks.js";
 import { chunksOf } from "./chunk-list.js";
 import type { Snapshot, SnapshotPartition } from "./formats.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
@@ -104,8 +105,11 @@ export async function readCopy(
   let offset = copy.startOffset;
   try {
     for await (const chunk of chunksOf(backup.archive, place)) {
-      await consume(await backup.archive.read(place, chunk));
-      offset = chunk.endOffset;
+      // A tiered log's start moves before its chunks are dropped.
+      if (chunk.endOffset > copy.startOffset) {
+        await consume(batchesOf(chunk, await backup.archive.read(place, chunk)));
+        offset = chunk.endOffset;
+      }
     }
     return undefined;
   } catch (error) {

@@ -1,9 +1,10 @@
 // A partition's chunks, as its manifest lists them. Old chunks move to pages, so that an upload
 // reads and writes about the same few objects however long the history is.
 
-import type { PartitionCopy } from "@millrace/controller/internal";
+import { emptyTier, type PartitionCopy, type Tier } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import type { Archive, Place } from "./archive.js";
+import { hasBlocks, largest } from "./blocks.js";
 import {
   type Chunk,
   decodeDocument,
@@ -21,7 +22,11 @@ const sum = <T>(items: readonly T[], measure: (item: T) => number): number =>
 
 export const bytesOf = (chunks: readonly Chunk[]): number => sum(chunks, (it) => it.sizeBytes);
 
-async function readManifest(archive: Archive, place: Place, ref: ObjectRef): Promise<Manifest> {
+export async function readManifest(
+  archive: Archive,
+  place: Place,
+  ref: ObjectRef,
+): Promise<Manifest> {
   const stored = { key: archive.keyOf(place, ref.name), document: await archive.read(place, ref) };
   return decodeDocument(manifestFormat, stored, archive.runtime.compute);
 }
@@ -45,7 +50,17 @@ export async function* chunksOf(
   }
 }
 
-/** A manifest that is being changed. Its methods throw `CORRUPT_MESSAGE` for a damaged page. */
+const timesOf = (entries: readonly (Chunk | Page)[]) => ({
+  maxTimestamp: largest(entries.map(({ maxTimestamp }) => maxTimestamp)),
+  newestMs: largest(entries.map(({ newestMs }) => newestMs)),
+});
+
+/**
+ * A manifest that is being changed. Its methods throw `CORRUPT_MESSAGE` for a damaged page.
+ *
+ * A tiered list has chunks with blocks, then plain chunks for the records whose transactions may
+ * be open. The plain chunks and the last chunk with blocks are never in a page.
+ */
 export class ChunkList {
   /** The chunks after the pages. The list is empty only if there are no pages. */
   recent: Chunk[] = [];
@@ -54,8 +69,16 @@ export class ChunkList {
   readonly #place: Place;
   /** The number of the commit that the new objects belong to. */
   #commit: number;
+  readonly #isTiered: boolean;
+  /** The first chunk of a tiered list's first page, if it is known. */
+  #oldest: Tier["oldest"] = null;
 
-  constructor(archive: Archive, place: Place, commit: number) {
+  constructor(
+    archive: Archive,
+    place: Place,
+    { commit, isTiered }: { commit: number; isTiered: boolean },
+  ) {
+    this.#isTiered = isTiered;
     this.#archive = archive;
     this.#place = place;
     this.#commit = commit;
@@ -69,8 +92,12 @@ export class ChunkList {
     return sum(this.#pages, (page) => page.chunkBytes) + bytesOf(this.recent);
   }
 
-  async load(manifest: ObjectRef): Promise<void> {
+  async load({ manifest, tier }: PartitionCopy): Promise<void> {
+    if (manifest === null) {
+      return;
+    }
     const { chunks, pages } = await readManifest(this.#archive, this.#place, manifest);
+    this.#oldest = tier?.oldest ?? null;
     this.#pages = [...pages];
     this.recent = [...chunks];
   }
@@ -101,9 +128,10 @@ export class ChunkList {
     }
   }
 
-  async append(batches: Uint8Array, range: Omit<Chunk, keyof ObjectRef>): Promise<void> {
-    this.recent.push({ ...(await this.#write("log", batches)), ...range });
-    if (this.recent.length >= 2 * PAGE_CHUNKS) {
+  async append(bytes: Uint8Array, fields: Omit<Chunk, keyof ObjectRef>): Promise<void> {
+    const chunk = { ...(await this.#write("log", bytes)), ...fields };
+    this.recent.push(chunk);
+    if (this.recent.length >= 2 * PAGE_CHUNKS && (!this.#isTiered || hasBlocks(chunk))) {
       this.#pages.push(await this.#writePage(this.recent.splice(0, PAGE_CHUNKS)));
     }
   }
@@ -112,6 +140,7 @@ export class ChunkList {
   async save(startOffset: Offset): Promise<PartitionCopy> {
     const [pages, chunks] = [this.#pages, this.recent];
     const last = chunks.at(-1);
+    const tier = this.#isTiered ? await this.#tier(startOffset) : undefined;
     const manifest = last === undefined ? null : await this.#writeManifest({ pages, chunks });
     return {
       generation: this.#place.generation,
@@ -122,6 +151,29 @@ export class ChunkList {
       sizeBytes: this.sizeBytes,
       objectCount: sum(pages, (page) => page.chunkCount + 1) + chunks.length + (last ? 1 : 0),
       manifest,
+      tier,
+    };
+  }
+
+  async #tier(startOffset: Offset): Promise<Tier> {
+    const chunks = this.recent.filter(hasBlocks);
+    const last = chunks.at(-1);
+    if (last === undefined) {
+      return emptyTier(startOffset);
+    }
+    const [page] = this.#pages;
+    if (page === undefined || page.firstEndOffset !== this.#oldest?.endOffset) {
+      const [first = last] = page === undefined ? chunks : await this.#readPage(page);
+      const { endOffset, newestMs, sizeBytes } = first;
+      this.#oldest = { endOffset, sizeBytes, newestMs };
+    }
+    return {
+      endOffset: last.endOffset,
+      // Placeholders do not prove which epoch wrote their offsets.
+      lastEpoch: last.newestMs < 0 ? -1 : last.lastEpoch,
+      sizeBytes: sum(this.#pages, (it) => it.chunkBytes) + bytesOf(chunks),
+      ...timesOf([...this.#pages, ...chunks]),
+      oldest: this.#oldest,
     };
   }
 
@@ -138,6 +190,7 @@ export class ChunkList {
       endOffset: last.endOffset,
       chunkCount: chunks.length,
       chunkBytes: bytesOf(chunks),
+      ...timesOf(chunks),
     };
   }
 

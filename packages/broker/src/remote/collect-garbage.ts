@@ -2,11 +2,12 @@
 // object's age, and a former controller deletes less than the current one, never more.
 
 import type { ClusterMetadata } from "@millrace/controller";
-import { readBarrier } from "@millrace/controller/internal";
+import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { inParallel } from "../partitions/in-parallel.js";
 import { type Archive, isDamage, type ListedObject, type SnapshotName } from "./archive.js";
 import { chunksOf } from "./chunk-list.js";
 import type { Snapshot, SnapshotPartition } from "./formats.js";
+import { tiersOf } from "./tiers.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 const SNAPSHOTS_MIN = 2;
@@ -45,8 +46,13 @@ export async function collectGarbage(
   await readBarrier(controller);
   const generation = await archive.generation();
   const live = Array.from(controller.image.topicsById.keys());
+  const tiers = tiersOf(controller.image);
   const kept = await archive.snapshots();
-  if (generation === undefined || kept[0] === undefined) {
+  // These states stop the rounds, and the snapshots may then not lead to the live tiers.
+  const isForeign =
+    tiers.some((tier) => tier.generation !== generation) ||
+    (tiers.length > 0 && (kept.at(-1)?.number ?? 0) > roundsOf(controller.image).claimed);
+  if (generation === undefined || kept[0] === undefined || isForeign) {
     return;
   }
   const oldest = await archive.readSnapshot(kept[0]);

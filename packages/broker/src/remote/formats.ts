@@ -13,20 +13,25 @@ import {
   nullable,
   reasonOf,
   type Schema,
+  sparse,
   text,
+  tuple,
   uuid,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
 import { decodeChecked } from "../nodes/command-codec.js";
 
 const MAGIC = 0x4d52424b; // "MRBK"
-const VERSION = 1;
+/** Version 2: manifests whose chunks have blocks. */
+const VERSION = 2;
 const HEADER_BYTES = 12;
 const ITEMS_MAX = 20_000_000;
 
 export interface Format<T> {
   readonly kind: number;
   readonly schema: Schema<T>;
+  /** The oldest version that can express a value. Default 1. */
+  versionOf?(value: T): number;
 }
 
 const objectRef = map(objectRefFields);
@@ -34,12 +39,34 @@ export type ObjectRef = Infer<typeof objectRef>;
 
 const range = { startOffset: integer(0), endOffset: integer(0) } as const;
 
-const chunk = map({ ...objectRefFields, ...range, lastEpoch: integer(0) });
+/** The times of a tiered topic's chunk or page, as in the metadata's `Tier`. */
+const times = { maxTimestamp: sparse(integer(-1), -1), newestMs: sparse(integer(-1), -1) } as const;
+
+/** A part of a chunk that is downloaded and verified by itself. */
+const block = tuple({
+  endOffset: integer(0),
+  sizeBytes: integer(0),
+  /** The size of its batches. The bitmap of the aborted ones follows them, if there are any. */
+  batchBytes: integer(0),
+  crc: integer(0),
+  maxTimestamp: integer(-1),
+});
+export type Block = Infer<typeof block>;
+
+const chunk = map({
+  ...objectRefFields,
+  ...range,
+  ...times,
+  lastEpoch: integer(0),
+  /** Empty for a plain chunk, which only a restore reads. */
+  blocks: sparse<readonly Block[]>(array(block, ITEMS_MAX), []),
+});
 export type Chunk = Infer<typeof chunk>;
 
 const page = map({
   ...objectRefFields,
   ...range,
+  ...times,
   /** The end offset of the page's first chunk. */
   firstEndOffset: integer(0),
   chunkCount: integer(1),
@@ -71,7 +98,11 @@ const snapshot = map({
 export type Snapshot = Infer<typeof snapshot>;
 
 export const markerFormat = { kind: 1, schema: map({ generation: text(64) }) } as const;
-export const manifestFormat: Format<Manifest> = { kind: 2, schema: manifest };
+export const manifestFormat: Format<Manifest> = {
+  kind: 2,
+  schema: manifest,
+  versionOf: ({ chunks }) => (chunks.some(({ blocks }) => blocks.length > 0) ? 2 : 1),
+};
 export const snapshotFormat: Format<Snapshot> = { kind: 3, schema: snapshot };
 
 export const damaged = (key: string, problem: string): MillraceError =>
@@ -79,13 +110,13 @@ export const damaged = (key: string, problem: string): MillraceError =>
 
 type Crc = Pick<Compute, "crc32c">;
 
-export function encodeDocument<T>({ kind, schema }: Format<T>, value: T, compute: Crc): Uint8Array {
-  const body = encodeCbor(value, schema);
+export function encodeDocument<T>(format: Format<T>, value: T, compute: Crc): Uint8Array {
+  const body = encodeCbor(value, format.schema);
   const document = new Uint8Array(HEADER_BYTES + body.length);
   const view = new DataView(document.buffer);
   view.setUint32(0, MAGIC);
-  view.setUint16(8, VERSION);
-  view.setUint16(10, kind);
+  view.setUint16(8, format.versionOf?.(value) ?? 1);
+  view.setUint16(10, format.kind);
   document.set(body, HEADER_BYTES);
   view.setUint32(4, compute.crc32c(document.subarray(8)));
   return document;

@@ -15,6 +15,7 @@ import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
 import type { Archive } from "./archive.js";
 import type { SnapshotPartition } from "./formats.js";
+import { recoverGeneration, tiersOf } from "./tiers.js";
 import { type BackupContext, problemText, type Uploader } from "./uploader.js";
 
 /** A partition that fails this often is named in the snapshot, with its previous copy. */
@@ -89,13 +90,23 @@ export class Round {
    */
   async #generation(archive: Archive, newestSnapshot: number): Promise<string> {
     const found = await archive.generation();
-    if (found !== undefined && newestSnapshot <= this.claimed) {
+    const { controller, runtime } = this.#context.broker;
+    const strayTier = () =>
+      tiersOf(controller.image).find(({ generation }) => generation !== found);
+    if (found !== undefined && newestSnapshot <= this.claimed && strayTier() === undefined) {
       return found;
     }
-    const { controller, runtime } = this.#context.broker;
     await readBarrier(controller);
     if (roundsOf(controller.image).claimed !== this.claimed) {
       throw new MillraceError("NOT_CONTROLLER", "another controller made a backup meanwhile");
+    }
+    const tier = strayTier() ?? tiersOf(controller.image)[0];
+    if (tier !== undefined && newestSnapshot > this.claimed) {
+      const message = `the object store has newer backups than this cluster's metadata, and topic ${tier.topic} is tiered: restore the newest backup, or delete the snapshots after number ${this.claimed}`;
+      throw new MillraceError("INVALID_CONFIG", message);
+    }
+    if (tier !== undefined) {
+      return await recoverGeneration(archive, tier);
     }
     const generation = await archive.beginGeneration();
     if (this.claimed > 0 || newestSnapshot > 0) {

@@ -3,11 +3,13 @@
 import { readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { type AbortSignalLike, ObjectStoreError } from "@millrace/runtime";
+import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import type { Partition } from "../partitions/partition.js";
 import { within } from "../within.js";
 import type { Archive } from "./archive.js";
+import type { UploadContext } from "./upload.js";
 import { uploadPartition } from "./upload-partition.js";
 
 type Job = RequestOf<"uploadPartitions">;
@@ -26,13 +28,15 @@ export interface BackupContext {
   readonly broker: BrokerServices;
   /** Aborts when the broker stops. */
   readonly signal: AbortSignalLike;
-  openArchive(): Promise<Archive>;
+  readonly openArchive: () => Promise<Archive>;
 }
 
 export class Uploader {
   readonly #context: BackupContext;
   /** Jobs run one after the other. The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
+  /** The end of the work on each log's copy. The promises never reject. */
+  readonly #turns = new WeakMap<Log, Promise<unknown>>();
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -54,8 +58,35 @@ export class Uploader {
     await this.#newest.problems;
   }
 
-  async #run({ generation, isFull, partitions }: Job): Promise<Problems> {
+  /** Runs the work after all earlier work on the log's copy. */
+  inTurn<T>(log: Log, work: () => Promise<T>): Promise<T> {
+    const result = (this.#turns.get(log) ?? Promise.resolve()).then(work);
+    this.#turns.set(
+      log,
+      result.catch(() => undefined),
+    );
+    return result;
+  }
+
+  /** Returns the high watermark with which the upload began. */
+  uploadInTurn(
+    partition: Partition,
+    job: Pick<UploadContext, "archive" | "generation" | "scope">,
+  ): Promise<number> {
     const { broker, signal } = this.#context;
+    return this.inTurn(partition.log, async () => {
+      const { highWatermark, isLeading } = partition;
+      if (!isLeading) {
+        throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
+      }
+      await uploadPartition(partition, { ...job, broker, signal });
+      return highWatermark;
+    });
+  }
+
+  async #run({ generation, isFull, partitions }: Job): Promise<Problems> {
+    const { broker } = this.#context;
+    const scope = isFull ? "full" : "new";
     const archive = await this.#context.openArchive();
     if ((await archive.generation()) !== generation) {
       const message = `broker ${broker.nodeId} does not see the controller's object store: give all brokers the same remote.storage.url, on shared storage`;
@@ -76,11 +107,7 @@ export class Uploader {
         if (storeFailure !== undefined) {
           throw storeFailure;
         }
-        const { highWatermark, isLeading } = partition;
-        if (!isLeading) {
-          throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
-        }
-        await uploadPartition(partition, { archive, broker, generation, isFull, signal });
+        const highWatermark = await this.uploadInTurn(partition, { archive, generation, scope });
         if (highWatermark < target) {
           problems[index] = `the records from offset ${highWatermark} on are not replicated yet`;
         }

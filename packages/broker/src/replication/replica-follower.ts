@@ -14,6 +14,7 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
+import type { ProducerEntries } from "@millrace/storage/internal";
 import { followerStep } from "./follower-step.js";
 
 /** The maximum bytes of one partition in one response. */
@@ -26,6 +27,13 @@ export interface ReplicaFollowerOptions {
   /** As far as this node knew it before. */
   readonly highWatermark: Offset;
   readonly isInSync: boolean;
+  readonly askLocalStart: () => Promise<LocalStart>;
+}
+
+/** The first offset on the disk of a tiered log's leader, and the producers' state there. */
+export interface LocalStart {
+  readonly offset: Offset;
+  readonly producers: ProducerEntries;
 }
 
 type Wanted = RequestOf<"fetch">["partitions"][number];
@@ -43,6 +51,7 @@ export class ReplicaFollower {
   readonly leaderEpoch: LeaderEpoch;
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
+  readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
   #leaderHighWatermark: Offset;
   #leaderStartOffset: Offset = 0;
   #askedOffset: Offset = -1;
@@ -55,6 +64,7 @@ export class ReplicaFollower {
     this.leaderId = options.leaderId;
     this.leaderEpoch = options.leaderEpoch;
     this.isKeepingUp = options.isInSync;
+    this.#askLocalStart = options.askLocalStart;
     this.#leaderHighWatermark = options.highWatermark;
   }
 
@@ -122,6 +132,9 @@ export class ReplicaFollower {
       asked: { leaderEpoch, endOffset: this.#askedOffset },
       now: { leaderEpoch, endOffset: log.logEndOffset },
     });
+    if ((step.kind === "append" || step.kind === "go on") && this.#wouldLeaveHole(answer)) {
+      return this.#cut(() => this.#startAgain(answer.logStartOffset));
+    }
     switch (step.kind) {
       case "ignore":
         return "ask";
@@ -130,9 +143,12 @@ export class ReplicaFollower {
           refusal: new MillraceError(errorName(answer.errorCode), answer.errorMessage ?? undefined),
         };
       case "truncate":
-        return this.#cut(() => log.truncateToEpochEnd(step.leaderEnd));
+        // The leader has no epochs before its local start, so the logs may differ there too.
+        return log.uploadedOffset !== undefined && step.leaderEnd.endOffset <= answer.logStartOffset
+          ? this.#cut(() => this.#startAgain(answer.logStartOffset))
+          : this.#cut(() => log.truncateToEpochEnd(step.leaderEnd));
       case "start again":
-        return this.#cut(() => log.truncateFullyAndStartAt(step.offset));
+        return this.#cut(() => this.#startAgain(step.offset));
       case "append": {
         const batchStart = this.#straddlingBatchStart(records);
         return batchStart === undefined
@@ -143,6 +159,29 @@ export class ReplicaFollower {
         this.#heard(answer);
         this.isKeepingUp = true;
         return "wait";
+    }
+  }
+
+  /**
+   * A truncation can leave an empty log behind the tier's end. As the next leader, this replica
+   * would lack the records in between.
+   */
+  #wouldLeaveHole({ logStartOffset: leaderStart }: Answer): boolean {
+    const { logEndOffset, logStartOffset, uploadedOffset = Number.POSITIVE_INFINITY } = this.log;
+    return (
+      logStartOffset === logEndOffset && logStartOffset > Math.max(leaderStart, uploadedOffset)
+    );
+  }
+
+  /** A tiered log goes on before its local start, so its producers may still retry. */
+  async #startAgain(leaderStart: Offset): Promise<void> {
+    const { offset, producers } =
+      this.log.uploadedOffset === undefined
+        ? { offset: leaderStart, producers: [] }
+        : await this.#askLocalStart();
+    // This node may lead by now.
+    if (!this.#isOver) {
+      await this.log.truncateFullyAndStartAt(offset, producers);
     }
   }
 
@@ -179,7 +218,7 @@ export class ReplicaFollower {
   #startAtBatch(baseOffset: Offset, answer: Answer, records: Uint8Array): Promise<Next> {
     this.#askedOffset = baseOffset;
     return this.#cut(
-      () => this.log.truncateFullyAndStartAt(baseOffset),
+      () => this.log.truncateFullyAndStartAt(baseOffset, this.log.producers.before(baseOffset)),
       () => (this.#isOver ? "wait" : this.#append(answer, records)),
     );
   }

@@ -2,17 +2,18 @@
 // the others fetch.
 
 import { type ClusterMetadata, minInsyncReplicas, type PartitionImage } from "@millrace/controller";
-import type { NodeId, Offset } from "@millrace/protocol";
+import { MillraceError, type NodeId, type Offset } from "@millrace/protocol";
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
+import { decodeProducerSnapshot } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { IsrChanges } from "./isr-changes.js";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.js";
-import { ReplicaFollower } from "./replica-follower.js";
+import { type LocalStart, ReplicaFollower } from "./replica-follower.js";
 import { ReplicaLeader } from "./replica-leader.js";
 
 export interface ReplicationOptions {
-  readonly runtime: Pick<ServerRuntime, "clock" | "random" | "logger" | "stalls">;
+  readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "random" | "logger" | "stalls">;
   readonly controller: ClusterMetadata;
   readonly nodes: NodeRequests;
   /** Drawn at this start: what an earlier one led it leads no more. */
@@ -90,7 +91,15 @@ export class Replication {
   follow(log: Log, partition: PartitionImage, highWatermark: Offset): ReplicaFollower {
     const { leader: leaderId, leaderEpoch, isr } = partition;
     const isInSync = isr.includes(this.#options.controller.nodeId);
-    const follower = new ReplicaFollower({ log, leaderId, leaderEpoch, highWatermark, isInSync });
+    const askLocalStart = () => this.#askLocalStart(partition);
+    const follower = new ReplicaFollower({
+      log,
+      leaderId,
+      leaderEpoch,
+      highWatermark,
+      isInSync,
+      askLocalStart,
+    });
     this.#followers.add(follower);
     this.#fetcherOf(follower).add(follower);
     this.#timer ??= this.#options.runtime.clock.setTimer(this.#damageCheckMs, () => this.#check());
@@ -111,6 +120,24 @@ export class Replication {
     for (const follower of [...this.#followers]) {
       this.stopFollowing(follower);
     }
+  }
+
+  async #askLocalStart({
+    leader,
+    leaderEpoch,
+    partition,
+    topicId,
+  }: PartitionImage): Promise<LocalStart> {
+    const { nodes, runtime } = this.#options;
+    const request = { topicId, partition, currentLeaderEpoch: leaderEpoch };
+    const { body } = await nodes.request(leader, "describeLocalStart", request, {
+      channel: "catch-up",
+    });
+    const snapshot = decodeProducerSnapshot(body.producers, runtime.compute);
+    if (snapshot === undefined) {
+      throw new MillraceError("CORRUPT_MESSAGE", `broker ${leader} sent unreadable producer state`);
+    }
+    return { offset: body.offset, producers: snapshot.producers };
   }
 
   get #damageCheckMs(): number {

@@ -81,6 +81,7 @@ type NodeApi =
   | "reportStalls"
   | "mirrorProgress"
   | "uploadPartitions"
+  | "describeLocalStart"
   | "coordinateTxn"
   | "queueState"
   | "writeTxnMarkers";
@@ -586,7 +587,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(14);
+      expect(forNodes).toHaveLength(15);
     }));
 });
 

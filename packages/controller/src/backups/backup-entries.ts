@@ -1,7 +1,7 @@
 // Backups in the metadata, as JSON entries of the cluster's configuration: one for the state of the
 // backup rounds, and one for each partition's copy. They do not grow with a partition's history.
 
-import { type Infer, integer, map, nullable, type TopicId } from "@millrace/protocol";
+import { type Infer, integer, map, nullable, sparse, type TopicId } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { anyText, parseEntry } from "../security/stored-entry.js";
@@ -12,6 +12,25 @@ const COPIES_PREFIX = "backup:";
 
 /** Names an object, with what is needed to detect its damage. */
 export const objectRefFields = { name: anyText, sizeBytes: integer(0), crc: integer(0) } as const;
+
+/** The fields by which retention judges a chunk, or a run of chunks. */
+const extentFields = {
+  endOffset: integer(0),
+  sizeBytes: integer(0),
+  /** The largest timestamp; for records without one, the time of their upload. */
+  newestMs: integer(-1),
+} as const;
+
+/** The part of a tiered partition's copy that readers use. It ends at a stable offset. */
+const tier = map({
+  ...extentFields,
+  /** The leader epoch of the last batch; -1 without one. */
+  lastEpoch: integer(-1),
+  maxTimestamp: integer(-1),
+  /** The first chunk; null without one. */
+  oldest: nullable(map(extentFields)),
+});
+export type Tier = Infer<typeof tier>;
 
 /** A partition's copy in the object store. */
 export const partitionCopy = map({
@@ -29,8 +48,24 @@ export const partitionCopy = map({
   objectCount: integer(0),
   /** null: there are no chunks. */
   manifest: nullable(map(objectRefFields)),
+  /** With a tier, `startOffset` is the partition's log start, and replicas may lack records. */
+  tier: sparse<Tier | undefined>(tier, undefined),
 });
 export type PartitionCopy = Infer<typeof partitionCopy>;
+export type TieredCopy = PartitionCopy & { readonly tier: Tier };
+
+export const isTiered = (copy: PartitionCopy | undefined): copy is TieredCopy =>
+  copy?.tier !== undefined;
+
+/** Returns a tier without chunks. */
+export const emptyTier = (endOffset: number): Tier => ({
+  endOffset,
+  sizeBytes: 0,
+  newestMs: -1,
+  lastEpoch: -1,
+  maxTimestamp: -1,
+  oldest: null,
+});
 
 const backupRounds = map({
   /** The number of the last request for a round. */
@@ -93,6 +128,15 @@ export function staleCopyRecords(image: MetadataImage): MetadataRecord[] {
       ? Array.from(entries.keys(), (key) => entryRecord(COPIES_PREFIX + topicId, key, null))
       : [];
   });
+}
+
+/** Returns the partition whose copy a record changes. */
+export function copiedPartition({ kind, body }: MetadataRecord) {
+  return kind === "config" &&
+    body.resourceType === "cluster" &&
+    body.resourceName.startsWith(COPIES_PREFIX)
+    ? { topicId: body.resourceName.slice(COPIES_PREFIX.length), partition: Number(body.key) }
+    : undefined;
 }
 
 export const isBackupRecord = ({ kind, body }: MetadataRecord): boolean =>

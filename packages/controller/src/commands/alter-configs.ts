@@ -27,6 +27,7 @@ import {
 } from "./command.js";
 import { configProblem } from "./create-topics.js";
 import { MIN_INSYNC_KEY, minInsyncDefault } from "./replication-defaults.js";
+import { endTiering, tieringProblem } from "./tiering.js";
 
 export interface ConfigOperation {
   /** `append` and `subtract` work on comma-separated lists: the topic's own, else the default. */
@@ -91,12 +92,9 @@ export function alterConfigs(
     if (before.has(MIN_INSYNC_KEY) && !after.has(MIN_INSYNC_KEY) && minInsync !== undefined) {
       after.set(MIN_INSYNC_KEY, minInsync);
     }
-    const invalid = configProblem({
-      ...context.policy.topicDefaults,
-      ...Object.fromEntries(after),
-    });
+    const invalid = changeProblem(before, after, context.policy);
     if (invalid === undefined && !request.validateOnly) {
-      records.push(...configChanges(name, before, after));
+      records.push(...configChanges(name, before, after), ...endTiering(image, name, after));
       if (before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after)) {
         records.push(...eligibilityChanges(image, name, after));
       }
@@ -105,6 +103,14 @@ export function alterConfigs(
   });
   return { ok: true, records, response };
 }
+
+const changeProblem = (
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+  policy: CommandContext["policy"],
+): ItemResult | undefined =>
+  configProblem({ ...policy.topicDefaults, ...Object.fromEntries(after) }) ??
+  tieringProblem(before, after, policy);
 
 /**
  * With fewer that must be in sync the high watermark moves on, and those that are not fall behind

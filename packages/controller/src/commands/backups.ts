@@ -5,6 +5,7 @@ import type { LeaderEpoch, TopicId } from "@millrace/protocol";
 import {
   copyOf,
   copyRecord,
+  isTiered,
   type PartitionCopy,
   roundsOf,
   roundsRecord,
@@ -18,6 +19,8 @@ export interface CommitCopyRequest {
   readonly partition: number;
   readonly leaderEpoch: LeaderEpoch;
   readonly copy: PartitionCopy;
+  /** The partition loses its newest records on purpose, so its tier may shrink. */
+  readonly isCut?: boolean;
 }
 
 /** Replaces a partition's copy with its direct successor from the current leader. */
@@ -26,10 +29,20 @@ export function commitCopy(image: MetadataImage, request: CommitCopyRequest): Co
   if (image.topicsById.get(topicId)?.partitions[partition]?.leaderEpoch !== leaderEpoch) {
     return refusal("FENCED_LEADER_EPOCH", "the partition's leader changed during the upload");
   }
-  if ((copyOf(image, request)?.commit ?? 0) + 1 !== copy.commit) {
+  const previous = copyOf(image, request);
+  if ((previous?.commit ?? 0) + 1 !== copy.commit) {
     return refusal("INVALID_UPDATE_VERSION", "another upload of the partition was committed first");
   }
-  return { ok: true, records: [copyRecord(topicId, partition, copy)], response: null };
+  let { startOffset } = copy;
+  if (isTiered(previous) && request.isCut !== true) {
+    if ((copy.tier?.endOffset ?? -1) < previous.tier.endOffset) {
+      return refusal("INVALID_REQUEST", "the upload lacks records that replicas may have evicted");
+    }
+    // The log start may have moved during the upload.
+    startOffset = Math.max(startOffset, previous.startOffset);
+  }
+  const records = [copyRecord(topicId, partition, { ...copy, startOffset })];
+  return { ok: true, records, response: null };
 }
 
 /** Asks for a round that begins after this command. Responds with the request's number. */

@@ -25,6 +25,8 @@ export interface TopicPolicy {
    * topic keys.
    */
   readonly topicDefaults: Readonly<Record<string, string>>;
+  /** The node has `remote.storage.url`, so topics may be tiered. Default false. */
+  readonly hasRemoteStorage?: boolean | undefined;
   /**
    * A broker that is silent for this long is fenced. `broker.session.timeout.ms`; default 2
    * seconds.

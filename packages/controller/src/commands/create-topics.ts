@@ -30,6 +30,7 @@ import {
   type TopicPolicy,
 } from "./command.js";
 import { defaultReplicationFactor, minInsyncDefault } from "./replication-defaults.js";
+import { tieringProblem } from "./tiering.js";
 
 /** By partition. */
 export type ChosenReplicas = readonly (readonly NodeId[])[];
@@ -158,7 +159,8 @@ function topicProblem(
     partitionCountProblem(shape.partitions, batch.partitionCount, policy) ??
     chosenProblem(image, topic.replicas, shape.replicationFactor) ??
     replicationProblem(shape.replicationFactor, image) ??
-    configProblem({ ...policy.topicDefaults, ...topic.config })
+    configProblem({ ...policy.topicDefaults, ...topic.config }) ??
+    tieringProblem(new Map(), new Map(Object.entries(topic.config ?? {})), policy)
   );
 }
 

@@ -28,6 +28,7 @@ import {
 } from "./reassign-partitions.js";
 import { registerBroker } from "./register-broker.js";
 import { alterGroupConfig, enableQueuesAndStreams } from "./share-groups.js";
+import { moveLogStart } from "./tiering.js";
 import { createToken, revokeToken } from "./tokens.js";
 import { unregisterBroker } from "./unregister-broker.js";
 
@@ -61,6 +62,7 @@ export const commands = {
   alterClientQuotas,
   alterMirror,
   commitCopy,
+  moveLogStart,
   requestBackup,
   claimSnapshot,
   endBackup,

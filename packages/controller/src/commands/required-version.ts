@@ -12,6 +12,7 @@ import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/me
 import { isMirrorRecord } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
 import { storedTokenRights } from "../security/tokens.js";
+import { TIERING_KEY } from "./tiering.js";
 
 /** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
 const SECURITY_AND_TRANSACTIONS = 2;
@@ -20,6 +21,7 @@ const SCHEMA_REGISTRY = 5;
 const MIRRORS = 6;
 const QUEUES = 7;
 const BACKUPS = 8;
+const TIERING = 9;
 
 const any = (): boolean => true;
 
@@ -95,6 +97,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (body.resourceType !== "topic") {
     return { level: SECURITY_AND_TRANSACTIONS, subject: "a user, an ACL or a quota" };
+  }
+  if (body.key === TIERING_KEY && body.value === "true") {
+    return { level: TIERING, subject: `tiered storage for topic ${body.resourceName}` };
   }
   return version3Settings[body.key]?.(body.value) === true
     ? undefined

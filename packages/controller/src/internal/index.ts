@@ -5,11 +5,16 @@
 
 export {
   type BackupRounds,
+  copiedPartition,
   copyOf,
+  emptyTier,
+  isTiered,
   objectRefFields,
   type PartitionCopy,
   partitionCopy,
   roundsOf,
+  type Tier,
+  type TieredCopy,
 } from "../backups/backup-entries.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";

@@ -1,7 +1,7 @@
 // Backups in object storage: their administration, and the controller's request to the leaders.
 
-import { array, boolean, integer, map, nullable, optional, text, tuple } from "../schema.js";
-import { count, safeInteger, topicId } from "./fields.js";
+import { array, boolean, bytes, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import { count, int32, safeInteger, topicId } from "./fields.js";
 
 /** The most partitions in one `uploadPartitions` request. */
 export const UPLOADED_PARTITIONS_MAX = 1000;
@@ -41,4 +41,17 @@ export const uploadPartitionsRequest = map({
 export const uploadPartitionsResponse = map({
   /** For each partition null, or why its copy is incomplete. No list: the work goes on. */
   problems: nullable(array(nullable(text()), UPLOADED_PARTITIONS_MAX)),
+});
+
+export const describeLocalStartRequest = map({
+  topicId,
+  partition: count,
+  currentLeaderEpoch: int32,
+});
+
+export const describeLocalStartResponse = map({
+  /** The first offset on the leader's disk. */
+  offset: integer(0),
+  /** The producers' state at that offset, in the format of a `.producer-state` file. */
+  producers: bytes(0x7fffffff),
 });

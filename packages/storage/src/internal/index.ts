@@ -3,6 +3,9 @@
  * @packageDocumentation
  */
 export { canonicalTopicConfigValue } from "../log-config.js";
+export { visibleSlice } from "../read/visible-slice.js";
 export { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.js";
+export { decodeProducerSnapshot, encodeProducerSnapshot } from "../state/producer-snapshot.js";
+export type { ProducerEntries } from "../state/producer-state.js";
 export { LASTING_PRODUCER_EPOCH } from "../state/producer-state.js";
 export { listItems } from "../topic-config-value.js";

@@ -15,27 +15,54 @@ import { Segment } from "../segment/segment.js";
 import { SegmentIndexes } from "../segment/segment-indexes.js";
 import { type LogState, segmentPlace } from "../state/log-state.js";
 import { replayProducers } from "../state/producer-replay.js";
-import { removeSnapshotsBeyond } from "../state/producer-snapshots.js";
+import { removeSnapshotsBeyond, storeProducerSnapshot } from "../state/producer-snapshots.js";
+import type { ProducerEntries } from "../state/producer-state.js";
 import { planRetention, type RetainedSegment, type RetentionRules } from "./retention-plan.js";
 
 /** Below every offset. */
 const NOTHING = -1;
 
-/** Removes what retention.ms and retention.bytes no longer keep. Returns the bytes removed. */
+/**
+ * Removes the segments that retention does not keep; of a tiered log, the uploaded segments that
+ * local retention does not keep. Returns the bytes removed.
+ */
 export async function trimByRetention(
   log: LogState,
   nowMs: number,
   committedOffset: number,
 ): Promise<number> {
-  const deletes = log.config.cleanupPolicy !== "compact";
-  const segments = await retainedSegments(log);
-  const rules = {
-    retentionMs: deletes ? log.config.retentionMs : -1,
-    retentionBytes: deletes ? log.config.retentionBytes : -1,
-    logStartOffset: log.marks.start,
-    highWatermark: Math.min(committedOffset, log.marks.flushed),
+  const { config, marks, uploadedOffset } = log;
+  const isTiered = uploadedOffset !== undefined;
+  const { retentionMs, retentionBytes } = (isTiered && config.localRetention) || config;
+  const deletes = config.cleanupPolicy !== "compact";
+  const count = await countExpired(log, await retainedSegments(log, isTiered ? nowMs : undefined), {
+    retentionMs: deletes ? retentionMs : -1,
+    retentionBytes: deletes ? retentionBytes : -1,
+    logStartOffset: marks.start,
+    highWatermark: Math.min(committedOffset, marks.flushed, uploadedOffset ?? marks.flushed),
     nowMs,
-  };
+  });
+  if (count === 0) {
+    return 0;
+  }
+  if (count === log.segments.all.length) {
+    await roll(log);
+  }
+  const first = log.segments.all[count] as Segment;
+  return await trimFront(log, Math.max(marks.start, first.baseOffset));
+}
+
+/** Returns the end of the segments that the rules do not keep; 0 if they keep all. */
+export async function expiredEnd(log: LogState, rules: RetentionRules): Promise<number> {
+  const segments = await retainedSegments(log, undefined);
+  return segments[(await countExpired(log, segments, rules)) - 1]?.endOffset ?? 0;
+}
+
+async function countExpired(
+  log: LogState,
+  segments: RetainedSegment[],
+  rules: RetentionRules,
+): Promise<number> {
   let count = planRetention(segments, rules);
   for (let index = 0; index < count; index++) {
     const segment = segments[index] as RetainedSegment;
@@ -45,18 +72,15 @@ export async function trimByRetention(
       count = planRetention(segments, rules);
     }
   }
-  if (count === 0) {
-    return 0;
-  }
-  if (count === log.segments.all.length) {
-    await roll(log);
-  }
-  const first = log.segments.all[count] as Segment;
-  return await trimFront(log, Math.max(log.marks.start, first.baseOffset));
+  return count;
 }
 
-async function retainedSegments(log: LogState): Promise<RetainedSegment[]> {
-  const segments = await Promise.all(log.segments.all.map((segment) => retained(log, segment)));
+/** @param latestMs a later timestamp counts as none, so that it cannot keep a segment on disk */
+async function retainedSegments(
+  log: LogState,
+  latestMs: number | undefined,
+): Promise<RetainedSegment[]> {
+  const segments = await Promise.all(log.segments.all.map((it) => retained(log, it, latestMs)));
   if (!isCompacted(log.config)) {
     return segments;
   }
@@ -75,10 +99,16 @@ async function retainedSegments(log: LogState): Promise<RetainedSegment[]> {
  * Without timestamps the time of the last write counts; the file system knows it, across restarts
  * too.
  */
-async function retained(log: LogState, segment: Segment): Promise<RetainedSegment> {
+async function retained(
+  log: LogState,
+  segment: Segment,
+  latestMs = Number.POSITIVE_INFINITY,
+): Promise<RetainedSegment> {
   const { path, sizeBytes, maxTimestamp, endOffset } = segment;
   const newestMs =
-    maxTimestamp >= 0 ? maxTimestamp : (await log.runtime.fileSystem.status(path)).modifiedMs;
+    maxTimestamp >= 0 && maxTimestamp <= latestMs
+      ? maxTimestamp
+      : (await log.runtime.fileSystem.status(path)).modifiedMs;
   return { sizeBytes, newestMs, endOffset };
 }
 
@@ -173,7 +203,11 @@ export async function trimBack(log: LogState, offset: number): Promise<void> {
  * back after a crash on the way. Then, while it has no file at all, its start moves: without a file
  * any start is a whole, empty log.
  */
-export async function startAgainAt(log: LogState, offset: number): Promise<void> {
+export async function startAgainAt(
+  log: LogState,
+  offset: number,
+  producers: ProducerEntries,
+): Promise<void> {
   const { fileSystem, compute } = log.runtime;
   await leaveJournal(log);
   await dropBegunSegment(log);
@@ -183,8 +217,12 @@ export async function startAgainAt(log: LogState, offset: number): Promise<void>
   await log.services.storeOffsets();
   await retireNewestFirst(log, [first, ...log.segments.cutBehind(first)]);
   // A producer's state at that time does not describe its state at `offset`.
-  await removeSnapshotsBeyond({ fileSystem, compute, directory: log.directory }, NOTHING);
-  log.producers.restore([]);
+  const place = { fileSystem, compute, directory: log.directory };
+  await removeSnapshotsBeyond(place, NOTHING);
+  log.producers.restore(producers);
+  if (producers.length > 0) {
+    await storeProducerSnapshot(place, offset, log.producers);
+  }
   log.epochs.clear();
   await log.epochs.store();
   log.marks.startedAgain(offset);
@@ -257,7 +295,9 @@ async function indexPrefix(
 
 async function retire(log: LogState, segment: Segment): Promise<void> {
   await segment.retire();
-  log.services.removeLater(segment, log.config.fileDeleteDelayMs);
+  // A busy tiered log would fill the disk with evicted files. Their readers keep them open.
+  const delayMs = log.uploadedOffset === undefined ? log.config.fileDeleteDelayMs : 0;
+  log.services.removeLater(segment, delayMs);
   const name = segmentFileName(segment.baseOffset, LOG_SUFFIX);
   log.runtime.logger.debug({ directory: log.directory, segment: name }, "segment removed");
 }

@@ -24,8 +24,10 @@ import { LogDamage } from "../read/log-damage.js";
 import { LogReader } from "../read/log-reader.js";
 import type { EpochEnd, LeaderEpochs } from "../segment/leader-epochs.js";
 import type { LogState } from "../state/log-state.js";
+import type { ProducerEntries } from "../state/producer-state.js";
 import { CommittedMark } from "./committed-mark.js";
-import { startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
+import { expiredEnd, startAgainAt, trimBack, trimByRetention, trimFront } from "./log-trimming.js";
+import type { RetentionRules } from "./retention-plan.js";
 import { type ScrubPlace, type ScrubStep, scrubSlice } from "./segment-scrub.js";
 
 /**
@@ -132,6 +134,23 @@ export class Log {
   get sizeBytes(): number {
     const written = this.#parts.segments.all.reduce((sum, segment) => sum + segment.sizeBytes, 0);
     return written + this.#parts.tail.pendingBytes;
+  }
+
+  /** The base offset and the written size of each segment, oldest first. */
+  get segmentSizes(): readonly { readonly baseOffset: number; readonly sizeBytes: number }[] {
+    return this.#parts.segments.all;
+  }
+
+  /**
+   * The end of a tiered log's records in the object store; undefined if the log is not tiered.
+   * `applyRetention` removes only segments below it, and goes by the topic's local retention.
+   */
+  get uploadedOffset(): number | undefined {
+    return this.#parts.uploadedOffset;
+  }
+
+  set uploadedOffset(offset: number | undefined) {
+    this.#parts.uploadedOffset = offset;
   }
 
   get segmentCount(): number {
@@ -318,10 +337,10 @@ export class Log {
    * As a follower whose leader's log begins beyond this one's end, or whose own log is damaged:
    * forgets everything and goes on as an empty log at `offset`, durably. After a crash on the way
    * the log is the old one, or a shorter one, or empty; never one with a hole. A quarantine is
-   * over.
+   * over. `producers`: their state at `offset`; by default they are forgotten.
    */
-  async truncateFullyAndStartAt(offset: number): Promise<void> {
-    await this.#truncating(() => this.#cut(() => startAgainAt(this.#parts, offset)));
+  async truncateFullyAndStartAt(offset: number, producers: ProducerEntries = []): Promise<void> {
+    await this.#truncating(() => this.#cut(() => startAgainAt(this.#parts, offset, producers)));
   }
 
   /**
@@ -360,6 +379,13 @@ export class Log {
       }
       return removed;
     });
+  }
+
+  /** Returns the end of the segments that the rules do not keep, and removes none; else 0. */
+  expiredEnd(rules: RetentionRules): Promise<number> {
+    return this.#writer.exclusively(async () =>
+      this.state === "online" ? await expiredEnd(this.#parts, rules) : 0,
+    );
   }
 
   async #trimmingFront(work: () => Promise<number>): Promise<number> {

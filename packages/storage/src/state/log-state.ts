@@ -85,6 +85,8 @@ export interface LogState {
    * lowers it.
    */
   committedOffset: number;
+  /** Set through `Log.uploadedOffset`. */
+  uploadedOffset?: number | undefined;
   /**
    * Pending batches before this offset may be written into the reserve. Set when it is appended.
    */

@@ -29,6 +29,8 @@ export interface ProducerEntry {
   readonly lastWriteMs: number;
 }
 
+export type ProducerEntries = readonly (readonly [producerId: number, ProducerEntry])[];
+
 export type SequencedBatch = Pick<
   BatchHeader,
   | "baseOffset"
@@ -102,6 +104,18 @@ export class ProducerState {
 
   entries(): IterableIterator<[number, ProducerEntry]> {
     return this.#entries.entries();
+  }
+
+  /**
+   * Returns the state that a log needs to begin at `offset`. Appending the batches from there on
+   * then gives it this state's sequence numbers.
+   */
+  before(offset: number): ProducerEntries {
+    return [...this.#entries].flatMap(([producerId, entry]) => {
+      const batches = entry.batches.filter(({ lastOffset }) => lastOffset < offset);
+      const isKnown = batches.length > 0 || entry.batches.length === 0;
+      return isKnown ? [[producerId, { ...entry, batches }] as const] : [];
+    });
   }
 
   /**

@@ -81,7 +81,7 @@ function describePartition(
     eligibleLeaderReplicas: image.eligibleLeaderReplicas,
     addingReplicas: image.addingReplicas,
     removingReplicas: image.removingReplicas,
-    logStartOffset: log?.logStartOffset ?? -1,
+    logStartOffset: here?.logStartOffset ?? -1,
     highWatermark: here?.highWatermark ?? -1,
     logEndOffset: log?.logEndOffset ?? -1,
     flushedOffset: log?.syncedOffset ?? -1,

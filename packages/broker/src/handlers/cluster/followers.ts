@@ -2,6 +2,7 @@
 // with `replicaProgress`.
 
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
+import { encodeProducerSnapshot } from "@millrace/storage/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
 import type {
@@ -10,6 +11,28 @@ import type {
   ConnectionCall,
   ConnectionOperation,
 } from "../base/handler.js";
+
+/** The number of most recently active producers that a new replica learns. It bounds the response. */
+const SENT_PRODUCERS_MAX = 20_000;
+
+export const describeLocalStart: ConnectionOperation<"describeLocalStart"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle({ partitions, runtime }, { currentLeaderEpoch, partition, topicId }) {
+    const lookup = partitions.find(topicId, partition);
+    if (!lookup.ok) {
+      throw new MillraceError(lookup.error);
+    }
+    const problem = lookup.partition.epochProblem(currentLeaderEpoch);
+    if (problem !== undefined) {
+      throw new MillraceError(problem);
+    }
+    const { logStartOffset: offset, producers } = lookup.partition.log;
+    const snapshot = { offset, producers: producers.before(offset).slice(-SENT_PRODUCERS_MAX) };
+    return { body: { offset, producers: encodeProducerSnapshot(snapshot, runtime.compute) } };
+  },
+};
 
 export const replicaProgress: ConnectionOperation<"replicaProgress"> = {
   authorize: { callers: "nodes" },

@@ -71,10 +71,8 @@ async function trim(
   partition: Partition,
   offset: number,
 ): Promise<void> {
-  const { leader, log } = partition;
-  if (offset > log.logStartOffset) {
-    await log.deleteRecordsBefore(offset);
-  }
+  const { leader, wholeLog } = partition;
+  await wholeLog.deleteBefore(offset);
   const reports = (nodeId: number): boolean =>
     (controller.image.brokers.get(nodeId)?.maxMetadataVersion ?? 0) >= REPORTS_START_VERSION;
   await leader?.followerStarts.reached({ offset, reports });

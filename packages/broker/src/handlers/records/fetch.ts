@@ -29,6 +29,8 @@ import { fetchMetadata, isMetadataFetch } from "../cluster/nodes.js";
 const SESSION_ID_BOUND = 0x7fffffff;
 /** The approximate memory of one entry of a sessionless request. */
 const WANTED_PARTITION_BYTES = 256;
+/** A fetch that would return nothing waits this long for tiered records, whatever its own limit. */
+const DOWNLOAD_WAIT_MS = 2_000;
 
 /** With data at hand all of it is one step, and so is what follows a wait. */
 export const fetch: ConnectionOperation<"fetch"> = {
@@ -131,7 +133,7 @@ interface Wait {
 
 /** Waits unless there is enough already, or something to say that cannot wait: an error. */
 function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<void> | undefined {
-  const { isolation, minBytes, maxWaitMs, wanted, session } = wait;
+  const { isolation, wanted, session } = wait;
   const watched: WatchedPartition[] = [];
   let available = 0;
   for (const entry of wanted) {
@@ -141,11 +143,18 @@ function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<vo
     }
     const { partition } = target;
     available += partition.availableBytes(entry.fetchOffset, isolation);
-    if (available >= minBytes) {
+    if (available >= Math.max(1, wait.minBytes)) {
       break;
     }
     watched.push({ partition, offset: entry.fetchOffset, leaderEpoch: partition.leaderEpoch });
   }
+  const awaitsDownload =
+    available === 0 &&
+    call.mayRead !== false &&
+    watched.some(({ offset, partition }) => partition.wholeLog.prepare(offset) === "loading");
+  const { maxWaitMs, minBytes } = awaitsDownload
+    ? { minBytes: 1, maxWaitMs: Math.max(wait.maxWaitMs, DOWNLOAD_WAIT_MS) }
+    : wait;
   if (available >= minBytes) {
     return undefined;
   }

@@ -53,6 +53,8 @@ const visibleEnd: Latest = (partition, isolation) => {
 
 interface Question extends RequestOf<"listOffsets"> {
   readonly latest: Latest;
+  /** Further negative timestamps, each with the offset that it stands for. */
+  readonly sentinels?: ReadonlyMap<number, (partition: Partition) => number>;
 }
 
 /** Looks up one partition after the other; other connections get their turns in between. */
@@ -128,7 +130,7 @@ const none: Found = { offset: -1, timestamp: -1 };
 async function find(
   partition: Partition,
   timestamp: number,
-  { isolationLevel: isolation, latest }: Question,
+  { isolationLevel: isolation, latest, sentinels }: Question,
 ): Promise<Found | "unknown"> {
   if (timestamp === LATEST_TIMESTAMP) {
     if (partition.leader?.isCaughtUp === false) {
@@ -143,12 +145,13 @@ async function find(
     return { offset: partition.logStartOffset, timestamp: -1 };
   }
   if (timestamp < 0 && timestamp !== MAX_TIMESTAMP) {
-    return "unknown";
+    const offset = sentinels?.get(timestamp)?.(partition);
+    return offset === undefined ? "unknown" : { offset, timestamp: -1 };
   }
   const found =
     timestamp === MAX_TIMESTAMP
-      ? await partition.log.maxTimestampOffset()
-      : await partition.log.offsetForTimestamp(timestamp);
+      ? await partition.wholeLog.maxTimestampOffset()
+      : await partition.wholeLog.offsetForTimestamp(timestamp);
   return found === undefined || found.offset >= partition.readableEnd(isolation) ? none : found;
 }
 

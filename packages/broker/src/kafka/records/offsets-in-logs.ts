@@ -1,12 +1,7 @@
 // Offsets by timestamp and by leader epoch, and deleting the head of a log.
 
 import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
-import {
-  EARLIEST_TIMESTAMP,
-  errorCode,
-  type TopicId,
-  type WireErrorName,
-} from "@millrace/protocol";
+import { errorCode, type TopicId, type WireErrorName } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { deleteRecords as deleteNatively } from "../../handlers/records/delete-records.js";
 import { listAll } from "../../handlers/records/list-offsets.js";
@@ -21,13 +16,14 @@ import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "../translation/top
 const latest = (partition: Partition, isolation: Isolation): number =>
   partition.readableEnd(isolation);
 
-/** Kafka's queries about tiered storage. All records are local, and none has a later timestamp. */
-const nativeTimestamps: ReadonlyMap<number, number> = new Map([
+/** Kafka's queries about tiered storage. -1: there is no such offset. */
+const sentinels = new Map<number, (partition: Partition) => number>([
   // The earliest local offset (KIP-405).
-  [-4, EARLIEST_TIMESTAMP],
-  // The latest tiered offset (KIP-1005), and the earliest that awaits its upload (KIP-1023): none.
-  [-5, Number.MAX_SAFE_INTEGER],
-  [-6, Number.MAX_SAFE_INTEGER],
+  [-4, ({ wholeLog }) => wholeLog.localStartOffset],
+  // The latest tiered offset (KIP-1005).
+  [-5, ({ wholeLog: { copy } }) => (copy?.tier.oldest ? copy.tier.endOffset - 1 : -1)],
+  // The earliest offset that awaits its upload (KIP-1023).
+  [-6, ({ wholeLog }) => wholeLog.copy?.tier.endOffset ?? -1],
 ]);
 
 export const listOffsets: KafkaOperation<"listOffsets"> = {
@@ -42,12 +38,12 @@ export const listOffsets: KafkaOperation<"listOffsets"> = {
       ask: (topicId, { partitionIndex, currentLeaderEpoch, timestamp }) => ({
         topicId,
         partition: partitionIndex,
-        timestamp: nativeTimestamps.get(timestamp) ?? timestamp,
+        timestamp,
         currentLeaderEpoch,
       }),
       request: async (partitions) => {
         await Promise.all(partitions.flatMap((entry) => logReady(broker, entry) ?? []));
-        const question = { isolationLevel, partitions, latest };
+        const question = { isolationLevel, partitions, latest, sentinels };
         return await call.caller.inTurn(() => listAll(broker, question, call));
       },
       answer: ({ partition, errorCode: code, timestamp, offset, leaderEpoch }) => ({

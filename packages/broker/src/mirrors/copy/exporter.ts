@@ -155,7 +155,8 @@ export class Exporter implements Worker {
         `offset ${position} was deleted here before it was sent; to go on, reset the offsets of group ${exportGroup(this.#context.settings)}`,
       );
     }
-    if (position >= partition.lastStableOffset) {
+    const isLoading = partition.wholeLog.prepare(position) === "loading";
+    if (position >= partition.lastStableOffset || isLoading) {
       return { cursor, batch: undefined, nextOffset: position };
     }
     const range = { offset: position, maxBytes, minOneBatch: true, isolation: COMMITTED };

@@ -72,7 +72,7 @@ export class PartitionCopy {
    * @throws MillraceError why the partition cannot follow
    */
   follow(source: SourceTopic | undefined): void {
-    const { log, partition, topic } = this.partition;
+    const { log, logStartOffset, partition, topic } = this.partition;
     checkSourceTopic(topic, this.#entry, source);
     const nowMs = this.#broker.runtime.clock.nowMs();
     if (partition >= source.partitions.length) {
@@ -102,8 +102,7 @@ export class PartitionCopy {
         `the source deleted offsets ${position} to ${startOffset - 1} before they were copied; ${startOver(topic)}`,
       );
     }
-    const hasOverlap =
-      log.logEndOffset > Math.max(startOffset, log.logStartOffset, this.#firstOffset);
+    const hasOverlap = log.logEndOffset > Math.max(startOffset, logStartOffset, this.#firstOffset);
     this.route = { leaderId, leaderEpoch, topicId: source.topicId, isVerified: !hasOverlap };
   }
 
@@ -151,10 +150,10 @@ export class PartitionCopy {
 
   /** Deletes the records that the source has deleted, as far as they are replicated here. */
   async trim(): Promise<void> {
-    const { highWatermark, log } = this.partition;
+    const { highWatermark, logStartOffset, wholeLog } = this.partition;
     const offset = Math.min(Math.max(this.#sourceStartOffset, this.#firstOffset), highWatermark);
-    if (offset > log.logStartOffset && this.#entry !== undefined) {
-      await log.deleteRecordsBefore(offset);
+    if (offset > logStartOffset && this.#entry !== undefined) {
+      await wholeLog.deleteBefore(offset);
     }
   }
 
@@ -166,7 +165,7 @@ export class PartitionCopy {
       return first !== undefined;
     }
     const range = { offset, endOffset, maxBytes: 1, minOneBatch: true };
-    const { chunks, release } = await this.partition.log.read(range);
+    const { chunks, release } = await this.partition.wholeLog.read(range);
     const own = chunks[0] && readBatchHeader(chunks[0]);
     release?.();
     if (own !== undefined && !isSameBatch(own, first.header)) {

@@ -46,7 +46,11 @@ export class SwitchDuties implements Worker {
     } else if (entry?.phase === "receiving") {
       await this.#receive(partition, entry, stop);
     } else if (entry?.phase === "cutting" && partition.log.logEndOffset > stop) {
-      await partition.cutBack(stop);
+      // A tier states the outcome of its transactions. Those that the promotion aborted may have
+      // committed here, so their records are copied again.
+      const reopened = entry.aborted.filter((each) => each.partition === partition.partition);
+      const firstOffsets = partition.wholeLog.copy ? reopened.map((each) => each.firstOffset) : [];
+      await partition.cutBack(Math.min(stop, ...firstOffsets));
     }
   }
 

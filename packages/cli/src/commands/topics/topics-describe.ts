@@ -138,6 +138,11 @@ function printTopic(
     const { sizeBytes, timeMs } = topic.backup;
     const age = formatMs(Math.max(0, Date.now() - timeMs));
     terminal.out(`  ${cell("Backup", `${formatBytes(sizeBytes)} in object storage, ${age} old`)}`);
+    if (configs.includes("remote.storage.enable=true")) {
+      const localBytes = topic.partitions.reduce((sum, it) => sum + Math.max(0, it.sizeBytes), 0);
+      const sizes = `${formatBytes(localBytes)} local, ${formatBytes(sizeBytes)} remote`;
+      terminal.out(`  ${cell("Tiered", sizes)}`);
+    }
   }
   const { columns: width } = terminal;
   const table = renderTable(topic.partitions, partitionColumns(context, topic.partitions), {

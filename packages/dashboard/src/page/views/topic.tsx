@@ -127,7 +127,7 @@ function factsOf({ backup, partitions }: TopicDescription): string {
   const size = led.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const counted = led.length < partitions.length ? `${count(led.length)} of ` : "";
   const remote = backup
-    ? `; ${bytes(backup.sizeBytes)} in object storage, backed up ${ago(backup.timeMs, Date.now())}`
+    ? ` on disk; ${bytes(backup.sizeBytes)} in object storage, backed up ${ago(backup.timeMs, Date.now())}`
     : "";
   return `${plural(records, "record")} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
 }
