@@ -42,6 +42,6 @@ describe("a mark", () => {
     wide.set(marked, 50);
     expect(readMark(wide.subarray(50, 150))).toBe(12345.678);
     expect(record).toEqual(before);
-    expect(marked.subarray(8)).toEqual(before.subarray(8));
+    expect([...marked.subarray(8)]).toEqual([...before.subarray(8)]);
   });
 });
