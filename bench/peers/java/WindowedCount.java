@@ -22,6 +22,9 @@ public class WindowedCount {
     settings.put(StreamsConfig.APPLICATION_ID_CONFIG, name);
     settings.put(StreamsConfig.STATE_DIR_CONFIG, arguments[3]);
     settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2);
+    // Closed windows are emitted only when a record arrives, by default at most once a second.
+    // The last windows would then stay in the store if the input ended within that second.
+    settings.put(StreamsConfig.InternalConfig.EMIT_INTERVAL_MS_KSTREAMS_WINDOWED_AGGREGATION, 0L);
     if (isInMemory) {
       settings.put(
           StreamsConfig.DSL_STORE_SUPPLIERS_CLASS_CONFIG,
