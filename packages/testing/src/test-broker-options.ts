@@ -22,7 +22,10 @@ export interface TestBrokerOptions {
    * system that is removed by `close()`, for tests of what only a real file system does.
    */
   readonly dataDirectory?: "memory" | "temporary";
-  /** Topics that exist from the start, by name or with settings. */
+  /**
+   * Topics that exist from the start, by name or with settings. A tiered one makes a temporary
+   * directory the default of `remote.storage.url`.
+   */
   readonly topics?: readonly (string | TestTopic)[];
   /** Broker configuration by Kafka's dotted keys, like `{ "num.partitions": "3" }`. */
   readonly config?: Readonly<Record<string, string>>;

@@ -9,6 +9,7 @@ import type { NodeConfig } from "@millrace/server";
 import { type ConsumerRecord, Millrace, type MillraceOptions, type TopicSettings } from "millrace";
 import { type BrokerFiles, memoryFiles, temporaryFiles } from "./broker-files.js";
 import { BrokerLife } from "./broker-life.js";
+import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
 import { Faults } from "./faults.js";
 import { readTopic } from "./read-topic.js";
 import { nodeConfig, type TestBrokerOptions } from "./test-broker-options.js";
@@ -42,6 +43,7 @@ export type ClusterMember = Pick<
 interface Parts {
   readonly runtime: ServerRuntime;
   readonly files: BrokerFiles;
+  readonly store: DefaultObjectStore;
   readonly faults: Faults;
   readonly config: NodeConfig;
 }
@@ -77,12 +79,13 @@ export class TestBroker implements AsyncDisposable {
     const runtime = createNodeRuntime({ logger: options.logger ?? silentLogger });
     const files =
       options.dataDirectory === "temporary" ? await temporaryFiles(runtime) : memoryFiles(runtime);
+    const store = await defaultObjectStore(options);
     try {
-      const config = { ...nodeConfig(options, files.path), ...member };
-      const parts = { runtime, files, faults: new Faults(options.faults), config };
+      const config = { ...nodeConfig({ ...options, config: store.config }, files.path), ...member };
+      const parts = { runtime, files, store, faults: new Faults(options.faults), config };
       return new TestBroker(parts, await BrokerLife.begin(parts));
     } catch (error) {
-      await files.remove();
+      await Promise.all([files.remove(), store.remove()]);
       throw error;
     }
   }
@@ -244,7 +247,7 @@ export class TestBroker implements AsyncDisposable {
       if (this.isRunning) {
         await this.#life.stop();
       }
-      await this.#parts.files.remove();
+      await Promise.all([this.#parts.files.remove(), this.#parts.store.remove()]);
     }
   }
 

@@ -5,6 +5,7 @@ import { MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { nodeClock } from "@millrace/runtime/node";
 import { type ConsumerRecord, Millrace, type TopicSettings } from "millrace";
+import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
 import { readTopic } from "./read-topic.js";
 import { TestBroker, type TestClientOptions } from "./test-broker.js";
 import type { TestBrokerOptions } from "./test-broker-options.js";
@@ -30,9 +31,11 @@ export class TestCluster implements AsyncDisposable {
   readonly urls: readonly string[];
   readonly #clients = new Set<Millrace>();
   readonly #own: Millrace;
+  readonly #store: DefaultObjectStore;
   #closing: Promise<void> | undefined;
 
-  private constructor(brokers: readonly TestBroker[]) {
+  private constructor(brokers: readonly TestBroker[], store: DefaultObjectStore) {
+    this.#store = store;
     this.brokers = brokers;
     this.urls = brokers.map(({ url }) => url);
     this.#own = this.client();
@@ -52,13 +55,19 @@ export class TestCluster implements AsyncDisposable {
     const join: string[] = [];
     // The cluster gives each of them its id.
     const member = { clusterSecret: SECRET, clampReplication: false, nodeId: undefined, join };
-    const first = await TestBroker.start(rest, member);
+    const store = await defaultObjectStore(options);
+    const start = (): Promise<TestBroker> =>
+      TestBroker.start({ ...rest, config: store.config }, member);
+    const first = await start().catch(async (error: unknown) => {
+      await store.remove();
+      throw error;
+    });
     join.push(first.url);
-    const joining = Array.from({ length: count - 1 }, () => TestBroker.start(rest, member));
+    const joining = Array.from({ length: count - 1 }, start);
     const outcomes = await Promise.allSettled(joining);
     const others = outcomes.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
     join.push(...others.map(({ url }) => url));
-    const cluster = new TestCluster([first, ...others]);
+    const cluster = new TestCluster([first, ...others], store);
     try {
       await Promise.all(joining);
       for (const topic of topics) {
@@ -158,6 +167,7 @@ export class TestCluster implements AsyncDisposable {
     // A controlled shutdown would time out, because no other broker takes over.
     await Promise.all(this.brokers.map((broker) => broker.kill()));
     await Promise.all(this.brokers.map((broker) => broker.close()));
+    await this.#store.remove();
   }
 }
 
