@@ -34,10 +34,14 @@ export function cpuSeconds(pid: number): number {
 }
 
 /** The scheduler's count has nanoseconds; that of `/proc/PID/stat` has only ticks. */
+export function threadMicroseconds(pid: number, thread: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10) / 1_000;
+}
+
+/** Returns the CPU time of all threads of a process. */
 export function cpuMicroseconds(pid: number): number {
-  const tasks = readdirSync(`/proc/${pid}/task`);
-  const times = tasks.map((task) => readFileSync(`/proc/${pid}/task/${task}/schedstat`, "utf8"));
-  return times.reduce((sum, line) => sum + Number.parseInt(line, 10) / 1_000, 0);
+  const threads = readdirSync(`/proc/${pid}/task`).map(Number);
+  return threads.reduce((sum, thread) => sum + threadMicroseconds(pid, thread), 0);
 }
 
 export function processFigures(pid: number): ProcessFigures {
