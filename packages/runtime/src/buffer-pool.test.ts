@@ -56,6 +56,17 @@ describe("pooled buffers", () => {
     expect(none.freeBytes).toBe(0);
   });
 
+  it("are dropped when a steady load never needs them", () => {
+    const buffers = new BufferPool({ maxFreeBytes: 1_000 * KIB });
+    for (const buffer of Array.from({ length: 20 }, () => buffers.take(32 * KIB))) {
+      buffer.release();
+    }
+    for (let count = 0; count < 3_000; count++) {
+      buffers.take(32 * KIB).release();
+    }
+    expect(buffers.freeBytes).toBe(32 * KIB);
+  });
+
   it("are taken from what is free, where only that is asked for", () => {
     const buffers = new BufferPool({ maxFreeBytes: 1_000 * KIB });
     expect(buffers.takeFree(200 * KIB)).toBeUndefined();

@@ -12,6 +12,8 @@ const LEAST_BYTES = 2 * GRAIN_BYTES;
  * fits.
  */
 const WASTE_MAX = 1.5;
+/** A free buffer is dropped after this many releases of others: the load has no use for it. */
+const IDLE_RELEASES_MAX = 2_048;
 /** No byte of a record batch's magic, no length and no text. */
 const SPOILED = 0xdb;
 
@@ -39,7 +41,8 @@ export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #spoils: boolean;
   /** Oldest first. */
-  readonly #free: ArrayBuffer[] = [];
+  readonly #free: { readonly memory: ArrayBuffer; readonly releaseNumber: number }[] = [];
+  #releaseCount = 0;
   #freeBytes = 0;
   #takenBytes = 0;
 
@@ -76,9 +79,9 @@ export class BufferPool {
    */
   takeFree(length: number): PooledBuffer | undefined {
     const found = this.#free.findLastIndex(
-      ({ byteLength }) => byteLength >= length && byteLength <= length * WASTE_MAX,
+      ({ memory }) => memory.byteLength >= length && memory.byteLength <= length * WASTE_MAX,
     );
-    const [memory] = found < 0 ? [] : this.#free.splice(found, 1);
+    const memory = found < 0 ? undefined : this.#free.splice(found, 1)[0]?.memory;
     if (memory === undefined) {
       return undefined;
     }
@@ -105,11 +108,16 @@ export class BufferPool {
     if (this.#spoils) {
       new Uint8Array(memory).fill(SPOILED);
     } else if (this.keeps(length)) {
-      this.#free.push(memory);
+      this.#free.push({ memory, releaseNumber: ++this.#releaseCount });
       this.#freeBytes += memory.byteLength;
-      while (this.#freeBytes > this.#maxFreeBytes) {
-        this.#freeBytes -= this.#free.shift()?.byteLength ?? 0;
+      while (this.#freeBytes > this.#maxFreeBytes || this.#isOldestIdle()) {
+        this.#freeBytes -= this.#free.shift()?.memory.byteLength ?? 0;
       }
     }
+  }
+
+  #isOldestIdle(): boolean {
+    const oldest = this.#free[0];
+    return oldest !== undefined && this.#releaseCount - oldest.releaseNumber > IDLE_RELEASES_MAX;
   }
 }
