@@ -19,6 +19,8 @@ import { processFigures } from "./broker-process.js";
 
 const cli = fileURLToPath(new URL("../../packages/cli/dist/main.cjs", import.meta.url));
 const topic = "many";
+/** A start is followed by compilation, garbage collection and checkpoints, which are no idle cost. */
+const SETTLE_MS = 30_000;
 const IDLE_MS = 15_000;
 const POLL_MS = 20;
 const RECORD_BYTES = 1024;
@@ -204,7 +206,7 @@ async function start(brokers: readonly Broker[], client: Millrace): Promise<Star
 }
 
 async function rest(brokers: readonly Broker[]): Promise<Idle> {
-  await sleep(2_000);
+  await sleep(SETTLE_MS);
   const cpuSeconds = (): number =>
     brokers.reduce((sum, { pid }) => sum + processFigures(pid).cpuSeconds, 0);
   const before = cpuSeconds();
