@@ -13,9 +13,9 @@ import {
   listSnapshots,
   type SnapshotName,
 } from "./archive.js";
-import { batchesOf } from "./blocks.js";
+import { hasBlocks } from "./blocks.js";
 import { chunksOf } from "./chunk-list.js";
-import type { Snapshot, SnapshotPartition } from "./formats.js";
+import type { Chunk, Snapshot, SnapshotPartition } from "./formats.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 export interface BackupQuery {
@@ -40,6 +40,8 @@ export interface Shortfall {
   readonly partition: number;
   /** The first missing offset. */
   readonly offset: number;
+  /** The offset at which the records continue. Absent if all later records are missing. */
+  readonly endOffset?: number;
   readonly reason: string;
 }
 
@@ -80,7 +82,7 @@ export const sizeOf = (partitions: readonly SnapshotPartition[]): number =>
 const shortfall = (
   { image }: Backup,
   { partition, topicId }: SnapshotPartition,
-  details: Pick<Shortfall, "offset" | "reason">,
+  details: Pick<Shortfall, "offset" | "endOffset" | "reason">,
 ): Shortfall => ({ topic: image.topicsById.get(topicId)?.name ?? topicId, partition, ...details });
 
 /** Returns the partitions that the round could not bring up to date. */
@@ -91,45 +93,80 @@ export const incompleteOf = (backup: Backup, partitions = backup.snapshot.partit
       : [shortfall(backup, it, { offset: it.copy?.endOffset ?? 0, reason: it.problem })],
   );
 
-/** Passes a partition's verified chunks to `consume`, up to the first damaged or missing object. */
+export interface CopyReader {
+  /** Receives a verified chunk. */
+  readonly consume: (chunk: Chunk, bytes: Uint8Array) => Promise<void> | void;
+  /** Receives a damaged or missing chunk of a tier, and returns whether to continue after it. */
+  readonly skip: (chunk: Chunk) => Promise<boolean> | boolean;
+}
+
+/** Reads a partition's chunks in order, up to the first damage that is not skipped. */
 export async function readCopy(
   backup: Backup,
   entry: SnapshotPartition,
-  consume: (batches: Uint8Array) => Promise<void> | void,
-): Promise<Shortfall | undefined> {
+  { consume, skip }: CopyReader,
+): Promise<Shortfall[]> {
   const { copy, partition, topicId } = entry;
   if (copy === null) {
-    return undefined;
+    return [];
   }
   const place = { ...copy, topicId, partition };
+  const damage: Shortfall[] = [];
   let offset = copy.startOffset;
+  const readChunk = async (chunk: Chunk): Promise<Uint8Array | undefined> => {
+    try {
+      return await backup.archive.read(place, chunk);
+    } catch (error) {
+      if (!(isDamage(error) && hasBlocks(chunk) && (await skip(chunk)))) {
+        throw error;
+      }
+      const { endOffset } = chunk;
+      damage.push(shortfall(backup, entry, { offset, endOffset, reason: reasonOf(error) }));
+      return undefined;
+    }
+  };
   try {
     for await (const chunk of chunksOf(backup.archive, place)) {
       // A tiered log's start moves before its chunks are dropped.
       if (chunk.endOffset > copy.startOffset) {
-        await consume(batchesOf(chunk, await backup.archive.read(place, chunk)));
+        const bytes = await readChunk(chunk);
+        if (bytes !== undefined) {
+          await consume(chunk, bytes);
+        }
         offset = chunk.endOffset;
       }
     }
-    return undefined;
   } catch (error) {
     if (!isDamage(error)) {
       throw error;
     }
-    return shortfall(backup, entry, { offset, reason: reasonOf(error) });
+    damage.push(shortfall(backup, entry, { offset, reason: reasonOf(error) }));
   }
+  return damage;
 }
 
-/** Downloads every object of the backup, and returns each partition's first damage. */
+/** Downloads every object of the backup, and returns what a restore would lack. */
 export async function verifyBackup(
   backup: Backup,
   onBytes: (count: number) => void = () => undefined,
 ): Promise<Shortfall[]> {
-  const damage: Shortfall[] = [];
+  const damage: Shortfall[][] = [];
+  const reader: CopyReader = { consume: (_chunk, { length }) => onBytes(length), skip: () => true };
   const verify = async (entry: SnapshotPartition): Promise<void> => {
-    const found = await readCopy(backup, entry, ({ length }) => onBytes(length));
-    damage.push(...(found === undefined ? [] : [found]));
+    damage.push(await readCopy(backup, entry, reader));
   };
   await inParallel(backup.snapshot.partitions, verify, PARALLEL_TRANSFERS);
-  return damage;
+  return damage.flat();
+}
+
+/** Whether the missing records are tiered, so that no broker may have them on disk. */
+export function isInTier(
+  { image, snapshot }: Backup,
+  { offset, partition, topic }: Shortfall,
+): boolean {
+  const topicId = image.topicsByName.get(topic)?.topicId;
+  const entry = snapshot.partitions.find(
+    (it) => it.topicId === topicId && it.partition === partition,
+  );
+  return offset < (entry?.copy?.tier?.endOffset ?? 0);
 }

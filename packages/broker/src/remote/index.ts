@@ -2,5 +2,5 @@
 
 export { Archive, clusterSegment, isDamage, listSnapshots } from "./archive.js";
 export { BackupService } from "./backup-service.js";
-export { findBackup, incompleteOf, openBackup, sizeOf, verifyBackup } from "./backups.js";
+export { findBackup, incompleteOf, isInTier, openBackup, sizeOf, verifyBackup } from "./backups.js";
 export { restoreBackup } from "./restore.js";

@@ -13,8 +13,17 @@ import { joinPath, type ServerRuntime } from "@millrace/runtime";
 import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
 import { inParallel } from "../partitions/in-parallel.js";
 import { topicDefaultKeys } from "../topic-default-keys.js";
-import { type Backup, incompleteOf, readCopy, type Shortfall, sizeOf } from "./backups.js";
+import {
+  type Backup,
+  incompleteOf,
+  isInTier,
+  readCopy,
+  type Shortfall,
+  sizeOf,
+} from "./backups.js";
+import { batchesOf } from "./blocks.js";
 import type { SnapshotPartition } from "./formats.js";
+import { GapFiller } from "./gap-filler.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
@@ -29,7 +38,10 @@ export interface RestoreOptions {
   readonly nodeId?: number | undefined;
   /** Restores only this topic, beside the internal ones. */
   readonly topic?: string | undefined;
-  /** A partition ends before its first damaged object. Default: damage fails the restore. */
+  /**
+   * A tiered partition skips its damaged chunks, and any other damage ends a partition.
+   * Default: damage fails the restore.
+   */
   readonly allowsDamage?: boolean | undefined;
   /** Receives the bytes so far after each chunk. An exception ends the restore. */
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
@@ -168,29 +180,40 @@ class Restore {
     const id = { topic: topic.name, topicId, partition };
     const log = await this.#logs.createLog(id, this.#configOf(topic.name));
     const leaderEpoch = (topic.partitions[partition]?.leaderEpoch ?? 0) + RESTORED_EPOCH_STEP;
+    const { allowsDamage = false, onProgress, runtime } = this.#options;
+    const gaps = new GapFiller(log, leaderEpoch, runtime.compute);
     let isEmpty = true;
-    const damage = await readCopy(this.#backup, entry, async (batches) => {
-      const { baseOffset } = readBatchHeader(batches, 0);
-      if (isEmpty && baseOffset > 0) {
-        await log.truncateFullyAndStartAt(baseOffset);
-      }
-      isEmpty = false;
-      await flushed(log, log.appendAsFollower(batches, { leaderEpoch }));
-      this.#doneBytes += batches.length;
-      this.#options.onProgress?.(this.#doneBytes, this.#totalBytes);
+    const damage = await readCopy(this.#backup, entry, {
+      consume: async (chunk, bytes) => {
+        const batches = batchesOf(chunk, bytes);
+        const { baseOffset } = readBatchHeader(batches, 0);
+        if (isEmpty && baseOffset > 0) {
+          await log.truncateFullyAndStartAt(baseOffset);
+        }
+        isEmpty = false;
+        await flushed(log, log.appendAsFollower(batches, { leaderEpoch }));
+        gaps.noteOutcomes(chunk, bytes);
+        this.#doneBytes += batches.length;
+        onProgress?.(this.#doneBytes, this.#totalBytes);
+      },
+      skip: (chunk) => allowsDamage && gaps.fill(chunk),
     });
-    if (damage !== undefined && this.#options.allowsDamage !== true) {
-      const message = `cannot restore ${topic.name}-${partition} from offset ${damage.offset} on: ${damage.reason}. Choose an older backup with --at, or accept the loss with --allow-damage`;
+    const [first] = damage;
+    if (first !== undefined && !allowsDamage) {
+      const remedy = isInTier(this.#backup, first)
+        ? "Put the object back"
+        : "Choose an older backup with --at";
+      const message = `cannot restore ${topic.name}-${partition} at offset ${first.offset}: ${first.reason}. ${remedy}, or accept the loss with --allow-damage`;
       throw new MillraceError("CORRUPT_MESSAGE", message);
     }
-    this.#damage.push(...(damage === undefined ? [] : [damage]));
+    this.#damage.push(...damage);
     const startOffset = copy?.startOffset ?? 0;
     if (startOffset > log.logStartOffset) {
       await (isEmpty
         ? log.truncateFullyAndStartAt(startOffset)
         : log.deleteRecordsBefore(startOffset));
     }
-    const isShort = problem !== null || damage !== undefined;
+    const isShort = problem !== null || damage.some(({ endOffset }) => endOffset === undefined);
     const { isInternal } = topic;
     this.#restored.push({ log, leaderEpoch, isInternal, isShort, endOffset: log.logEndOffset });
     await this.#abortOpenTransactions(log, leaderEpoch);

@@ -99,7 +99,9 @@ export async function withSource<T>(
   }
 }
 
-export const shortfallText = ({ offset, partition, reason, topic }: Shortfall): string =>
-  escapeControls(`${topic}-${partition} lacks the records from offset ${offset} on: ${reason}`);
+export function shortfallText({ endOffset, offset, partition, reason, topic }: Shortfall): string {
+  const range = `from offset ${offset} ${endOffset === undefined ? "on" : `to ${endOffset - 1}`}`;
+  return escapeControls(`${topic}-${partition} lacks the records ${range}: ${reason}`);
+}
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();

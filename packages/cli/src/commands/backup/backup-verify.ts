@@ -28,7 +28,7 @@ type Options = ClientOptions & OutputOptions & SourceOptions;
 
 async function verify(context: CommandContext, given: string | undefined, options: Options) {
   const { signal, terminal } = context;
-  const { findBackup, incompleteOf, sizeOf, verifyBackup } = await loadBackups();
+  const { findBackup, incompleteOf, isInTier, sizeOf, verifyBackup } = await loadBackups();
   const own = given === undefined ? await ownStore(context, options) : undefined;
   const query = { clusterId: options.cluster ?? own?.cluster, atMs: options.at };
   const result = await withSource(context, given ?? own?.url ?? "", async ({ runtime, store }) => {
@@ -42,7 +42,8 @@ async function verify(context: CommandContext, given: string | undefined, option
       progress.update(doneBytes);
     }).finally(() => progress.stop());
     const { timeMs } = backup.name;
-    return { timeMs, sizeBytes: total, damaged, incomplete: incompleteOf(backup) };
+    const hasTierDamage = damaged.some((it) => isInTier(backup, it));
+    return { timeMs, sizeBytes: total, damaged, incomplete: incompleteOf(backup), hasTierDamage };
   });
   const subject = `The backup of ${timeText(result.timeMs)}`;
   const faults = [...result.damaged, ...result.incomplete];
@@ -50,7 +51,10 @@ async function verify(context: CommandContext, given: string | undefined, option
   const lines = faults.length === 0 ? [intact] : faults.map(shortfallText);
   terminal.out(options.json ? jsonText(result) : lines.join("\n"));
   if (faults.length > 0) {
-    const hint = `millrace backup now${result.damaged.length > 0 ? " --full" : ""} makes a new one.`;
+    const renewal = `millrace backup now${result.damaged.length > 0 ? " --full" : ""} makes a new one`;
+    const hint = result.hasTierDamage
+      ? `${renewal}, but cannot replace tiered records that have left the disks: put their objects back, or delete them with millrace topics trim.`
+      : `${renewal}.`;
     throw new CliError(`${subject} has ${counted(faults.length, "fault")}.`, { hint });
   }
 }

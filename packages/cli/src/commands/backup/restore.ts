@@ -103,7 +103,7 @@ export function restoreCommand(context: CommandContext): Command {
     .option("--node-id <id>", "the new broker's id (default: 0)", parseNodeId)
     .addOption(atOption())
     .addOption(clusterOption())
-    .option("--allow-damage", "end a partition before its first damaged or missing object")
+    .option("--allow-damage", "restore despite damaged or missing objects, and list the losses")
     .action((url: string, options: Options) => restore(context, url, options));
   addJsonOption(command, context);
   return addExamples(command, [

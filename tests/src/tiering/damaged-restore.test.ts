@@ -1,0 +1,97 @@
+// The restore of a tiered topic whose store has lost chunks.
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { silentLogger } from "@millrace/runtime";
+import { startServer } from "@millrace/server";
+import { createTestBroker } from "@millrace/testing";
+import { Kafka, logLevel, Partitioners } from "kafkajs";
+import { expect, it, onTestFinished } from "vitest";
+import { World } from "../backups/world.js";
+import { runInProcess } from "../cli/in-process.js";
+import { quick, TOPIC, tiered, withHistory } from "./fixtures.js";
+
+it("lacks only the records of the lost chunks, and keeps the offsets", () =>
+  World.run(async (world) => {
+    const { prod, store } = world;
+    await withHistory(world);
+    await prod.admin.backups.create();
+    const lines = await prod.read(TOPIC);
+    for (const key of await world.keysOf(TOPIC, "log")) {
+      if (/v(0|30|59)\./.test(new TextDecoder().decode(store.objects.get(key)))) {
+        store.objects.delete(key);
+      }
+    }
+    await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
+
+    const { report, site } = await world.restore({ allowsDamage: true });
+    expect(report.missing).toMatchObject([{ offset: 0 }, {}, { endOffset: 60 }]);
+    const kept = lines.filter(
+      (_, at) => !report.missing.some(({ endOffset, offset }) => offset <= at && at < endOffset),
+    );
+    expect(kept.length).toBeGreaterThan(30);
+    expect(await site.read(TOPIC)).toEqual(kept);
+    expect(await site.endOffsets(TOPIC)).toEqual([60]);
+  }, quick()));
+
+it("keeps the outcomes of transactions whose markers are lost", async () => {
+  const root = mkdtempSync(join(tmpdir(), "millrace-damaged-tier-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [store, dataDirectory] = [join(root, "store"), join(root, "restored")];
+  await using broker = await createTestBroker({
+    config: {
+      "remote.storage.url": pathToFileURL(store).href,
+      "remote.storage.chunk.bytes": "4096",
+    },
+    topics: [{ name: TOPIC, partitions: 1, config: { ...tiered, "segment.bytes": "200000" } }],
+  });
+  const client = broker.client();
+  const admin = client.admin();
+  const patience = { timeout: 60_000 };
+  // An eviction proves that the tier has begun. The transactions stay in the second segment.
+  for (const key of ["evicted", "local"]) {
+    await client.producer().send({ topic: TOPIC, key, value: ".".repeat(110_000) });
+  }
+  const localBytes = async () => (await admin.describeTopic(TOPIC)).partitions[0].sizeBytes;
+  await expect.poll(localBytes, patience).toBeLessThan(200_000);
+  const producer = new Kafka({
+    brokers: [broker.kafka],
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 100, maxRetryTime: 200 },
+  }).producer({ transactionalId: "t", createPartitioner: Partitioners.DefaultPartitioner });
+  await producer.connect();
+  // Each record fills a chunk, so a chunk has a marker only before its record.
+  const send = (transaction, key) =>
+    transaction.send({ topic: TOPIC, messages: [{ key, value: ".".repeat(5000) }] });
+  for (const [index, outcome] of ["abort", "commit", "abort", "commit"].entries()) {
+    const transaction = await producer.transaction();
+    await send(transaction, index === 1 || index === 2 ? "in a lost chunk" : `first ${index}`);
+    await send(transaction, `second ${index}`);
+    await transaction[outcome]();
+  }
+  await producer.disconnect();
+  await expect.poll(() => broker.records(TOPIC), patience).toHaveLength(6);
+  await admin.backups.create({ full: true });
+  for (const name of readdirSync(store, { recursive: true, encoding: "utf8" })) {
+    if (name.endsWith(".log") && readFileSync(join(store, name)).includes("in a lost chunk")) {
+      rmSync(join(store, name));
+    }
+  }
+
+  const { error, stdout } = await runInProcess(["backup", "verify", store]);
+  expect(stdout).toMatch(/offset 4 to 5.*\n.*offset 7 to 8/);
+  expect(error).toMatchObject({ hint: expect.stringContaining("topics trim") });
+  await runInProcess(["restore", store, "--data-dir", dataDirectory, "--allow-damage"]);
+  const restored = await startServer({
+    dataDirectory,
+    host: "127.0.0.1",
+    port: 0,
+    logger: silentLogger,
+  });
+  onTestFinished(() => restored.stop());
+  const options = ["--from", "earliest", "--until-end", "-f", "%o %k\n", "-b", restored.url];
+  const consumed = await runInProcess(["consume", TOPIC, ...options]);
+  expect(consumed.stdout).toBe("0 evicted\n1 local\n6 second 1\n11 first 3\n12 second 3\n");
+}, 120_000);
