@@ -36,6 +36,7 @@ function tablesOf(results: Results, wanted: readonly Group[]): string {
             : "An acknowledgement means less (see [what each one means](#what-an-acknowledgement-means)):\n\n";
       return text === "" ? "" : `${head}${text}`;
     })
+    .filter((text) => text !== "")
     .join("\n");
 }
 

@@ -351,5 +351,6 @@ describe("the document", () => {
     expect(text).toContain("a CPU, 2 cores");
     expect(text).toContain("## Produce, batched");
     expect(text).not.toContain("## Partitions");
+    expect(text).not.toContain("## Connections");
   });
 });
