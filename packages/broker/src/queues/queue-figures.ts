@@ -13,6 +13,7 @@ import { openRecords } from "../coordinators/group-lags.js";
 import { BatchCursor } from "../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../partitions/partition.js";
 import { wireErrorOf } from "../wire-error.js";
+import { within } from "../within.js";
 import { windowOf } from "./queue-progress.js";
 import { QueueStore } from "./queue-store.js";
 import { lengthOf, type QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
@@ -21,6 +22,8 @@ import type { QueuePlace } from "./queues.js";
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
 
 const LEADER_TIMEOUT_MS = 2_000;
+/** The longest wait for a tiered record's timestamp; less than any caller waits for the figures. */
+const DOWNLOAD_MS = 500;
 /** The most batches without records that the search for the oldest record passes. */
 const GAPS_MAX = 16;
 
@@ -120,7 +123,7 @@ async function describe(
     running: lockedCount,
     delayed,
     isFull: lockedCount + releasedCount >= UNFINISHED_MAX,
-    oldestTimestamp: await timestampFrom(broker, partition, start),
+    oldestTimestamp: await oldestTimestamp(broker, partition, start),
   };
 }
 
@@ -135,6 +138,25 @@ async function currentWindow(
   return used ?? (position === null ? undefined : windowOf(position, broker.runtime.clock));
 }
 
+/**
+ * A queue's backlog matters most while the object store is away. The newest tiered record then
+ * stands in for the oldest, so the age is a lower bound.
+ */
+function oldestTimestamp(
+  broker: BrokerServices,
+  partition: Partition,
+  start: number,
+): Promise<number> {
+  const { logStartOffset, wholeLog } = partition;
+  const offset = Math.max(start, logStartOffset);
+  const timestamp = timestampFrom(broker, partition, offset);
+  return wholeLog.isRemote(offset)
+    ? within(broker.runtime.clock, DOWNLOAD_MS, timestamp).catch(
+        () => wholeLog.copy?.tier.maxTimestamp ?? NO_TIMESTAMP,
+      )
+    : timestamp;
+}
+
 /** Returns the timestamp of the first record at or behind the offset; -1 for none. */
 async function timestampFrom(
   { runtime }: BrokerServices,
@@ -142,7 +164,7 @@ async function timestampFrom(
   start: number,
 ): Promise<number> {
   const cursor = new BatchCursor(partition, runtime.compute, 1);
-  let offset = Math.max(start, partition.logStartOffset);
+  let offset = start;
   for (let gaps = 0; gaps < GAPS_MAX && offset < partition.readableEnd(COMMITTED); gaps++) {
     const batch = await cursor.get(offset, COMMITTED);
     const record = batch.record(batch.offsets[batch.indexOf(offset)] ?? -1);

@@ -1,0 +1,33 @@
+// What operators see while the object store of a tiered topic fails or hangs.
+
+import { QueueConsumer } from "@millrace/client-consumer";
+import { expect, it } from "vitest";
+import { World } from "../backups/world.js";
+import { quick, stateOf, TOPIC, withHistory } from "./fixtures.js";
+
+const hanging = { delayMaxMs: 30_000_000 };
+
+it.each([{ outage: "UNAVAILABLE" }, hanging] as const)("shows a queue's backlog (%o)", (faults) =>
+  World.run(async (world) => {
+    const { prod, simulation, store } = world;
+    await withHistory(world);
+    const options = { topics: TOPIC, group: "workers", mode: "queue", from: "earliest" } as const;
+    const queue = new QueueConsumer({ client: prod.client, ...options });
+    for await (const record of queue) {
+      await record.accept();
+      break;
+    }
+    await queue.close();
+    await simulation.sleep(60_000);
+    const [before] = await prod.admin.describeQueue("workers");
+    store.faults = faults;
+    // The restart empties the cache.
+    prod.host.hosts[0]?.crash({}, 10);
+    await stateOf(world);
+
+    const [during] = await prod.admin.describeQueue("workers");
+    expect(during.waiting).toBe(59);
+    expect(during.oldestTimestamp).toBeGreaterThanOrEqual(before.oldestTimestamp);
+    expect(await world.metrics()).toMatch(/millrace_queue_oldest_seconds{.*} [6-9]\d/);
+  }, quick()),
+);
