@@ -2,8 +2,7 @@
 
 import { isTiered, type PartitionCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, BufferPool, PooledBuffer } from "@millrace/runtime";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
@@ -15,6 +14,8 @@ export interface UploadContext {
   readonly broker: Pick<BrokerServices, "config" | "controller" | "runtime">;
   readonly archive: Archive;
   readonly generation: string;
+  /** The memory of chunks. Reusing it spares the broker page faults and garbage collections. */
+  readonly buffers: BufferPool;
   /** `full` replaces every chunk that the disk can replace. `backlog` serves eviction only. */
   readonly scope: "full" | "new" | "backlog";
   readonly signal: AbortSignalLike;
@@ -114,7 +115,7 @@ export class Upload {
   /** Uploads the log's next records. The caller commits the last of them. */
   async extend(extension: Extension): Promise<void> {
     const { committableFrom, continuesAt = () => true, endOffset, withBlocks } = extension;
-    const { archive, signal } = this.#context;
+    const { archive, buffers, signal } = this.#context;
     const { log } = this.#partition;
     for (let count = 0; this.endOffset < endOffset && continuesAt(this.endOffset); count++) {
       if (signal.aborted) {
@@ -125,7 +126,7 @@ export class Upload {
         await this.commit();
       }
       const range = { offset, endOffset, chunkBytes: this.#chunkBytes };
-      const { batches, nextOffset } = await readChunk(log, range);
+      const { bytes: batches, nextOffset, release } = await readChunk(log, range, buffers);
       const lastEpoch = epochAt(log, nextOffset - 1);
       if (lastEpoch < 0) {
         throw new MillraceError("OFFSET_OUT_OF_RANGE", "retention overtook the upload");
@@ -139,6 +140,8 @@ export class Upload {
         endOffset: nextOffset,
         lastEpoch,
       });
+      // After a failure the store may still read the bytes, so they are not reused.
+      release();
     }
   }
 
@@ -166,7 +169,8 @@ export class Upload {
 async function readChunk(
   log: Log,
   range: { readonly offset: Offset; readonly endOffset: Offset; readonly chunkBytes: number },
-): Promise<{ readonly batches: Uint8Array; readonly nextOffset: Offset }> {
+  buffers: BufferPool,
+): Promise<PooledBuffer & { readonly nextOffset: Offset }> {
   const { chunkBytes, endOffset } = range;
   const slices: LogSlice[] = [];
   let { offset } = range;
@@ -181,7 +185,13 @@ async function readChunk(
       offset = slice.nextOffset;
       leftBytes -= slice.sizeBytes;
     }
-    return { batches: joined(slices.flatMap(({ chunks }) => chunks)), nextOffset: offset };
+    const buffer = buffers.take(slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    let position = 0;
+    for (const chunk of slices.flatMap(({ chunks }) => chunks)) {
+      buffer.bytes.set(chunk, position);
+      position += chunk.length;
+    }
+    return { ...buffer, nextOffset: offset };
   } finally {
     for (const slice of slices) {
       slice.release?.();

@@ -2,7 +2,7 @@
 
 import { readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
-import { type AbortSignalLike, ObjectStoreError } from "@millrace/runtime";
+import { type AbortSignalLike, BufferPool, ObjectStoreError } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import { inParallel } from "../partitions/in-parallel.js";
@@ -17,6 +17,7 @@ type Problems = readonly (string | null)[];
 
 /** Each of the partitions that are transferred at once holds a chunk in memory. */
 export const PARALLEL_TRANSFERS = 4;
+const FREE_BUFFER_BYTES = 48 * 1024 * 1024;
 const RESPONSE_MS = 5_000;
 const SETTLE_MS = 3_000;
 const SETTLE_POLL_MS = 20;
@@ -33,6 +34,7 @@ export interface BackupContext {
 
 export class Uploader {
   readonly #context: BackupContext;
+  readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
   /** Jobs run one after the other. The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
   /** The end of the work on each log's copy. The promises never reject. */
@@ -79,7 +81,7 @@ export class Uploader {
       if (!isLeading) {
         throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
       }
-      await uploadPartition(partition, { ...job, broker, signal });
+      await uploadPartition(partition, { ...job, broker, signal, buffers: this.#buffers });
       return highWatermark;
     });
   }
