@@ -196,6 +196,21 @@ it("holds ten times the size of the disk", () =>
     quick({ broker: { "remote.storage.chunk.bytes": "100000" } }),
   ));
 
+it("recovers by itself from a disk that filled while the store was away", () =>
+  World.run(async (world) => {
+    const { prod, simulation, store } = world;
+    await withHistory(world, { config: { "segment.bytes": "4000" } });
+    const { disk } = prod.machines[0];
+    disk.setCapacity(disk.usedBytes + 60_000);
+    store.faults = { outage: "UNAVAILABLE" };
+    const writing = prod.write(TOPIC, values(150, 60));
+    await simulation.sleep(20_000);
+    expect(await world.metrics()).toContain("millrace_storage_full 1");
+    store.faults = {};
+    await writing;
+    expect(await readValues(world)).toEqual(values(210));
+  }, quick()));
+
 describe("retention", () => {
   it("KAFKA-15351: the log start is the tier's after a restart", () =>
     World.run(async (world) => {

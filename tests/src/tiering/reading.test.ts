@@ -87,35 +87,38 @@ describe("tiered records", () => {
       }
     }, quick()));
 
-  it("do not delay a live partition of the same consumer", () =>
-    World.run(async (world) => {
-      const { prod, simulation, store } = world;
-      await withHistory(world);
-      await prod.admin.createTopic("live", { partitions: 1 });
-      store.faults = { delayMaxMs: 60_000 };
-      const consumer = new Consumer({
-        client: prod.client,
-        topics: [TOPIC, "live"],
-        from: "earliest",
-      });
-      const delays: number[] = [];
-      const writing = (async () => {
-        for (let count = 0; count < 10; count++) {
-          await simulation.sleep(700);
-          await prod.write("live", [String(simulation.nowMs)]);
+  it.each([{ delayMaxMs: 60_000 }, { outage: "UNAVAILABLE" }])(
+    "do not delay a live partition of the same consumer (%o)",
+    (faults) =>
+      World.run(async (world) => {
+        const { prod, simulation, store } = world;
+        await withHistory(world);
+        await prod.admin.createTopic("live", { partitions: 1 });
+        store.faults = faults;
+        const consumer = new Consumer({
+          client: prod.client,
+          topics: [TOPIC, "live"],
+          from: "earliest",
+        });
+        const delays: number[] = [];
+        const writing = (async () => {
+          for (let count = 0; count < 10; count++) {
+            await simulation.sleep(700);
+            await prod.write("live", [String(simulation.nowMs)]);
+          }
+        })();
+        for await (const record of consumer) {
+          if (
+            record.topic === "live" &&
+            delays.push(simulation.nowMs - Number(record.text())) === 10
+          ) {
+            break;
+          }
         }
-      })();
-      for await (const record of consumer) {
-        if (
-          record.topic === "live" &&
-          delays.push(simulation.nowMs - Number(record.text())) === 10
-        ) {
-          break;
-        }
-      }
-      await writing;
-      expect(Math.max(...delays)).toBeLessThan(100);
-    }, quick()));
+        await writing;
+        expect(Math.max(...delays)).toBeLessThan(100);
+      }, quick()),
+  );
 
   it("keep a consumer's place while the store is away for ten minutes, and producers see no error", () =>
     World.run(async (world) => {
