@@ -140,6 +140,20 @@ describe("tiered records", () => {
       await evicted(world);
     }, quick()));
 
+  it("that a hanging store withholds are named in the broker's health", () =>
+    World.run(async (world) => {
+      const { prod, simulation, store } = world;
+      await withHistory(world);
+      const get = store.get.bind(store);
+      store.get = (key, range) => simulation.sleep(60_000).then(() => get(key, range));
+      const consumed = consume(world, 60);
+      await simulation.sleep(20_000);
+      expect(world.stalls).toContain("hangs");
+      store.get = get;
+      expect(await consumed).toEqual(values(60));
+      await prod.until(() => world.stalls === "");
+    }, quick()));
+
   it.each(["damaged", "missing"])("in a %s chunk are reported and never served", (kind) =>
     World.run(async (world) => {
       const { prod, store } = world;
@@ -154,10 +168,12 @@ describe("tiered records", () => {
       }
       await expect(consume(world, 1)).rejects.toMatchObject({ code: "PARTITION_QUARANTINED" });
       expect(world.stalls).toContain(kind);
+      await expect(prod.admin.backups.create({ full: true })).rejects.toThrow(`is ${kind}`);
       expect(await world.metrics()).toMatch(/tiered_read_failures_total{cause="damaged"} [1-9]/);
       saved.forEach((bytes, key) => void store.objects.set(key, bytes));
       expect(await readValues(world)).toEqual(values(60));
       await prod.until(() => world.stalls === "");
+      await prod.admin.backups.create();
     }, quick()),
   );
 

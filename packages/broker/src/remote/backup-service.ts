@@ -3,13 +3,16 @@
 import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { createAbortController } from "@millrace/runtime";
+import type { Work } from "@millrace/runtime/internal";
 import type { BrokerServices } from "../broker-services.js";
 import { Archive } from "./archive.js";
 import { collectGarbage } from "./collect-garbage.js";
 import { hasSlept } from "./has-slept.js";
+import { ReadFaults } from "./read-faults.js";
 import { Round } from "./round.js";
 import { TieringService } from "./tiering-service.js";
 import { type BackupContext, problemText, Uploader } from "./uploader.js";
+import { WatchedStore } from "./watched-store.js";
 
 const TICK_MS = 250;
 /** A failed round is repeated after this time, or after the interval if that is shorter. */
@@ -18,8 +21,10 @@ const RETRY_MS = 30_000;
 const COLLECTIONS_PER_RETENTION = 24;
 const OVERDUE_INTERVALS = 3;
 const OVERDUE_MS_MIN = 60_000;
+const SLOW_REQUEST_MS = 15_000;
 
 const backup = { operation: "the backup" };
+const request = { operation: "a request to the object store" };
 const collection = { operation: "the deletion of expired backups" };
 
 export class BackupService {
@@ -29,6 +34,7 @@ export class BackupService {
   readonly #stop = createAbortController();
   readonly #startedMs: number;
   readonly #running: Promise<void>;
+  #store: WatchedStore | undefined;
   #archive: Archive | undefined;
   #work: Promise<void> | undefined;
   /** The time and the request number with which this node's last round began. */
@@ -42,12 +48,17 @@ export class BackupService {
       if (runtime.openObjectStore === undefined) {
         throw new MillraceError("INVALID_CONFIG", "this broker's runtime has no object stores");
       }
-      this.#archive ??= new Archive(await runtime.openObjectStore(url, signal), clusterId, runtime);
+      if (this.#archive === undefined) {
+        const store = await runtime.openObjectStore(url, signal);
+        this.#store ??= new WatchedStore(store, runtime.clock);
+        this.#archive ??= new Archive(this.#store, clusterId, runtime);
+      }
       return this.#archive;
     };
     this.#context = { broker, signal, openArchive };
-    this.uploader = new Uploader(this.#context);
-    this.tiering = new TieringService(this.#context, this.uploader);
+    const faults = new ReadFaults(this.#context);
+    this.uploader = new Uploader(this.#context, faults);
+    this.tiering = new TieringService(this.#context, this.uploader, faults);
     this.#startedMs = runtime.clock.nowMs();
     this.#running = this.#run();
   }
@@ -78,12 +89,10 @@ export class BackupService {
     const { broker, signal } = this.#context;
     const { clock, stalls } = broker.runtime;
     while (await hasSlept(clock, TICK_MS, signal)) {
-      const { problem } = this;
-      if (problem === undefined) {
-        stalls?.resolved(backup);
-      } else {
-        stalls?.blocked(backup, problem);
-      }
+      this.#report(backup, this.problem);
+      const waitMs = this.#store?.longestWaitMs ?? 0;
+      const slow = `no response for ${Math.round(waitMs / 1000)} s: the object store hangs or is slow`;
+      this.#report(request, waitMs < SLOW_REQUEST_MS ? undefined : slow);
       if (broker.controller.controllerId !== broker.nodeId) {
         stalls?.resolved(collection);
       } else if (this.#work === undefined && this.#isDue()) {
@@ -91,6 +100,15 @@ export class BackupService {
           this.#work = undefined;
         });
       }
+    }
+  }
+
+  #report(work: Work, problem: string | undefined): void {
+    const { stalls } = this.#context.broker.runtime;
+    if (problem === undefined) {
+      stalls?.resolved(work);
+    } else {
+      stalls?.blocked(work, problem);
     }
   }
 

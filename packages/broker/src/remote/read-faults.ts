@@ -18,8 +18,11 @@ const repair = (log: WholeLog) => ({
 export class ReadFaults {
   readonly counts = { damaged: 0, unavailable: 0 };
   readonly #context: BackupContext;
-  /** The offset at which each log was last found damaged. */
-  readonly #damaged = new Map<WholeLog, Offset>();
+  /** The damage that was last found in each log. */
+  readonly #damaged = new Map<
+    WholeLog,
+    { readonly offset: Offset; readonly leaderEpoch: number; readonly problem: string }
+  >();
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -43,15 +46,13 @@ export class ReadFaults {
       log.copy?.manifest?.name === read.manifest
     ) {
       this.counts.damaged++;
-      if (this.#damaged.get(log) !== offset) {
+      if (this.#damaged.get(log)?.offset !== offset) {
         logger.error({ subject: subjectOf(log), offset, error }, "tiered records are damaged");
       }
-      this.#damaged.set(log, offset);
-      stalls?.blocked(repair(log), message);
-      return new MillraceError(
-        "PARTITION_QUARANTINED",
-        `${message}; put the object back, or delete its records`,
-      );
+      const problem = `${message}; put the object back and read the offset again, or delete its records`;
+      this.#damaged.set(log, { offset, leaderEpoch: log.leaderEpoch, problem });
+      stalls?.blocked(repair(log), problem);
+      return new MillraceError("PARTITION_QUARANTINED", problem);
     }
     this.counts.unavailable++;
     stalls?.retrying(reading(log), message);
@@ -60,16 +61,24 @@ export class ReadFaults {
 
   succeeded(log: WholeLog, range: { startOffset: Offset; endOffset: Offset }): void {
     this.#context.broker.runtime.stalls?.resolved(reading(log));
-    const offset = this.#damaged.get(log) ?? -1;
+    const offset = this.#damaged.get(log)?.offset ?? -1;
     if (range.startOffset <= offset && offset < range.endOffset) {
       this.#forget(log);
     }
   }
 
-  /** Ends the reports about records that were deleted. */
+  damageOf(log: WholeLog): string | undefined {
+    return this.#damaged.get(log)?.problem;
+  }
+
+  /** Ends the reports about deleted records, and about partitions that have a new leader. */
   review(): void {
-    for (const [log, offset] of this.#damaged) {
-      if (!log.isRemote(offset) || log.local.state === "offline") {
+    for (const [log, { leaderEpoch, offset }] of this.#damaged) {
+      if (
+        !log.isRemote(offset) ||
+        log.local.state === "offline" ||
+        log.leaderEpoch !== leaderEpoch
+      ) {
         this.#forget(log);
       }
     }

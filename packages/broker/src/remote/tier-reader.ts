@@ -7,7 +7,7 @@ import { firstIndexWhere } from "../first-index.js";
 import type { RemoteState, WholeLog, WholeSlice } from "../partitions/whole-log.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
 import { type OpenBlock, openBlock, type PlacedBlock } from "./blocks.js";
-import { ReadFaults } from "./read-faults.js";
+import type { ReadFaults } from "./read-faults.js";
 import { type BlockQuery, TierIndex } from "./tier-index.js";
 import type { BackupContext } from "./uploader.js";
 
@@ -30,10 +30,10 @@ export class TierReader {
   readonly #index = new TierIndex();
   readonly #loads = new Map<string, Load>();
 
-  constructor(context: BackupContext) {
+  constructor(context: BackupContext, faults: ReadFaults) {
     this.#context = context;
     this.#cache = new BlockCache(context.broker.runtime.clock, context.signal);
-    this.faults = new ReadFaults(context);
+    this.faults = faults;
   }
 
   prepare(log: WholeLog, offset: Offset): RemoteState {

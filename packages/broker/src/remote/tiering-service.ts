@@ -8,6 +8,7 @@ import type { RemoteLogs } from "../partitions/whole-log.js";
 import { within } from "../within.js";
 import { cutTier } from "./cut-tier.js";
 import { hasSlept } from "./has-slept.js";
+import type { ReadFaults } from "./read-faults.js";
 import { TierReader } from "./tier-reader.js";
 import { expiredInStore, expiredOnDisk } from "./tier-retention.js";
 import { TierTimes } from "./tier-times.js";
@@ -39,11 +40,11 @@ export class TieringService {
   readonly #progress = new WeakMap<Partition, Progress>();
   readonly #uploads = new Set<Promise<unknown>>();
 
-  constructor(context: BackupContext, uploader: Uploader) {
+  constructor(context: BackupContext, uploader: Uploader, faults: ReadFaults) {
     const { config, partitions, runtime } = context.broker;
     this.#context = context;
     this.#uploader = uploader;
-    this.reader = new TierReader(context);
+    this.reader = new TierReader(context, faults);
     partitions.tiering.remote = this.#remoteLogs();
     const retentionMs = config["log.retention.check.interval.ms"];
     const nowMs = (): number => runtime.clock.nowMs();

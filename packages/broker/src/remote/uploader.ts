@@ -7,6 +7,7 @@ import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import type { Partition } from "../partitions/partition.js";
+import type { WholeLog } from "../partitions/whole-log.js";
 import { within } from "../within.js";
 import type { Archive } from "./archive.js";
 import type { UploadContext } from "./upload.js";
@@ -32,16 +33,23 @@ export interface BackupContext {
   readonly openArchive: () => Promise<Archive>;
 }
 
+interface KnownDamage {
+  /** Returns the damage that a reader has found in the log's tier. No upload repairs it. */
+  damageOf(log: WholeLog): string | undefined;
+}
+
 export class Uploader {
   readonly #context: BackupContext;
+  readonly #faults: KnownDamage;
   readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
   /** Jobs run one after the other. The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
   /** The end of the work on each log's copy. The promises never reject. */
   readonly #turns = new WeakMap<Log, Promise<unknown>>();
 
-  constructor(context: BackupContext) {
+  constructor(context: BackupContext, faults: KnownDamage) {
     this.#context = context;
+    this.#faults = faults;
   }
 
   /** Starts the job unless it is known, and waits a few seconds for its end. */
@@ -110,7 +118,10 @@ export class Uploader {
           throw storeFailure;
         }
         const highWatermark = await this.uploadInTurn(partition, { archive, generation, scope });
-        if (highWatermark < target) {
+        const damage = this.#faults.damageOf(partition.wholeLog);
+        if (damage !== undefined) {
+          problems[index] = damage;
+        } else if (highWatermark < target) {
           problems[index] = `the records from offset ${highWatermark} on are not replicated yet`;
         }
       } catch (error) {
