@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { objectStoreContract } from "../../contract/index.js";
@@ -90,6 +91,7 @@ describe("the S3 client", () => {
     await s3(url).put("a", new TextEncoder().encode("abc"));
     expect(requests).toHaveLength(3);
     expect(requests[2]?.headers["content-md5"]).toBe("kAFQmDzST7DWlj99KOF/cg==");
+    expect(requests[2]?.headers["content-length"]).toBe("3");
     expect(requests[2]?.headers.authorization).toContain("SignedHeaders=content-md5;host");
   });
 
@@ -109,10 +111,22 @@ describe("the S3 client", () => {
     expect(requests).toHaveLength(count);
   });
 
+  it("repeats a download that is cut, and takes a body of unknown length", async () => {
+    const cut: Reply = (response) =>
+      response.writeHead(200, { "content-length": 9 }).write("cut", () => response.destroy());
+    const parts = ["a", "b".repeat(100_000), "c"];
+    const chunked: Reply = (response) => void Readable.from(parts).pipe(response);
+    const { url } = await serve(cut, chunked);
+    expect(new TextDecoder().decode(await s3(url).get("a"))).toBe(parts.join(""));
+  });
+
   it("ends a request without a response at its timeout, or by the signal", async () => {
     const { url } = await serve(() => undefined);
     const unavailable = { code: "UNAVAILABLE" };
-    await expect(s3(url, { timeoutMs: 50 }).get("a")).rejects.toMatchObject(unavailable);
+    await expect(s3(url, { timeoutMs: 50 }).get("a")).rejects.toMatchObject({
+      ...unavailable,
+      message: expect.stringContaining("no response within 50 ms"),
+    });
     const signal = AbortSignal.timeout(50);
     await expect(s3(url, { signal }).get("a")).rejects.toMatchObject(unavailable);
   });

@@ -14,6 +14,7 @@ import {
 } from "../../object-store.js";
 import type { AbortSignalLike } from "../../platform.js";
 import { nodeClock } from "../node-clock.js";
+import { type TransferResult, transfer } from "./http-transfer.js";
 import type { CredentialSource } from "./s3-credentials.js";
 import { parseListing, responseError } from "./s3-responses.js";
 
@@ -121,7 +122,7 @@ export class S3ObjectStore implements ObjectStore {
   }
 
   /** Repeats a request that was throttled or lost, with exponential backoff. */
-  async #send(request: S3Request): Promise<{ status: number; bytes: Uint8Array }> {
+  async #send(request: S3Request): Promise<TransferResult> {
     const { signal, timeoutMs = 120_000 } = this.#options;
     const controller = new AbortController();
     const timer = nodeClock.setTimer(timeoutMs, () =>
@@ -149,27 +150,17 @@ export class S3ObjectStore implements ObjectStore {
     }
   }
 
-  async #attempt(
-    { body, ...request }: S3Request,
-    signal: AbortSignal,
-  ): Promise<{ status: number; bytes: Uint8Array }> {
+  async #attempt({ body, ...request }: S3Request, signal: AbortSignal): Promise<TransferResult> {
     const { credentials, region } = this.#options;
     const action = `cannot ${request.method} ${request.url.split("?")[0]}`;
     const login = { ...(await credentials()), region, service: "s3", cache: this.#signingKeys };
     const { headers, method, url } = await new AwsV4Signer({ ...request, ...login }).sign();
-    let status: number;
-    let bytes: Uint8Array;
-    try {
-      // A redirect would send the signed request to another host.
-      const init = { method, headers, body: body ?? null, signal, redirect: "manual" };
-      const response = await fetch(url, init as RequestInit);
-      status = response.status;
-      bytes = new Uint8Array(await response.arrayBuffer());
-    } catch (cause) {
-      const error = toError(toError(cause).cause ?? cause);
-      const reason = error.message || toError(cause).message;
-      throw new ObjectStoreError("UNAVAILABLE", `${action}: ${reason}`, { cause });
-    }
+    const signed = { method, url, headers: Object.fromEntries(headers), body, signal };
+    const { bytes, status } = await transfer(signed).catch((cause: unknown) => {
+      // A host with several addresses fails with an AggregateError, which has only a code.
+      const { code, message } = toError(cause) as NodeJS.ErrnoException;
+      throw new ObjectStoreError("UNAVAILABLE", `${action}: ${message || code}`, { cause });
+    });
     if (status >= 300 && !(status === RANGE_NOT_SATISFIABLE && headers.has("range"))) {
       throw responseError(action, status, decoder.decode(bytes.subarray(0, 8192)));
     }

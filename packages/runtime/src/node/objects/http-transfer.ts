@@ -1,0 +1,50 @@
+// One HTTP request with large bodies. `fetch` copies both bodies several times on the event loop,
+// which delays the broker's clients. Redirects are not followed.
+
+import { request as httpRequest, type IncomingMessage } from "node:http";
+import { request as httpsRequest } from "node:https";
+
+/** A larger `Content-Length` is not trusted before its bytes have arrived. */
+const PREALLOCATED_BYTES_MAX = 64 * 1024 * 1024;
+
+export interface Transfer {
+  readonly method: string;
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array | undefined;
+  readonly signal: AbortSignal;
+}
+
+export interface TransferResult {
+  readonly status: number;
+  readonly bytes: Uint8Array;
+}
+
+/** @throws Error if the connection fails or ends early; after an abort, the signal's reason */
+export async function transfer({ body, url, ...options }: Transfer): Promise<TransferResult> {
+  const send = url.protocol === "https:" ? httpsRequest : httpRequest;
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      send(url, options, resolve).on("error", reject).end(body);
+    });
+    return { status: response.statusCode ?? 0, bytes: await readBody(response) };
+  } catch (error) {
+    options.signal.throwIfAborted();
+    throw error;
+  }
+}
+
+async function readBody(response: IncomingMessage): Promise<Uint8Array> {
+  const announced = Number(response.headers["content-length"] ?? 0);
+  let bytes = Buffer.allocUnsafeSlow(Math.min(announced, PREALLOCATED_BYTES_MAX));
+  let length = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    if (length + chunk.length > bytes.length) {
+      const larger = Buffer.allocUnsafeSlow(2 * (length + chunk.length));
+      bytes.copy(larger, 0, 0, length);
+      bytes = larger;
+    }
+    length += chunk.copy(bytes, length);
+  }
+  return new Uint8Array(bytes.buffer, 0, length);
+}
