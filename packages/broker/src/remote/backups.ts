@@ -42,6 +42,8 @@ export interface Shortfall {
   readonly offset: number;
   /** The offset at which the records continue. Absent if all later records are missing. */
   readonly endOffset?: number;
+  /** The partition's upload was incomplete, so the backup cannot tell whether records followed. */
+  readonly isIncomplete?: boolean;
   readonly reason: string;
 }
 
@@ -82,7 +84,7 @@ export const sizeOf = (partitions: readonly SnapshotPartition[]): number =>
 const shortfall = (
   { image }: Backup,
   { partition, topicId }: SnapshotPartition,
-  details: Pick<Shortfall, "offset" | "endOffset" | "reason">,
+  details: Omit<Shortfall, "topic" | "partition">,
 ): Shortfall => ({ topic: image.topicsById.get(topicId)?.name ?? topicId, partition, ...details });
 
 /** Returns the partitions that the round could not bring up to date. */
@@ -90,7 +92,13 @@ export const incompleteOf = (backup: Backup, partitions = backup.snapshot.partit
   partitions.flatMap((it) =>
     it.problem === null
       ? []
-      : [shortfall(backup, it, { offset: it.copy?.endOffset ?? 0, reason: it.problem })],
+      : [
+          shortfall(backup, it, {
+            offset: it.copy?.endOffset ?? 0,
+            isIncomplete: true,
+            reason: it.problem,
+          }),
+        ],
   );
 
 export interface CopyReader {

@@ -99,7 +99,13 @@ export async function withSource<T>(
   }
 }
 
-export function shortfallText({ endOffset, offset, partition, reason, topic }: Shortfall): string {
+export function shortfallText(shortfall: Shortfall): string {
+  const { endOffset, isIncomplete, offset, partition, reason, topic } = shortfall;
+  if (isIncomplete) {
+    return escapeControls(
+      `${topic}-${partition} is incomplete, and ends before offset ${offset}: ${reason}`,
+    );
+  }
   const range = `from offset ${offset} ${endOffset === undefined ? "on" : `to ${endOffset - 1}`}`;
   return escapeControls(`${topic}-${partition} lacks the records ${range}: ${reason}`);
 }
