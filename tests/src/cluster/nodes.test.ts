@@ -2,11 +2,12 @@
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { readFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { serverExitCodeOf, serverExitCodes } from "@millrace/server";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { millrace } from "../cli/millrace.js";
 import { clientOf, closings, directory, start } from "../security/scene.js";
 
 /** Listens on consecutive ports, below those that the system hands out. */
@@ -83,6 +84,29 @@ describe("--nodes", () => {
     await expect(start({ port })).rejects.toThrow(join(directory, "data", "nodes", "2"));
     const again = clientOf(await start({ port, nodes: 3 }));
     expect((await again.producer().send({ topic: "old", value: "next" })).offset).toBe(1);
+  });
+
+  it("shrinks two nodes to one by the steps that the refusal names", async () => {
+    const { free, port } = await occupy(2);
+    await free();
+    const both = await start({ port, nodes: 2 });
+    await clientOf(both).admin().drainBroker(1);
+    await both.stop();
+
+    const { message } = await start({ port }).catch((reason) => reason);
+    const [, lastNode] = /delete ([^,]+),/.exec(message) ?? [];
+    const [, clusterSecretFile] = /--cluster-secret-file ([^`]+)/.exec(message) ?? [];
+    const [, recovered] = /cluster recover (.+) --apply/.exec(message) ?? [];
+    await rm(lastNode, { recursive: true });
+    await millrace(["cluster", "recover", recovered, "--apply", "--yes"]);
+    const first = await start({ port, clusterSecretFile });
+    const admin = clientOf(first).admin();
+    await vi.waitFor(() => admin.unregisterBroker(1), { timeout: 20_000, interval: 100 });
+    await first.stop();
+
+    const alone = clientOf(await start({ port })).admin();
+    await alone.createTopic("orders");
+    expect((await alone.describeTopic("orders")).partitions).toMatchObject([{ replicas: [0] }]);
   });
 
   it("ends a node at once when its supervisor is gone", async () => {

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { MillraceError } from "@millrace/protocol";
 
 const FOLDER = "nodes";
+export const SECRET_FILE = "cluster-secret";
 
 export const nodeDirectory = (dataDirectory: string, index: number): string =>
   index === 0 ? dataDirectory : join(dataDirectory, FOLDER, String(index));
@@ -26,9 +27,19 @@ export async function refuseFewerNodes(dataDirectory: string, count: number): Pr
   const names = await readdir(join(dataDirectory, FOLDER)).catch(() => []);
   const last = Math.max(0, ...names.filter((name) => /^\d+$/.test(name)).map(Number));
   if (last >= count) {
+    // A start without `--nodes` does not read the generated secret.
+    const secret =
+      last === 1 && names.some((name) => name === SECRET_FILE)
+        ? ` and \`--cluster-secret-file ${join(dataDirectory, FOLDER, SECRET_FILE)}\``
+        : "";
+    // The only voter of two brokers does not start until the other one responds.
+    const recovery =
+      last === 1
+        ? `. If the cluster has only these two nodes, run \`millrace cluster recover ${dataDirectory} --apply\` before that start`
+        : "";
     throw new MillraceError(
       "INVALID_CONFIG_VALUE",
-      `${dataDirectory} holds the data of ${last + 1} nodes: start with --nodes ${last + 1}. To run fewer, empty the last node with \`millrace brokers drain\`, stop, delete ${nodeDirectory(dataDirectory, last)}, start with one node less, and run \`millrace brokers remove\``,
+      `${dataDirectory} holds the data of ${last + 1} nodes: start with --nodes ${last + 1}. To run fewer, empty the last node with \`millrace brokers drain\`, stop, delete ${nodeDirectory(dataDirectory, last)}, start with one node less${secret}, and run \`millrace brokers remove\`${recovery}`,
     );
   }
 }

@@ -4,7 +4,7 @@ import type { Logger } from "@millrace/runtime";
 import type { StartNodeOptions } from "../node.js";
 import type { RunningServer, ServerOptions } from "../server-types.js";
 import { combinedHealth, combinedMetrics } from "./combined.js";
-import { generated } from "./host-directory.js";
+import { generated, SECRET_FILE } from "./host-directory.js";
 import { type HostSettings, settingsOfNode } from "./node-settings.js";
 import { SupervisedNode } from "./supervised-node.js";
 
@@ -29,7 +29,7 @@ export async function startHost(
     // The other processes cannot use this one's logger.
     ...(ownLogger !== undefined && { logLevel: "warn" }),
     ...given,
-    clusterSecret: given.clusterSecret ?? (await generated(given.dataDirectory, "cluster-secret")),
+    clusterSecret: given.clusterSecret ?? (await generated(given.dataDirectory, SECRET_FILE)),
     hostId: given.hostId ?? (await generated(given.dataDirectory, "host-id")),
   };
   const others = Array.from(
