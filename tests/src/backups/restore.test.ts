@@ -77,6 +77,17 @@ describe("a restore", () => {
       await expect(unknown).rejects.toMatchObject({ code: "RESOURCE_NOT_FOUND" });
     }));
 
+  it("names each cluster's newest backup if the store has several clusters", () =>
+    World.run(async (world) => {
+      await withOrders(world, ["first"]);
+      const { timeMs } = await world.prod.admin.backups.status();
+      world.store.objects.set("snapshots/other/000000000001-0", new Uint8Array(0));
+      const { code, message } = await world.restore().catch((error) => error);
+      expect(code).toBe("INVALID_ARGUMENT");
+      expect(message).toContain("other (newest: 1970-01-01T00:00:00.000Z)");
+      expect(message).toContain(new Date(timeMs).toISOString());
+    }));
+
   it.each(["damaged", "missing"])("refuses a %s chunk, or ends the partition before it", (kind) =>
     World.run(
       async (world) => {

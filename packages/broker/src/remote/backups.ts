@@ -60,8 +60,12 @@ export async function findBackup(
   { atMs = Number.POSITIVE_INFINITY, clusterId, topic }: BackupQuery,
 ): Promise<Backup> {
   const names = await listSnapshots(store, clusterId && clusterSegment(clusterId));
-  const clusters = [...new Set(names.map(({ cluster }) => cluster))];
-  if (clusters.length > 1) {
+  const newest = new Map(names.map(({ cluster, timeMs }) => [cluster, timeMs]));
+  if (newest.size > 1) {
+    const clusters = Array.from(
+      newest,
+      ([id, ms]) => `${id} (newest: ${new Date(ms).toISOString()})`,
+    );
     const message = `the store has backups of the clusters ${clusters.join(", ")}: choose one with --cluster`;
     throw new MillraceError("INVALID_ARGUMENT", message);
   }

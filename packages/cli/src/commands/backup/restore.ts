@@ -47,6 +47,7 @@ function describe({ terminal }: CommandContext, report: RestoreReport, path: str
     ...(lowered > 0 ? [`Group offsets were lowered to a partition's end: ${lowered}.`] : []),
     ...droppedMirrors.map((name) => `The mirror ${name} is not restored; its topics are writable.`),
     "Each partition has one replica; min.insync.replicas and tokens are not restored.",
+    "The new cluster makes no backups and tiers nothing until you set remote.storage.url.",
   ];
   const settings = Object.entries(report.settings).flatMap((entry) => ["--set", entry.join("=")]);
   const start = ["millrace", "start", "--data-dir", path, ...settings].map(shellWord).join(" ");
