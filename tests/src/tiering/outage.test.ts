@@ -1,4 +1,4 @@
-// What operators see while the object store of a tiered topic fails or hangs.
+// Health and metrics while the object store of a tiered topic fails or hangs.
 
 import { QueueConsumer } from "@millrace/client-consumer";
 import { expect, it } from "vitest";

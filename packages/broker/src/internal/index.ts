@@ -7,5 +7,5 @@ export { loadBackups } from "../features/backups.js";
 export { loadMirrors } from "../features/mirrors.js";
 export { verifierToKeep } from "../handlers/security/users.js";
 export type { Backup, Shortfall } from "../remote/backups.js";
-export type { RestoreReport } from "../remote/restore.js";
+export type { RestoreReport } from "../remote/restore/restore.js";
 export { remoteStorageUrl, remoteStorageUrlKey } from "../remote-storage-url.js";

@@ -8,9 +8,9 @@ import type { BrokerServices } from "../broker-services.js";
 import { Archive } from "./archive.js";
 import { collectGarbage } from "./collect-garbage.js";
 import { hasSlept } from "./has-slept.js";
-import { ReadFaults } from "./read-faults.js";
 import { Round } from "./round.js";
-import { TieringService } from "./tiering-service.js";
+import { ReadFaults } from "./tiering/read-faults.js";
+import { TieringService } from "./tiering/tiering-service.js";
 import { type BackupContext, problemText, Uploader } from "./uploader.js";
 import { WatchedStore } from "./watched-store.js";
 

@@ -3,4 +3,4 @@
 export { Archive, clusterSegment, isDamage, listSnapshots } from "./archive.js";
 export { BackupService } from "./backup-service.js";
 export { findBackup, incompleteOf, isInTier, openBackup, sizeOf, verifyBackup } from "./backups.js";
-export { restoreBackup } from "./restore.js";
+export { restoreBackup } from "./restore/restore.js";

@@ -3,9 +3,9 @@
 import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
-import type { Partition } from "../partitions/partition.js";
-import type { Archive } from "./archive.js";
-import { chunksOf } from "./chunk-list.js";
+import type { Partition } from "../../partitions/partition.js";
+import type { Archive } from "../archive.js";
+import { chunksOf } from "../chunk-list.js";
 
 const isExpired = ({ config: { retentionMs } }: Log, newestMs: number, nowMs: number): boolean =>
   retentionMs >= 0 && nowMs - newestMs > retentionMs;

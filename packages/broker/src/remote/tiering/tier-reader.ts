@@ -3,13 +3,13 @@
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ReadOptions } from "@millrace/storage";
 import { visibleSlice } from "@millrace/storage/internal";
-import { firstIndexWhere } from "../first-index.js";
-import type { RemoteState, WholeLog, WholeSlice } from "../partitions/whole-log.js";
+import { firstIndexWhere } from "../../first-index.js";
+import type { RemoteState, WholeLog, WholeSlice } from "../../partitions/whole-log.js";
+import { type OpenBlock, openBlock, type PlacedBlock } from "../blocks.js";
+import type { BackupContext } from "../uploader.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
-import { type OpenBlock, openBlock, type PlacedBlock } from "./blocks.js";
 import type { ReadFaults } from "./read-faults.js";
 import { type BlockQuery, TierIndex } from "./tier-index.js";
-import type { BackupContext } from "./uploader.js";
 
 const BLOCKS_AHEAD = 2;
 /** A failed download is repeated after this time, if a reader still asks. */

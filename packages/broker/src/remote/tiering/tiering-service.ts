@@ -3,17 +3,17 @@
 
 import type { TieredCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
-import type { Partition } from "../partitions/partition.js";
-import type { RemoteLogs } from "../partitions/whole-log.js";
-import { within } from "../within.js";
+import type { Partition } from "../../partitions/partition.js";
+import type { RemoteLogs } from "../../partitions/whole-log.js";
+import { within } from "../../within.js";
+import { hasSlept } from "../has-slept.js";
+import { type BackupContext, PARALLEL_TRANSFERS, type Uploader } from "../uploader.js";
 import { cutTier } from "./cut-tier.js";
-import { hasSlept } from "./has-slept.js";
 import type { ReadFaults } from "./read-faults.js";
 import { TierReader } from "./tier-reader.js";
 import { expiredInStore, expiredOnDisk } from "./tier-retention.js";
 import { TierTimes } from "./tier-times.js";
 import { hasBacklog } from "./upload-tier.js";
-import { type BackupContext, PARALLEL_TRANSFERS, type Uploader } from "./uploader.js";
 
 const TICK_MS = 200;
 const RETRY_MS = 2_000;

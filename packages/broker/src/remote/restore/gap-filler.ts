@@ -6,8 +6,8 @@ import { joined } from "@millrace/protocol/internal";
 import type { Compute } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import { placeholderBatches } from "@millrace/storage/internal";
-import { blocksOf, openBlock } from "./blocks.js";
-import type { Chunk } from "./formats.js";
+import { blocksOf, openBlock } from "../blocks.js";
+import type { Chunk } from "../formats.js";
 import { flushed } from "./repair-state.js";
 
 export class GapFiller {

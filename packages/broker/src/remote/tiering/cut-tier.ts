@@ -2,11 +2,11 @@
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
-import type { WholeLog } from "../partitions/whole-log.js";
-import type { Archive, Place } from "./archive.js";
-import { blocksOf, encodeBlocks, hasBlocks, openBlock } from "./blocks.js";
-import { ChunkList } from "./chunk-list.js";
-import type { UploadContext } from "./upload.js";
+import type { WholeLog } from "../../partitions/whole-log.js";
+import type { Archive, Place } from "../archive.js";
+import { blocksOf, encodeBlocks, hasBlocks, openBlock } from "../blocks.js";
+import { ChunkList } from "../chunk-list.js";
+import type { UploadContext } from "../upload.js";
 
 /** Commits a copy without the batches from the offset on. Returns the offset at which they began. */
 export async function cutTier(

@@ -1,9 +1,9 @@
 // Failed reads of tiered records: the error for the reader, and the report for the operator.
 
 import { MillraceError, type Offset, reasonOf } from "@millrace/protocol";
-import type { WholeLog } from "../partitions/whole-log.js";
-import { isDamage } from "./archive.js";
-import type { BackupContext } from "./uploader.js";
+import type { WholeLog } from "../../partitions/whole-log.js";
+import { isDamage } from "../archive.js";
+import type { BackupContext } from "../uploader.js";
 
 const subjectOf = ({ local }: WholeLog): string => `${local.topic}-${local.partition}`;
 const reading = (log: WholeLog) => ({

@@ -5,10 +5,10 @@ import type { TieredCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import { placeholderBatches } from "@millrace/storage/internal";
-import type { Partition } from "../partitions/partition.js";
-import { encodeBlocks, hasBlocks } from "./blocks.js";
-import type { ChunkList } from "./chunk-list.js";
-import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "./upload.js";
+import type { Partition } from "../../partitions/partition.js";
+import { encodeBlocks, hasBlocks } from "../blocks.js";
+import type { ChunkList } from "../chunk-list.js";
+import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "../upload.js";
 
 /** Whether the stable records from the offset on fill a chunk, or keep a sealed segment on disk. */
 export function hasBacklog(

@@ -2,11 +2,11 @@
 
 import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
-import { setNewest } from "../set-newest.js";
-import type { Archive, Place } from "./archive.js";
-import { blocksOf, type PlacedBlock } from "./blocks.js";
-import { readManifest } from "./chunk-list.js";
-import type { Manifest, ObjectRef } from "./formats.js";
+import { setNewest } from "../../set-newest.js";
+import type { Archive, Place } from "../archive.js";
+import { blocksOf, type PlacedBlock } from "../blocks.js";
+import { readManifest } from "../chunk-list.js";
+import type { Manifest, ObjectRef } from "../formats.js";
 
 /** The number of manifests and pages in memory, however long the histories are. */
 const DOCUMENTS_MAX = 32;

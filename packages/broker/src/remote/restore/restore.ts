@@ -11,8 +11,8 @@ import {
 import { MillraceError, readBatchHeader, transactionMarker } from "@millrace/protocol";
 import { joinPath, type ServerRuntime } from "@millrace/runtime";
 import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
-import { inParallel } from "../partitions/in-parallel.js";
-import { topicDefaultKeys } from "../topic-default-keys.js";
+import { inParallel } from "../../partitions/in-parallel.js";
+import { topicDefaultKeys } from "../../topic-default-keys.js";
 import {
   type Backup,
   incompleteOf,
@@ -20,12 +20,12 @@ import {
   readCopy,
   type Shortfall,
   sizeOf,
-} from "./backups.js";
-import { batchesOf } from "./blocks.js";
-import type { SnapshotPartition } from "./formats.js";
+} from "../backups.js";
+import { batchesOf } from "../blocks.js";
+import type { SnapshotPartition } from "../formats.js";
+import { PARALLEL_TRANSFERS } from "../uploader.js";
 import { GapFiller } from "./gap-filler.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
-import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 /** A single broker with the old values of these keys would refuse writes. */
 const REPLICATION_KEYS: readonly string[] = ["default.replication.factor", "min.insync.replicas"];

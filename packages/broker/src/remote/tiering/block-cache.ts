@@ -2,8 +2,8 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
-import type { WholeLog } from "../partitions/whole-log.js";
-import type { OpenBlock, PlacedBlock } from "./blocks.js";
+import type { WholeLog } from "../../partitions/whole-log.js";
+import type { OpenBlock, PlacedBlock } from "../blocks.js";
 
 const CAPACITY_BYTES = 64 * 1024 * 1024;
 /** A smaller block counts as this size, which bounds the number of entries. */
