@@ -48,7 +48,7 @@ function writeConfig() {
       declarationMap: false,
       tsBuildInfoFile: null,
       rootDir: root,
-      lib: ["ES2023", "ESNext.Disposable", "DOM"],
+      lib: ["ES2023", "ESNext.Disposable", "DOM", "DOM.Iterable"],
       typeRoots: [join(root, "node_modules/@types")],
       types: ["node"],
       paths: sourcePaths(),
