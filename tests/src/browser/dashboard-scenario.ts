@@ -152,6 +152,10 @@ async function findByKey(page: Page, client: Millrace): Promise<void> {
   }));
   await client.producer().send(records);
   await page.getByRole("link", { name: "Records" }).click();
+  // The view changes after the click has returned, and must be ready before it takes text.
+  await page.getByLabel("Offset", { exact: true }).waitFor({ state: "detached" });
+  const anyValue = page.getByRole("button", { name: /^value \d+$/ });
+  await anyValue.first().waitFor();
   await page.getByLabel("Key, exactly").fill("key-123");
   await page.getByRole("button", { name: "value 123", exact: true }).waitFor();
   await page.getByText("1 shown").waitFor();
