@@ -10,6 +10,7 @@ import { Complaints } from "./chromium.js";
 import { watchMirror } from "./dashboard-mirrors.js";
 import { inspectQueue } from "./dashboard-queues.js";
 import { inspectSchemas } from "./dashboard-schemas.js";
+import { checkSlowFrames } from "./dashboard-slow-frames.js";
 import type { Report } from "./report.js";
 
 /** Text that would run if it got into the page as anything else. */
@@ -61,6 +62,7 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     report.check("a topic is created, and a record sent, with the page alone", true);
     await findByKey(page, client);
     report.check("a record is found by its key, and by a word in its value", true);
+    await checkSlowFrames(browser, { base, report });
     await findElsewhere(page, client, base);
     report.check("a key is found outside its usual partition, and a 64-bit id exactly", true);
     await watchLive(page, client);
@@ -152,10 +154,6 @@ async function findByKey(page: Page, client: Millrace): Promise<void> {
   }));
   await client.producer().send(records);
   await page.getByRole("link", { name: "Records" }).click();
-  // The view changes after the click has returned, and must be ready before it takes text.
-  await page.getByLabel("Offset", { exact: true }).waitFor({ state: "detached" });
-  const anyValue = page.getByRole("button", { name: /^value \d+$/ });
-  await anyValue.first().waitFor();
   await page.getByLabel("Key, exactly").fill("key-123");
   await page.getByRole("button", { name: "value 123", exact: true }).waitFor();
   await page.getByText("1 shown").waitFor();
@@ -164,6 +162,10 @@ async function findByKey(page: Page, client: Millrace): Promise<void> {
   await page.getByRole("button", { name: HOSTILE }).click();
   await page.getByRole("complementary", { name: "Record" }).getByText(HOSTILE).waitFor();
   await page.keyboard.press("Escape");
+  await page.getByRole("button", { name: HOSTILE }).click();
+  // An address that names another record must not keep this one open.
+  await page.evaluate("location.hash = location.hash.replace(/at=[^&]*/, '$&000')");
+  await page.getByRole("complementary", { name: "Record" }).waitFor({ state: "detached" });
 }
 
 async function findElsewhere(page: Page, client: Millrace, base: string): Promise<void> {

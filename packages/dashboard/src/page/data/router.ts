@@ -47,7 +47,11 @@ export function go(href: string): void {
 
 /** Changes the query of the view, without a step in the browser's history. */
 export function setQuery(change: Query): void {
-  const { path, query } = route.value;
+  const { path, query } = parseHash(location.hash);
+  // The address changes before its event comes. The change was meant for the view that is leaving.
+  if (link(path) !== link(route.value.path)) {
+    return;
+  }
   const next = link(path, { ...Object.fromEntries(query), ...change });
   history.replaceState(null, "", next);
   route.value = parseHash(next);

@@ -59,8 +59,9 @@ export function RecordsView({
   // A record that was opened stays open, also when newer ones push it out of the list.
   const [open, setOpen] = useState<ConsumerRecord>();
   useEffect(() => {
-    const chosen = found.find((record) => placeOf(record) === at);
-    setOpen((before) => (at === "" ? undefined : (chosen ?? before)));
+    const isChosen = (record?: ConsumerRecord): boolean =>
+      record !== undefined && placeOf(record) === at;
+    setOpen((before) => found.find(isChosen) ?? (isChosen(before) ? before : undefined));
   }, [at, found]);
   const step = (by: number): void => {
     const index = found.findIndex((record) => placeOf(record) === at);
