@@ -1,5 +1,7 @@
 // Work on bytes that a platform may do faster, or on another thread: checksums and compression.
 
+import type { PooledBuffer } from "./buffer-pool.js";
+
 /** Kafka's codec numbers (attributes bits 0-2 of a RecordBatch). */
 export type CompressionCodec = "none" | "gzip" | "snappy" | "lz4" | "zstd";
 
@@ -39,6 +41,16 @@ export interface Compute {
    * @throws ComputeError
    */
   decompress(codec: CompressionCodec, bytes: Uint8Array, maxBytes: number): Promise<Uint8Array>;
+  /**
+   * Like `decompress`, but into memory that is reused after `release`. It saves an allocation for a
+   * caller that keeps nothing of the output. Without it, callers use `decompress`.
+   * @throws ComputeError
+   */
+  decompressBorrowed?(
+    codec: CompressionCodec,
+    bytes: Uint8Array,
+    maxBytes: number,
+  ): Promise<PooledBuffer>;
   /**
    * SHA-256 (RFC 6234): 32 bytes. A browser has it, and what follows, only for pages that came over
    * https or from localhost.

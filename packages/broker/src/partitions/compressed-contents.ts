@@ -5,15 +5,13 @@
 
 import {
   type BatchHeader,
-  isMillraceError,
   ProtocolError,
+  RECORD_BATCH_HEADER_BYTES,
   RecordCheck,
   type RecordLimits,
-  readBatch,
-  reasonOf,
   type TimestampMs,
 } from "@millrace/protocol";
-import { type Clock, type Compute, ComputeError } from "@millrace/runtime";
+import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
 
 /** Consumers accept as much by default. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
@@ -93,33 +91,43 @@ export class CompressedContents {
   }
 
   async #look(look: Look): Promise<TimestampMs> {
-    const { batch, header, limits, maxBytes = DECOMPRESSED_BYTES_MAX } = look;
+    const { header, limits, maxBytes = DECOMPRESSED_BYTES_MAX } = look;
     if (look.isUnwanted()) {
       throw new ProtocolError("NETWORK_EXCEPTION", "the client has disconnected");
     }
-    const payload = await this.#decompress(batch, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
-    const records = new RecordCheck(header, payload, limits);
-    while (!records.advance(RECORDS_PER_TURN)) {
-      await this.#turn();
+    const payload = await this.#decompress(look, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
+    try {
+      const records = new RecordCheck(header, payload.bytes, limits);
+      while (!records.advance(RECORDS_PER_TURN)) {
+        await this.#turn();
+      }
+      return records.maxTimestamp;
+    } finally {
+      payload.release();
     }
-    return records.maxTimestamp;
   }
 
-  async #decompress(batch: Uint8Array, maxDecompressedBytes: number): Promise<Uint8Array> {
+  async #decompress({ batch, header }: Look, maxBytes: number): Promise<PooledBuffer> {
+    const compute = this.#compute;
+    const payload = batch.subarray(RECORD_BATCH_HEADER_BYTES, header.sizeBytes);
     try {
-      const options = { compute: this.#compute, maxDecompressedBytes };
-      return (await readBatch(batch, 0, options)).payload;
+      return compute.decompressBorrowed === undefined
+        ? { bytes: await compute.decompress(header.codec, payload, maxBytes), release: () => {} }
+        : await compute.decompressBorrowed(header.codec, payload, maxBytes);
     } catch (error) {
-      if (!isMillraceError(error)) {
+      if (!(error instanceof ComputeError)) {
         throw error;
       }
-      if (error.cause instanceof ComputeError && error.cause.code === "TOO_LARGE") {
+      if (error.code === "TOO_LARGE") {
         throw new ProtocolError(
           "MESSAGE_TOO_LARGE",
-          `the records of this batch take more than ${maxDecompressedBytes} bytes when they are decompressed: send fewer or smaller records at once`,
+          `the records of this batch take more than ${maxBytes} bytes when they are decompressed: send fewer or smaller records at once`,
         );
       }
-      throw new ProtocolError("INVALID_RECORD", reasonOf(error));
+      throw new ProtocolError(
+        "INVALID_RECORD",
+        `the record batch cannot be decompressed: ${error.message}`,
+      );
     }
   }
 

@@ -118,13 +118,10 @@ class BrowserCompute implements Compute {
       case "gzip":
         this.#assertGzip();
         return await pipe(new CompressionStream("gzip"), bytes, Number.POSITIVE_INFINITY);
-      case "snappy": {
-        const { compressSnappy } = await import("../codecs/snappy.js");
-        return compressSnappy(bytes);
-      }
+      case "snappy":
       case "lz4": {
-        const { compressLz4 } = await import("../codecs/lz4.js");
-        return compressLz4(bytes);
+        const { compressBlocks } = await import("./block-codecs.js");
+        return compressBlocks(codec, bytes);
       }
       case "zstd":
         throw unsupported("zstd, which only reads here: send with gzip, lz4 or snappy");
@@ -145,13 +142,10 @@ class BrowserCompute implements Compute {
       case "gzip":
         this.#assertGzip();
         return await gunzip(bytes, maxBytes);
-      case "snappy": {
-        const { decompressSnappy } = await import("../codecs/snappy.js");
-        return atOnce(decompressSnappy(bytes, maxBytes));
-      }
+      case "snappy":
       case "lz4": {
-        const { decompressLz4 } = await import("../codecs/lz4.js");
-        return atOnce(decompressLz4(bytes, maxBytes));
+        const { decompressBlocks } = await import("./block-codecs.js");
+        return decompressBlocks(codec, bytes, maxBytes);
       }
       case "zstd": {
         const { decompressZstd } = await import("../codecs/zstd-decompress.js");

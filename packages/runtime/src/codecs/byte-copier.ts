@@ -1,5 +1,5 @@
-// The copies of the LZ77 codecs. Most are a few bytes long, so a view or a call into the engine for
-// each would cost more than the copy.
+// The copies of the zstd decompressor. Most are a few bytes long, so a view or a call into the engine
+// for each would cost more than the copy.
 
 /** Above this length the engine's own copy is faster than a loop. */
 const LOOP_BYTES_MAX = 96;

@@ -4,9 +4,13 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createTextDecoder, createTextEncoder } from "../platform.js";
+import {
+  compressLz4,
+  compressSnappy,
+  decompressLz4 as lz4Steps,
+  decompressSnappy as snappySteps,
+} from "./block-codecs.js";
 import { ByteCopier } from "./byte-copier.js";
-import { compressLz4, decompressLz4 as lz4Steps } from "./lz4.js";
-import { compressSnappy, decompressSnappy as snappySteps } from "./snappy.js";
 import { atOnce, type Steps } from "./steps.js";
 import { xxh32 } from "./xxh32.js";
 import { loadZstdCompressor } from "./zstd-compress.js";

@@ -2,17 +2,11 @@
 // them: written with independent blocks of 64 KiB and no checksum but the header's, which leaves
 // out the magic number (KIP-57). Read with everything the format has, except dictionaries.
 
-import { malformed, tooLarge } from "./codec-errors.js";
+import type { PooledBuffer } from "../buffer-pool.js";
+import { kernelFailure, malformed, tooLarge } from "./codec-errors.js";
 import { readUint32, writeUint32 } from "./little-endian.js";
-import {
-  lz4BlockBound,
-  type Range,
-  readLz4Block,
-  STRIDE_BYTES,
-  writeLz4Block,
-} from "./lz4-block.js";
-import { SCRATCH_BYTES_MAX, scratch } from "./scratch.js";
-import { atOnce, type Steps } from "./steps.js";
+import type { Steps } from "./steps.js";
+import type { Room, Workspace, Workspaces } from "./workspaces.js";
 import { Xxh32, xxh32 } from "./xxh32.js";
 
 const MAGIC = 0x184d2204;
@@ -26,35 +20,44 @@ const DICTIONARY = 0x01;
 /** The block descriptor of 64 KiB; 5 is 256 KiB, 6 is 1 MiB, 7 is 4 MiB. */
 const BLOCK_64_KIB = 4 << 4;
 const BLOCK_BYTES = 64 * 1024;
+/** The maximum compressed size of such a block. */
+const BLOCK_BOUND = BLOCK_BYTES + Math.ceil(BLOCK_BYTES / 255) + 16;
 const HEADER_BYTES = 7;
 /** In a block's size: the block is not compressed. */
 const RAW = 0x80000000;
 /** One byte of a block adds at most this to a length. */
 const EXPANSION_MAX = 255;
 
-/** One frame. */
-export function compressLz4(bytes: Uint8Array): Uint8Array {
-  const blockCount = Math.ceil(bytes.length / BLOCK_BYTES);
-  const output = scratch(HEADER_BYTES + blockCount * (4 + lz4BlockBound(BLOCK_BYTES)) + 4);
-  writeUint32(output, 0, MAGIC);
-  output[4] = VERSION_BITS | INDEPENDENT;
-  output[5] = BLOCK_64_KIB;
-  output[6] = xxh32(output, 4, 6) >>> 8;
-  let at = HEADER_BYTES;
+/** Writes one frame. */
+export function writeLz4(workspaces: Workspaces, bytes: Uint8Array): Steps<PooledBuffer> {
+  const outputBytes = HEADER_BYTES + Math.ceil(bytes.length / BLOCK_BYTES) * (4 + BLOCK_BOUND) + 4;
+  return workspaces.run({ inputBytes: BLOCK_BYTES, outputBytes }, (workspace) =>
+    writeFrame(workspace, bytes),
+  );
+}
+
+function* writeFrame(workspace: Workspace, bytes: Uint8Array): Steps<number> {
+  const { bytes: memory, kernels, inputAt, outputAt } = workspace;
+  writeUint32(memory, outputAt, MAGIC);
+  memory[outputAt + 4] = VERSION_BITS | INDEPENDENT;
+  memory[outputAt + 5] = BLOCK_64_KIB;
+  memory[outputAt + 6] = xxh32(memory, outputAt + 4, outputAt + 6) >>> 8;
+  let at = outputAt + HEADER_BYTES;
   for (let from = 0; from < bytes.length; from += BLOCK_BYTES) {
-    const to = Math.min(from + BLOCK_BYTES, bytes.length);
-    const end = writeLz4Block(bytes.subarray(from, to), output, at + 4);
-    if (end - at - 4 < to - from) {
-      writeUint32(output, at, end - at - 4);
-      at = end;
+    const block = bytes.subarray(from, from + BLOCK_BYTES);
+    const size = kernels.writeLz4Block(inputAt, workspace.load(block), at + 4) - at - 4;
+    if (size < block.length) {
+      writeUint32(memory, at, size);
+      at += 4 + size;
     } else {
-      writeUint32(output, at, (RAW | (to - from)) >>> 0);
-      output.set(bytes.subarray(from, to), at + 4);
-      at += 4 + to - from;
+      writeUint32(memory, at, (RAW | block.length) >>> 0);
+      memory.set(block, at + 4);
+      at += 4 + block.length;
     }
+    yield;
   }
-  writeUint32(output, at, 0);
-  return output.slice(0, at + 4);
+  writeUint32(memory, at, 0);
+  return at + 4;
 }
 
 interface FrameHeader {
@@ -63,7 +66,9 @@ interface FrameHeader {
   readonly blocksAt: number;
 }
 
-interface Block extends Range {
+interface Block {
+  readonly from: number;
+  readonly to: number;
   readonly isRaw: boolean;
   /** An upper bound of its content's size. */
   readonly lengthMax: number;
@@ -78,7 +83,11 @@ interface Frame {
 }
 
 /** One frame or several, one after the other. @throws ComputeError `MALFORMED`, `TOO_LARGE` */
-export function* decompressLz4(bytes: Uint8Array, maxBytes: number): Steps<Uint8Array> {
+export function* readLz4(
+  workspaces: Workspaces,
+  bytes: Uint8Array,
+  maxBytes: number,
+): Steps<PooledBuffer> {
   const frames: Frame[] = [];
   let position = 0;
   do {
@@ -86,62 +95,71 @@ export function* decompressLz4(bytes: Uint8Array, maxBytes: number): Steps<Uint8
     frames.push(frame);
     position = frame.end;
   } while (position < bytes.length);
-  const room = roomFor(frames, maxBytes) + STRIDE_BYTES;
-  if (room <= SCRATCH_BYTES_MAX) {
-    // The scratch buffer is shared, so this work must not pause.
-    const output = scratch(room);
-    return output.slice(0, atOnce(readContents(bytes, frames, output, maxBytes)));
-  }
-  const output = new Uint8Array(room);
-  const length = yield* readContents(bytes, frames, output, maxBytes);
-  // A view keeps all of its memory.
-  return length * 2 < room ? output.slice(0, length) : output.subarray(0, length);
+  return yield* workspaces.run(roomFor(frames, maxBytes), (workspace) =>
+    readContents(workspace, bytes, frames, maxBytes),
+  );
 }
 
 /** The limit is checked after each block, so the output needs room for one more. */
-function roomFor(frames: readonly Frame[], maxBytes: number): number {
+function roomFor(frames: readonly Frame[], maxBytes: number): Room {
+  let inputBytes = 0;
   let total = 0;
   let largest = 0;
-  for (const { lengthMax } of frames.flatMap(({ blocks }) => blocks)) {
+  for (const { from, to, lengthMax } of frames.flatMap(({ blocks }) => blocks)) {
+    inputBytes = Math.max(inputBytes, to - from);
     total += lengthMax;
     largest = Math.max(largest, lengthMax);
   }
-  return Math.min(total, maxBytes + largest);
+  return { inputBytes, outputBytes: Math.min(total, maxBytes + largest) };
 }
 
-/** Returns the length of the frames' content in `output`. */
+/** Returns the end of the frames' content in the workspace. */
 function* readContents(
+  workspace: Workspace,
   bytes: Uint8Array,
   frames: readonly Frame[],
-  output: Uint8Array,
   maxBytes: number,
 ): Steps<number> {
-  let at = 0;
+  let at = workspace.outputAt;
   for (const { blocks, contentChecksum, flags } of frames) {
     const frameAt = at;
-    const content = new Xxh32();
+    const content = contentChecksum === undefined ? undefined : new Xxh32();
     for (const block of blocks) {
       const from = at;
-      if (block.isRaw) {
-        output.set(bytes.subarray(block.from, block.to), at);
-        at += block.lengthMax;
-      } else {
-        const history = (flags & INDEPENDENT) === 0 ? frameAt : from;
-        at = readLz4Block(bytes, block, output, { from, to: from + block.lengthMax, history });
-      }
-      if (at > maxBytes) {
+      const history = (flags & INDEPENDENT) === 0 ? frameAt : from;
+      at = readBlock(workspace, bytes, block, history, from);
+      if (at - workspace.outputAt > maxBytes) {
         throw tooLarge(maxBytes);
       }
-      if (contentChecksum !== undefined) {
-        content.add(output, from, at);
-      }
+      content?.add(workspace.bytes, from, at);
       yield;
     }
-    if (contentChecksum !== undefined && content.value !== contentChecksum) {
+    if (content?.value !== contentChecksum) {
       throw malformed("the content of an LZ4 frame does not match its checksum");
     }
   }
   return at;
+}
+
+/** Writes the block's content at `at`, and returns its end. */
+function readBlock(
+  workspace: Workspace,
+  bytes: Uint8Array,
+  { from, to, isRaw, lengthMax }: Block,
+  history: number,
+  at: number,
+): number {
+  const block = bytes.subarray(from, to);
+  if (isRaw) {
+    workspace.bytes.set(block, at);
+    return at + block.length;
+  }
+  const { kernels, inputAt } = workspace;
+  const end = kernels.readLz4Block(inputAt, workspace.load(block), history, at, at + lengthMax);
+  if (end < 0) {
+    throw kernelFailure("an LZ4 block", end);
+  }
+  return end;
 }
 
 /** Finds the blocks of the frame at `at`. */

@@ -1,53 +1,117 @@
 // Snappy as Kafka's batches hold it: in the framing of the Java library
 // (github.com/xerial/snappy-java), a header of 16 bytes and then blocks, each behind its size in
 // big-endian. Input without that header is one bare block, as that library and librdkafka read it.
+// A block is its content's length as a varint, and then elements. The declared length is checked
+// against what the elements can give before anything is allocated.
 
-import { malformed, tooLarge } from "./codec-errors.js";
-import { scratch } from "./scratch.js";
-import {
-  readSnappyBlock,
-  snappyBlockBound,
-  snappyBlockLength,
-  writeSnappyBlock,
-} from "./snappy-block.js";
+import type { PooledBuffer } from "../buffer-pool.js";
+import { kernelFailure, malformed, tooLarge } from "./codec-errors.js";
+import { RESUME_AT } from "./kernels/layout.js";
+import { readUint32 } from "./little-endian.js";
 import type { Steps } from "./steps.js";
+import type { Workspace, Workspaces } from "./workspaces.js";
 
 /** "\x82SNAPPY\0", version 1, readable by version 1. */
 const HEADER = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1);
 const MAGIC_BYTES = 8;
 /** The block size of the Java library. */
 const BLOCK_BYTES = 32 * 1024;
+/** The maximum compressed size of such a block. */
+const BLOCK_BOUND = 32 + BLOCK_BYTES + Math.ceil(BLOCK_BYTES / 6);
+/** Three bytes give at most 64. */
+const EXPANSION_MAX = 22;
 
-export function compressSnappy(bytes: Uint8Array): Uint8Array {
-  const blockCount = Math.ceil(bytes.length / BLOCK_BYTES);
-  const output = scratch(HEADER.length + blockCount * (4 + snappyBlockBound(BLOCK_BYTES)));
-  const view = new DataView(output.buffer);
-  output.set(HEADER);
-  let at = HEADER.length;
+export function writeSnappy(workspaces: Workspaces, bytes: Uint8Array): Steps<PooledBuffer> {
+  const outputBytes = HEADER.length + Math.ceil(bytes.length / BLOCK_BYTES) * (4 + BLOCK_BOUND);
+  return workspaces.run({ inputBytes: BLOCK_BYTES, outputBytes }, (workspace) =>
+    writeBlocks(workspace, bytes),
+  );
+}
+
+function* writeBlocks(workspace: Workspace, bytes: Uint8Array): Steps<number> {
+  const { bytes: memory, kernels, inputAt, outputAt } = workspace;
+  const view = new DataView(memory.buffer);
+  memory.set(HEADER, outputAt);
+  let at = outputAt + HEADER.length;
   for (let from = 0; from < bytes.length; from += BLOCK_BYTES) {
-    const end = writeSnappyBlock(bytes.subarray(from, from + BLOCK_BYTES), output, at + 4);
+    const block = bytes.subarray(from, from + BLOCK_BYTES);
+    const elementsAt = writeVarint(memory, at + 4, block.length);
+    const end = kernels.writeSnappyElements(inputAt, workspace.load(block), elementsAt);
     view.setInt32(at, end - at - 4);
     at = end;
+    yield;
   }
-  return output.slice(0, at);
+  return at;
+}
+
+function writeVarint(output: Uint8Array, at: number, value: number): number {
+  let end = at;
+  let rest = value;
+  for (; rest >= 0x80; rest >>>= 7) {
+    output[end++] = (rest & 0x7f) | 0x80;
+  }
+  output[end++] = rest;
+  return end;
+}
+
+interface Block {
+  /** The declared length of its content. */
+  readonly length: number;
+  readonly elements: Uint8Array;
 }
 
 /** @throws ComputeError `MALFORMED`, `TOO_LARGE` */
-export function* decompressSnappy(bytes: Uint8Array, maxBytes: number): Steps<Uint8Array> {
-  const blocks = hasHeader(bytes) ? readFraming(bytes) : [bytes];
-  const lengths = blocks.map(snappyBlockLength);
-  const total = lengths.reduce((sum, length) => sum + length, 0);
-  if (total > maxBytes) {
+export function* readSnappy(
+  workspaces: Workspaces,
+  bytes: Uint8Array,
+  maxBytes: number,
+): Steps<PooledBuffer> {
+  const blocks = (hasHeader(bytes) ? readFraming(bytes) : [bytes]).map(readPreamble);
+  const outputBytes = blocks.reduce((sum, { length }) => sum + length, 0);
+  if (outputBytes > maxBytes) {
     throw tooLarge(maxBytes);
   }
-  const output = new Uint8Array(total);
-  let at = 0;
-  for (const [index, block] of blocks.entries()) {
-    const length = lengths[index] ?? 0;
-    yield* readSnappyBlock(block, output.subarray(at, at + length));
-    at += length;
+  const inputBytes = blocks.reduce((most, { elements }) => Math.max(most, elements.length), 0);
+  return yield* workspaces.run({ inputBytes, outputBytes }, (workspace) =>
+    readBlocks(workspace, blocks),
+  );
+}
+
+function* readBlocks(workspace: Workspace, blocks: readonly Block[]): Steps<number> {
+  const { bytes: memory, kernels, inputAt, outputAt } = workspace;
+  let end = outputAt;
+  for (const { length, elements } of blocks) {
+    const history = end;
+    const limit = end + length;
+    const to = workspace.load(elements);
+    for (let at = inputAt; at < to; at = readUint32(memory, RESUME_AT)) {
+      end = kernels.readSnappyElements(at, to, history, end, limit);
+      if (end < 0) {
+        throw kernelFailure("a Snappy block", end);
+      }
+      yield;
+    }
+    if (end !== limit) {
+      throw malformed("a Snappy block holds less than it declares");
+    }
   }
-  return output;
+  return end;
+}
+
+function readPreamble(block: Uint8Array): Block {
+  let length = 0;
+  for (let index = 0; index < Math.min(5, block.length); index++) {
+    const byte = block[index] ?? 0;
+    length += (byte & 0x7f) * 2 ** (7 * index);
+    if (byte < 0x80) {
+      const elements = block.subarray(index + 1);
+      if (length > elements.length * EXPANSION_MAX) {
+        throw malformed("a Snappy block declares more than it can give");
+      }
+      return { length, elements };
+    }
+  }
+  throw malformed("a Snappy block without a length");
 }
 
 function hasHeader(bytes: Uint8Array): boolean {

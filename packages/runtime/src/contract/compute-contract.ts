@@ -97,6 +97,24 @@ export function computeContract(framework: TestFramework, harness: ContractHarne
       }
     });
 
+    test("keeps an output intact while it is owned or borrowed", async (compute) => {
+      for (const codec of compute.codecs) {
+        const inputs = Array.from({ length: 5 }, (_, index) => patternBytes(40_000, index + 1));
+        const outputs = [];
+        for (const input of inputs) {
+          const packed = await compute.compress(codec, input);
+          const owned = await compute.decompress(codec, packed, input.length);
+          const borrowed = await compute.decompressBorrowed?.(codec, packed, input.length);
+          outputs.push({ input, owned, borrowed });
+        }
+        for (const { input, owned, borrowed } of outputs) {
+          expect(sameBytes(borrowed?.bytes ?? input, input), codec).toBe(true);
+          borrowed?.release();
+          expect(sameBytes(owned, input), codec).toBe(true);
+        }
+      }
+    });
+
     test("stops when the output would exceed its bound", async (compute) => {
       for (const codec of compute.codecs) {
         const bomb = await compute.compress(codec, new Uint8Array(8 * 1024 * 1024));

@@ -5,10 +5,18 @@
 import { createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
+import type { PooledBuffer } from "../buffer-pool.js";
+import {
+  compressLz4,
+  compressSnappy,
+  decompressLz4,
+  decompressSnappy,
+} from "../codecs/block-codecs.js";
 import { malformed, tooLarge } from "../codecs/codec-errors.js";
-import { compressLz4, decompressLz4 } from "../codecs/lz4.js";
-import { compressSnappy, decompressSnappy } from "../codecs/snappy.js";
+import { readLz4 } from "../codecs/lz4.js";
+import { readSnappy } from "../codecs/snappy.js";
 import type { Steps } from "../codecs/steps.js";
+import { fastestWorkspaces } from "../codecs/webassembly-engine.js";
 import {
   loadZstdCompressor,
   ZSTD_LEVEL_DEFAULT,
@@ -57,7 +65,7 @@ const plain = (buffer: Buffer): Uint8Array =>
 /** Other work goes first when this much time went into one batch. */
 const TURN_MS = 4;
 
-async function inTurns(steps: Steps<Uint8Array>): Promise<Uint8Array> {
+async function inTurns<Result>(steps: Steps<Result>): Promise<Result> {
   let startedMs = monotonicMs();
   for (;;) {
     const step = steps.next();
@@ -191,6 +199,21 @@ class NodeCompute implements ServerCompute {
         return zstd === undefined || !isOneZstdFrame(bytes)
           ? inTurns(decompressZstd(bytes, maxBytes))
           : bounded(bytes, maxBytes, (options, done) => zstd.zstdDecompress(bytes, options, done));
+    }
+  }
+
+  async decompressBorrowed(
+    codec: CompressionCodec,
+    bytes: Uint8Array,
+    maxBytes: number,
+  ): Promise<PooledBuffer> {
+    switch (codec) {
+      case "snappy":
+        return inTurns(readSnappy(fastestWorkspaces, bytes, maxBytes));
+      case "lz4":
+        return inTurns(readLz4(fastestWorkspaces, bytes, maxBytes));
+      default:
+        return { bytes: await this.decompress(codec, bytes, maxBytes), release: () => {} };
     }
   }
 

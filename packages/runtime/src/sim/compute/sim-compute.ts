@@ -13,11 +13,19 @@ import {
   tooLarge,
   ZSTD_LEVEL_DEFAULT,
 } from "../../codecs/index.js";
-import { type CompressionCodec, crc32c, type ServerCompute } from "../../index.js";
+import {
+  BufferPool,
+  type CompressionCodec,
+  crc32c,
+  type PooledBuffer,
+  type ServerCompute,
+} from "../../index.js";
 import { hmacSha256, pbkdf2Sha256, sha256, sha512 } from "./hashes.js";
 import { gunzip, gzip } from "./zlib.js";
 
 const compressZstd = await loadZstdCompressor();
+/** It overwrites what is released, which exposes a later use. */
+const spoilingPool = new BufferPool({ maxFreeBytes: 0, spoils: true });
 
 export class SimCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
@@ -78,5 +86,16 @@ export class SimCompute implements ServerCompute {
       case "zstd":
         return atOnce(decompressZstd(bytes, maxBytes));
     }
+  }
+
+  async decompressBorrowed(
+    codec: CompressionCodec,
+    bytes: Uint8Array,
+    maxBytes: number,
+  ): Promise<PooledBuffer> {
+    const output = await this.decompress(codec, bytes, maxBytes);
+    const borrowed = spoilingPool.take(output.length);
+    borrowed.bytes.set(output);
+    return borrowed;
   }
 }

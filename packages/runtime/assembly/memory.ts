@@ -1,0 +1,46 @@
+// AssemblyScript: the WebAssembly instructions behind `src/codecs/kernels/memory.ts`, which
+// documents these functions.
+
+export function load8(at: i32): i32 {
+  return load<u8>(at);
+}
+
+export function load16(at: i32): i32 {
+  return load<u16>(at);
+}
+
+export function load32(at: i32): i32 {
+  return load<i32>(at);
+}
+
+export function store8(at: i32, value: i32): void {
+  store<u8>(at, value);
+}
+
+export function store16(at: i32, value: i32): void {
+  store<u16>(at, value);
+}
+
+export function store32(at: i32, value: i32): void {
+  store<i32>(at, value);
+}
+
+export function copy16(to: i32, from: i32): void {
+  v128.store(to, v128.load(from));
+}
+
+export function copy(to: i32, from: i32, length: i32): void {
+  memory.copy(to, from, length);
+}
+
+export function clear(at: i32, length: i32): void {
+  memory.fill(at, 0, length);
+}
+
+export function equalBytes(left: i32, right: i32): i32 {
+  return i32(ctz(load<i64>(left) ^ load<i64>(right))) >> 3;
+}
+
+export function multiply(left: i32, right: i32): i32 {
+  return left * right;
+}
