@@ -43,6 +43,15 @@ export function* zstdFrames(input: Uint8Array): Iterable<ZstdFrame> {
   } while (at < input.length);
 }
 
+/**
+ * Returns the frame that `input` consists of, or undefined if it holds more or none.
+ * @throws ComputeError `MALFORMED` when the first frame is truncated
+ */
+export function soleZstdFrame(input: Uint8Array): ZstdFrame | undefined {
+  const [first] = zstdFrames(input);
+  return first?.bytes.length === input.length ? first : undefined;
+}
+
 function readFrame(input: Uint8Array, at: number): ZstdFrame {
   const descriptor = input[at + 4] ?? 0;
   const isSingleSegment = (descriptor & 0x20) !== 0;
