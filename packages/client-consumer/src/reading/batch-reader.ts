@@ -8,7 +8,6 @@ import {
   MillraceError,
   RECORD_BATCH_HEADER_BYTES,
   type RecordBatch,
-  readBatch,
   readBatchHeader,
 } from "@millrace/protocol";
 import type { Compute } from "@millrace/runtime";
@@ -17,6 +16,7 @@ import type { Gap } from "../consumer-events.js";
 import type { PrefetchBuffer, Turn } from "../fetching/prefetch-buffer.js";
 import { asMillraceError, errorAt } from "../partitions/partition-failure.js";
 import type { PartitionState } from "../partitions/partition-state.js";
+import { DecompressAhead, isWorthDecompressingAhead } from "./decompress-ahead.js";
 
 export interface BatchReaderOptions extends RecordFilter {
   readonly compute: Compute;
@@ -39,14 +39,17 @@ export interface OpenBatch {
    */
   readonly generation: number;
   readonly batch: ConsumerBatch;
+  /** The size of its records, decompressed. */
   readonly sizeBytes: number;
 }
 
 export class BatchReader {
   readonly #options: BatchReaderOptions;
+  readonly #ahead: DecompressAhead;
 
   constructor(options: BatchReaderOptions) {
     this.#options = options;
+    this.#ahead = new DecompressAhead(options);
   }
 
   /**
@@ -114,21 +117,19 @@ export class BatchReader {
   }
 
   #open(turn: Turn, header: BatchHeader): OpenBatch | Promise<OpenBatch | undefined> {
-    const { buffer, compute, maxDecompressedBytes } = this.#options;
+    const { buffer } = this.#options;
     const { state, chunk } = turn;
     const { generation } = state;
-    const { sizeBytes } = header;
-    const bytes = chunk.bytes.subarray(chunk.at, chunk.at + sizeBytes);
-    const batch = readBatch(bytes, 0, { compute, maxDecompressedBytes });
+    const batch = this.#ahead.read(chunk);
     buffer.open(turn, header);
     if (!(batch instanceof Promise)) {
-      return { state, generation, batch: this.#present(state, batch), sizeBytes };
+      return this.#present(state, batch);
+    }
+    if (isWorthDecompressingAhead(header)) {
+      this.#ahead.start(buffer.peek(), turn);
     }
     return batch.then(
-      (whole) =>
-        generation === state.generation
-          ? { state, generation, batch: this.#present(state, whole), sizeBytes }
-          : undefined,
+      (whole) => (generation === state.generation ? this.#present(state, whole) : undefined),
       (error: unknown) => {
         if (generation === state.generation) {
           this.#notDecompressed(state, header, error);
@@ -148,13 +149,14 @@ export class BatchReader {
     throw errorAt(state, state.position, error);
   }
 
-  #present(state: PartitionState, batch: RecordBatch): ConsumerBatch {
-    return new ConsumerBatch(
+  #present(state: PartitionState, whole: RecordBatch): OpenBatch {
+    const batch = new ConsumerBatch(
       state,
-      batch,
+      whole,
       (range, cause) => this.#skipOrThrow(range, cause),
       this.#options,
     );
+    return { state, generation: state.generation, batch, sizeBytes: whole.payload.length };
   }
 
   #corrupt(state: PartitionState, header: BatchHeader, cause: unknown): void {
