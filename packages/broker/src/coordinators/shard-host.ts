@@ -261,7 +261,10 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
     const shard = new Shard({
       runtime: this.#services.runtime,
       log,
-      maxBatchBytes: partition.log.config.maxMessageBytes,
+      maxBatchBytes: Math.min(
+        partition.log.config.maxMessageBytes,
+        partition.log.config.segmentBytes,
+      ),
       maxWaiting: WAITING_MAX,
     });
     const parts = { log, shard, machines: this.#definition.machines(shard, log.epoch) };

@@ -207,6 +207,15 @@ export class PartitionSet {
     return Math.min(largest, SHARED_MESSAGE_BYTES_MAX);
   }
 
+  /** The size of the largest batch that a topic takes: a batch must also fit into a segment. */
+  maxBatchBytes(topic: string): number {
+    const key = "segment.bytes";
+    const { controller, topicDefaults } = this.#options;
+    const own = topicConfig(controller.image, topic).get(key);
+    const segmentBytes = Number(own ?? topicDefaults[key] ?? topicConfigKeys[key].default);
+    return Math.min(this.maxMessageBytes(topic), segmentBytes);
+  }
+
   /** Calls back after topics came, went or changed their configuration. */
   onChange(listener: () => void): void {
     this.#configListeners.add(listener);

@@ -60,7 +60,7 @@ export async function targetTopic(
   return {
     name: topic.name,
     partitionCount: topic.partitions.length,
-    maxMessageBytes: config.maxMessageBytes,
+    maxMessageBytes: partitions.maxBatchBytes(topic.name),
     requiresKey: isCompacted(config),
   };
 }
@@ -116,7 +116,7 @@ export async function checkEnvelopes(
     const { headers } = record;
     const bytes = RecordBatchBuilder.estimateBytes({ key, value, headers, timestamp: nowMs });
     if (RECORD_BATCH_HEADER_BYTES + bytes > topic.maxMessageBytes) {
-      const message = `a delayed record exceeds max.message.bytes of ${topic.name}, ${topic.maxMessageBytes}`;
+      const message = `a delayed record exceeds max.message.bytes or segment.bytes of ${topic.name}, ${topic.maxMessageBytes}`;
       throw new MillraceError("MESSAGE_TOO_LARGE", message);
     }
   }

@@ -13,7 +13,6 @@ import {
   type RecordInput,
 } from "@millrace/protocol";
 import { decodeEnvelope } from "@millrace/protocol/internal";
-import { parseLogConfig } from "@millrace/storage";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { InternalProducer } from "../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
@@ -145,8 +144,7 @@ export class Lane implements Target {
     }
     const { last } = this;
     const producerId = last?.producerId ?? (await producerIds.allocate());
-    const { maxMessageBytes } = parseLogConfig(partitions.configEntries(topic ?? ""));
-    const offsets = this.#takeDue(Math.min(maxMessageBytes, BATCH_BYTES_MAX));
+    const offsets = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
     const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
     return offsets.length === 0
       ? undefined

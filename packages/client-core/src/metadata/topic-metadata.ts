@@ -20,7 +20,7 @@ export interface TopicMetadata {
   readonly name: string;
   readonly topicId: TopicId;
   readonly isInternal: boolean;
-  /** The topic's `max.message.bytes`: the largest batch it takes. */
+  /** The largest batch that the topic takes: `max.message.bytes`, or a smaller `segment.bytes`. */
   readonly maxMessageBytes: number;
   /** Ordered by number, without gaps. */
   readonly partitions: readonly PartitionMetadata[];

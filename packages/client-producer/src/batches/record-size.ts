@@ -41,6 +41,6 @@ export function sizeProblem(
   }
   const message = mayCompress
     ? `the record takes ${bytes} bytes before compression, and brokers decompress at most ${EXPANDED_BYTES_MAX}`
-    : `the record takes ${bytes} bytes, the topic's max.message.bytes is ${limit}`;
+    : `the record takes ${bytes} bytes, the topic takes ${limit} (max.message.bytes, or a smaller segment.bytes)`;
   return deliveryError({ code: "RECORD_TOO_LARGE", message, definite: true, topic: topic.name });
 }

@@ -124,7 +124,7 @@ export class ProduceRequester {
       batch.attempts === 1 &&
       Math.min(batch.sizeBytes, batch.builder.sizeBytes) > this.#limitOf(batch);
     const refused = batches.filter(isTooLarge).map((batch) => {
-      const message = `the record takes ${batch.sizeBytes} bytes after compression, the topic's max.message.bytes is ${this.#limitOf(batch)}`;
+      const message = `the record takes ${batch.sizeBytes} bytes after compression, the topic takes ${this.#limitOf(batch)} (max.message.bytes, or a smaller segment.bytes)`;
       return { batch, error: new MillraceError("RECORD_TOO_LARGE", message) };
     });
     if (refused.length === batches.length) {

@@ -41,7 +41,7 @@ export function batchesOf(
     const next = new RecordBatchBuilder({ initialBytes: RECORD_BATCH_HEADER_BYTES + bytes });
     next.append(record);
     if (next.sizeBytes > maxMessageBytes) {
-      const message = `the record takes ${next.sizeBytes} bytes, the topic's max.message.bytes is ${maxMessageBytes}`;
+      const message = `the record takes ${next.sizeBytes} bytes, the topic takes ${maxMessageBytes} (max.message.bytes, or a smaller segment.bytes)`;
       throw deliveryError({ code: "RECORD_TOO_LARGE", message, definite: true, topic });
     }
     builders.push(next);

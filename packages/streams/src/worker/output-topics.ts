@@ -93,8 +93,9 @@ export class OutputTopics {
 
 function rulesOf({ config, partitions }: TopicDescription): Rules {
   const setting = (key: string) => config.find((entry) => entry.key === key)?.value;
+  const limit = (key: string): number => Number(setting(key) ?? Number.POSITIVE_INFINITY);
   return {
-    maxBytes: Number(setting("max.message.bytes") ?? Number.POSITIVE_INFINITY),
+    maxBytes: Math.min(limit("max.message.bytes"), limit("segment.bytes")),
     partitionCount: partitions.length,
     requiresKey: setting("cleanup.policy")?.includes("compact") === true,
   };
@@ -104,7 +105,7 @@ function problemOf(record: TakenRecord, bytes: number, rules: Rules): MillraceEr
   const { key, partition = 0, topic } = record;
   const { maxBytes, partitionCount, requiresKey } = rules;
   if (RECORD_BATCH_HEADER_BYTES + bytes > maxBytes && exactBytes(record) > maxBytes) {
-    const message = `a record for ${topic} exceeds its max.message.bytes of ${maxBytes}`;
+    const message = `a record for ${topic} exceeds its max.message.bytes or segment.bytes of ${maxBytes}`;
     return new MillraceError("RECORD_TOO_LARGE", message, { fatal: false });
   }
   if (partition >= partitionCount) {

@@ -182,7 +182,7 @@ function found(broker: Pick<BrokerServices, "partitions">, topic: TopicImage): T
     errorCode: 0,
     errorMessage: null,
     isInternal: topic.isInternal,
-    maxMessageBytes: broker.partitions.maxMessageBytes(topic.name),
+    maxMessageBytes: broker.partitions.maxBatchBytes(topic.name),
     partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr }) => ({
       partition,
       leaderId: leader,
