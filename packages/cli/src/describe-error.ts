@@ -43,7 +43,7 @@ const hints: Partial<Record<ErrorName, string>> = {
   INVALID_CONFIG: "`millrace config describe WORD` finds a key, and says what it means.",
   STORAGE_FULL: "Free space on the broker's disk; it recovers automatically.",
   PARTITION_QUARANTINED:
-    "For damage on a broker's disk, run `millrace log verify DATA_DIRECTORY` there, then `millrace log repair`. For damage in the object store, `millrace backup verify` lists the offsets.",
+    "For damage on a broker's disk, run `millrace log verify DATA_DIRECTORY` there, then `millrace log repair`. For damage in the object store, `millrace backup verify` lists the offsets, and `millrace consume --skip-corrupt` leaves them out.",
   UNSUPPORTED_VERSION: "The broker and this command are of different versions; update the older.",
 };
 

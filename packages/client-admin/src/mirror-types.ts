@@ -97,6 +97,7 @@ export interface MirrorDescription {
   readonly problems: readonly {
     readonly cause:
       | "unreachable"
+      | "stalled"
       | "login"
       | "trimmed"
       | "diverged"

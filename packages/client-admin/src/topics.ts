@@ -128,6 +128,12 @@ export interface PartitionDescription {
   readonly removingReplicas: readonly NodeId[];
   /** null: none, or its leader did not answer. */
   readonly openTransaction: OpenTransaction | null;
+  /**
+   * What keeps a tiered partition's oldest segment on disk: "retention" (`local.retention.*` equal
+   * `retention.*`), "segment-roll", "replication", "transaction", "upload" or "local-retention".
+   * null: it has no records on disk, is not tiered, or its leader did not answer.
+   */
+  readonly evictionWaitsFor?: string | null;
 }
 
 /** A topic with its configuration and partitions. */

@@ -71,8 +71,8 @@ export interface ConsumerOptions extends GroupOptions {
    */
   readonly isolation?: "committed" | "uncommitted" | undefined;
   /**
-   * The response to an unreadable batch: throw `CORRUPT_RECORD`, or log and skip it. Default
-   * `"fail"`.
+   * The response to an unreadable batch: throw `CORRUPT_RECORD`, or log and skip it. `"skip"` also
+   * passes a damaged object of a tiered topic. Default `"fail"`.
    */
   readonly onCorrupt?: "fail" | "skip" | undefined;
   /**

@@ -16,6 +16,7 @@ import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
 import { Group } from "./groups/group.js";
 import { ChosenPartitions } from "./partitions/assignment.js";
 import { type ConsumerHealth, summarize } from "./partitions/consumer-health.js";
+import { damagedRange } from "./partitions/damaged-range.js";
 import { fatalError, mayPass } from "./partitions/partition-failure.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
@@ -247,6 +248,17 @@ export class ConsumerCore {
       if (state.position === state.fetchOffset) {
         state.lose();
         this.subscription.update();
+      }
+      return;
+    }
+    const gap = this.config.onCorrupt === "skip" ? damagedRange(state, error) : undefined;
+    if (gap !== undefined) {
+      // As above, the records before the damage come first.
+      if (state.position === state.fetchOffset) {
+        state.skipTo(gap.toOffset);
+        this.events.tellGap(gap);
+      } else {
+        this.#fetcher.rest(state, error);
       }
       return;
     }

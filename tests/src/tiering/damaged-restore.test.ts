@@ -9,9 +9,10 @@ import { startServer } from "@millrace/server";
 import { createTestBroker } from "@millrace/testing";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
 import { expect, it, onTestFinished } from "vitest";
-import { World } from "../backups/world.js";
+import { valuesOf, World } from "../backups/world.js";
 import { runInProcess } from "../cli/in-process.js";
-import { quick, TOPIC, tiered, withHistory } from "./fixtures.js";
+import { quick, TOPIC, tiered, values, withHistory } from "./fixtures.js";
+import { smallChunks, withLostObject } from "./lost-objects.js";
 
 it("lacks only the records of the lost chunks, and keeps the offsets", () =>
   World.run(async (world) => {
@@ -34,6 +35,40 @@ it("lacks only the records of the lost chunks, and keeps the offsets", () =>
     expect(kept.length).toBeGreaterThan(30);
     expect(await site.read(TOPIC)).toEqual(kept);
     expect(await site.endOffsets(TOPIC)).toEqual([60]);
+  }, quick()));
+
+it("continues after the chunks of a lost page", () =>
+  World.run(async (world) => {
+    const { count, endOffset, offset } = await withLostObject(world, "page");
+    await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
+    const { report, site } = await world.restore({ allowsDamage: true });
+    expect(report.missing).toMatchObject([{ offset, endOffset }]);
+    const kept = values(count).filter((_, at) => at < offset || at >= endOffset);
+    expect(valuesOf(await site.read(TOPIC))).toEqual(kept);
+  }, smallChunks));
+
+it("takes an older backup's manifest for a lost one", () =>
+  World.run(async (world) => {
+    const { prod, store } = world;
+    await withHistory(world);
+    await prod.admin.backups.create();
+    const older = await world.keysOf(TOPIC, "manifest");
+    for (const from of [60, 70]) {
+      await prod.write(TOPIC, values(10, from));
+      await prod.admin.deleteRecords(TOPIC, [{ partition: 0, beforeOffset: 21 }]);
+      await prod.admin.backups.create();
+    }
+    for (const key of await world.keysOf(TOPIC, "manifest")) {
+      if (!older.includes(key)) {
+        store.objects.delete(key);
+      }
+    }
+    await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
+    const { report, site } = await world.restore({ allowsDamage: true });
+    expect(report.missing).toEqual([
+      { topic: TOPIC, partition: 0, offset: 60, reason: expect.stringContaining(".manifest") },
+    ]);
+    expect(valuesOf(await site.read(TOPIC))).toEqual(values(39, 21));
   }, quick()));
 
 it("keeps the outcomes of transactions whose markers are lost", async () => {

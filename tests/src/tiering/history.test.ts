@@ -297,6 +297,29 @@ describe("retention", () => {
       expect((await readValues(world)).slice(-70)).toEqual(values(70, 130));
     }, quick()));
 
+  it.each(["recovers", "loses the topic"])(
+    "that fails is in the health until the store %s",
+    (end) =>
+      World.run(
+        async (world) => {
+          const { prod, simulation, store } = world;
+          await withHistory(world);
+          await prod.admin.backups.create();
+          store.faults = { outage: "ACCESS_DENIED" };
+          await alter(world, { "retention.bytes": "10000" });
+          await simulation.sleep(90_000);
+          expect(world.stalls).toMatch(/retention .*orders-0/);
+          if (end === "recovers") {
+            store.faults = {};
+          } else {
+            await prod.admin.deleteTopic(TOPIC);
+          }
+          await prod.until(() => !world.stalls.includes("retention"));
+        },
+        quick({ broker: { "log.retention.check.interval.ms": "60000" } }),
+      ),
+  );
+
   it("expires by time, not past newer records, and makes no request while nothing is due", () =>
     World.run(async (world) => {
       const { prod, simulation, store } = world;

@@ -1,6 +1,6 @@
 // Readers of records that are only in the object store.
 
-import { Consumer, QueueConsumer } from "@millrace/client-consumer";
+import { Consumer, type Gap, QueueConsumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
 import { describe, expect, it } from "vitest";
 import { valuesOf, World } from "../backups/world.js";
@@ -17,6 +17,7 @@ import {
   values,
   withHistory,
 } from "./fixtures.js";
+import { smallChunks, withLostObject } from "./lost-objects.js";
 
 describe("tiered records", () => {
   it("are read by a consumer, a queue, the HTTP API and a mirror, without a backup round", () =>
@@ -153,6 +154,49 @@ describe("tiered records", () => {
       expect(await consumed).toEqual(values(60));
       await prod.until(() => world.stalls === "");
     }, quick()));
+
+  it("that a hanging store withholds are a problem of the mirror that waits for them", () =>
+    World.run(async (world) => {
+      const { prod, simulation, store } = world;
+      await withHistory(world);
+      const get = store.get.bind(store);
+      store.get = (key, range) => simulation.sleep(200_000).then(() => get(key, range));
+      const copy = await Site.start(simulation, "copy");
+      await copy.admin.mirrors.create(TOPIC, { from: prod.address });
+      const { problems } = await copy.mirror((mirror) => mirror.problems.length > 0);
+      expect(problems).toMatchObject([{ cause: "stalled", subject: "orders-0" }]);
+      store.get = get;
+      await simulation.sleep(200_000);
+      await copy.caughtUp();
+      expect(valuesOf(await copy.read(TOPIC))).toEqual(values(60));
+    }, quick()));
+
+  it.each(["chunk", "page", "manifest"] as const)(
+    "behind a lost %s reach a consumer that skips corrupt records",
+    (kind) =>
+      World.run(async (world) => {
+        const lost = await withLostObject(world, kind);
+        await using consumer = new Consumer({
+          client: world.prod.client,
+          topics: TOPIC,
+          from: "earliest",
+          onCorrupt: "skip",
+        });
+        const gaps: Gap[] = [];
+        consumer.on("gap", (gap) => gaps.push(gap));
+        const offsets: number[] = [];
+        for await (const { offset } of consumer) {
+          offsets.push(offset);
+          if (offset === lost.count - 1) {
+            break;
+          }
+        }
+        const toOffset = lost.endOffset ?? offsets[0];
+        expect(gaps).toMatchObject([{ reason: "corrupt", fromOffset: lost.offset, toOffset }]);
+        const all = Array.from({ length: lost.count }, (_, at) => at);
+        expect(offsets).toEqual(all.filter((at) => at < lost.offset || at >= toOffset));
+      }, smallChunks),
+  );
 
   it.each(["damaged", "missing"])("in a %s chunk are reported and never served", (kind) =>
     World.run(async (world) => {

@@ -1,7 +1,7 @@
 // Tiered storage with real sockets and files: in a directory, and under `npm run test:s3` also in a
 // real S3 server.
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -155,3 +155,24 @@ it.each(endpoints)(
   },
   180_000,
 );
+
+it("lets consume --skip-corrupt pass a lost chunk, and says so", async () => {
+  const store = join(root, "damaged");
+  const url = pathToFileURL(store).href;
+  await using broker = await createTestBroker({
+    config: { ...brokerConfig(url), "remote.storage.chunk.bytes": "4096" },
+    topics,
+  });
+  await write(broker.client(), "v", 10);
+  await evicted(broker.client());
+  for (const name of readdirSync(store, { recursive: true, encoding: "utf8" })) {
+    if (name.endsWith(".log") && readFileSync(join(store, name)).includes("v2....")) {
+      rmSync(join(store, name), { force: true });
+    }
+  }
+  const consume = ["consume", "orders", "--from", "earliest", "--until-end", "-b", broker.url];
+  expect((await runInProcess(consume)).error).toMatchObject({ code: "PARTITION_QUARANTINED" });
+  const { error, stderr, stdout } = await runInProcess([...consume, "-f", "%o ", "--skip-corrupt"]);
+  expect({ error, stdout }).toEqual({ error: undefined, stdout: "0 1 3 4 5 6 7 8 9 " });
+  expect(stderr).toContain("orders-0@2");
+});

@@ -1,5 +1,6 @@
 // Replicas and elections of a tiered partition.
 
+import { Consumer, type Gap } from "@millrace/client-consumer";
 import { expect, it } from "vitest";
 import { World } from "../backups/world.js";
 import {
@@ -95,6 +96,55 @@ it("an unclean leader continues at the tier's end, and its old leader follows", 
     },
     quick({ nodes: 3 }),
   ));
+
+it.each([
+  ["is only in the store", 60],
+  ["is on disk, and the first lost one is not", 12],
+])("a reader is told what an unclean election lost, if its offset %s", (_, written) =>
+  World.run(
+    async (world) => {
+      const { prod, simulation, store } = world;
+      await withHistory(world, { replicationFactor: 2, config: unclean });
+      await prod.admin.backups.create();
+      const { leaderEpoch, leaderId, replicas } = await stateOf(world);
+      const followerId = replicas.find((id) => id !== leaderId);
+      store.faults = { outage: "UNAVAILABLE" };
+      hostOf(world, followerId).crash({}, 30_000);
+      await prod.write(TOPIC, values(12, 1000));
+      hostOf(world, leaderId).crash({}, 60_000);
+      await simulation.sleep(40_000);
+      store.faults = {};
+      await prod.write(TOPIC, values(written, 60));
+      await evicted(world);
+
+      const readFrom = async (offset: number) => {
+        await using consumer = new Consumer({
+          client: prod.client,
+          partitions: [{ topic: TOPIC, partition: 0 }],
+          from: { offset, leaderEpoch },
+        });
+        const gaps: Gap[] = [];
+        consumer.on("gap", (gap) => gaps.push(gap));
+        for await (const record of consumer) {
+          return { gaps, first: record.offset };
+        }
+        return undefined;
+      };
+      const check = async (): Promise<void> => {
+        const gaps = [{ reason: "truncated", fromOffset: 72, toOffset: 60 }];
+        expect(await readFrom(72)).toMatchObject({ gaps, first: 60 });
+        expect(await readFrom(60)).toEqual({ gaps: [], first: 60 });
+        expect(await readFrom(30)).toEqual({ gaps: [], first: 30 });
+      };
+      await check();
+      // The other replica has never had the first records of the new epoch.
+      await prod.until(async () => (await stateOf(world)).isr.length === 2);
+      hostOf(world, followerId).crash({}, 3_600_000);
+      await check();
+    },
+    quick({ nodes: 3 }),
+  ),
+);
 
 it("an unclean leader with another history gives it up for the tier's", () =>
   World.run(

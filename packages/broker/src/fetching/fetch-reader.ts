@@ -6,6 +6,7 @@ import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@
 import type { EpochEnd, LogSlice } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Isolation, Partition } from "../partitions/partition.js";
+import { damageEndOf } from "../partitions/whole-log.js";
 import { divergence } from "../replication/follower-step.js";
 import type { Access } from "../security/access.js";
 import { wireErrorOf } from "../wire-error.js";
@@ -38,7 +39,7 @@ export function resolveTarget(
   if (epochProblem !== undefined) {
     return { ok: false, error: epochProblem, message: wireErrors[epochProblem].summary };
   }
-  const leaderEnd = divergence(partition.log, entry);
+  const leaderEnd = divergence(partition.wholeLog, entry);
   if (leaderEnd !== undefined) {
     return { ok: false, partition, leaderEnd };
   }
@@ -200,7 +201,8 @@ export class FetchReader<Slice extends LogSlice> {
     const fail = (error: unknown): void => {
       this.#reserve(-maxBytes);
       const { error: name, message } = wireErrorOf(error);
-      this.#answers[index] = this.#refuse(entry, name, message);
+      const damageEndOffset = damageEndOf(error) ?? -1;
+      this.#answers[index] = { ...this.#refuse(entry, name, message), damageEndOffset };
     };
     try {
       const range = { offset: entry.fetchOffset, maxBytes, minOneBatch: isFirst, isolation };
@@ -285,6 +287,7 @@ function found(
     leaderEpoch: partition.leaderEpoch,
     divergingEpoch: -1,
     divergingEndOffset: -1,
+    damageEndOffset: -1,
     errorMessage: null,
   };
 }
@@ -306,6 +309,7 @@ function refuse(
     leaderEpoch: -1,
     divergingEpoch: -1,
     divergingEndOffset: -1,
+    damageEndOffset: -1,
     errorMessage,
   };
 }

@@ -44,6 +44,7 @@ const answer = (partition: number, rest: Partial<FetchedPartition> = {}): Fetche
   leaderEpoch: 0,
   divergingEpoch: -1,
   divergingEndOffset: -1,
+  damageEndOffset: -1,
   errorMessage: null,
   ...rest,
 });

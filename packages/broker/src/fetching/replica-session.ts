@@ -296,6 +296,7 @@ export class ReplicaSession implements FollowerSession {
       leaderEpoch: current?.leaderEpoch ?? -1,
       divergingEpoch: -1,
       divergingEndOffset: -1,
+      damageEndOffset: -1,
       ...refusal(epochs, wireErrors[epochs].summary),
     };
   }
@@ -341,6 +342,7 @@ function marksOf({ log, highWatermark, epoch, nodeId }: ReplicaLeader): Answer {
     leaderEpoch: epoch,
     divergingEpoch: -1,
     divergingEndOffset: -1,
+    damageEndOffset: -1,
     errorMessage: null,
   };
 }

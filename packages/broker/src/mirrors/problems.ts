@@ -5,6 +5,7 @@ import { type Clock, printable } from "@millrace/runtime";
 
 export const causes = [
   "unreachable",
+  "stalled",
   "login",
   "trimmed",
   "diverged",

@@ -4,9 +4,17 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { copyOf, isTiered, type TieredCopy } from "@millrace/controller/internal";
-import { type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
+import { isMillraceError, type LeaderEpoch, MillraceError, type Offset } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
-import type { Log, LogSlice, ReadOptions, TimestampOffset } from "@millrace/storage";
+import {
+  type EpochEnd,
+  LeaderEpochs,
+  type Log,
+  type LogSlice,
+  type ReadOptions,
+  type TimestampOffset,
+} from "@millrace/storage";
+import { wholeEpochs } from "./tier-epochs.js";
 
 const RETRY_MS = 1_000;
 
@@ -19,6 +27,10 @@ export interface WholeSlice extends LogSlice {
 
 /** `failed`: a read throws the cause at once. */
 export type RemoteState = "ready" | "loading" | "failed";
+
+/** Returns the first offset behind the damage that failed a read, if the error names it. */
+export const damageEndOf = (error: unknown): Offset | undefined =>
+  isMillraceError(error) ? (error.details["damageEndOffset"] as Offset | undefined) : undefined;
 
 /** The object store's side of tiered logs. Its methods fail with a `MillraceError`. */
 export interface RemoteLogs {
@@ -77,6 +89,32 @@ export class WholeLog {
   /** The first offset that is read from the disk. */
   get localStartOffset(): Offset {
     return Math.max(this.startOffset, this.local.logStartOffset);
+  }
+
+  get logEndOffset(): Offset {
+    return this.local.logEndOffset;
+  }
+
+  /** The epoch of the last record; -1 without one. */
+  get latestEpoch(): LeaderEpoch {
+    const { latestEpoch } = this.local;
+    return latestEpoch >= 0 || this.#copy === undefined ? latestEpoch : this.#epochs.latestEpoch;
+  }
+
+  /** As `Log.endOffsetForEpoch`, also for the epochs of evicted records. */
+  endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd {
+    return this.#copy === undefined || epoch === this.local.latestEpoch
+      ? this.local.endOffsetForEpoch(epoch)
+      : this.#epochs.endOffsetFor(epoch, this.logEndOffset);
+  }
+
+  /** Returns the epoch of the offset's record; -1 if it is unknown. */
+  epochAt(offset: Offset): LeaderEpoch {
+    return this.#epochs.epochAt(offset);
+  }
+
+  get #epochs(): LeaderEpochs {
+    return new LeaderEpochs(wholeEpochs(this.#copy?.tier, this.local));
   }
 
   /** Reads the copy from the metadata again. */

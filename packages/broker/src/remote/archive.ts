@@ -1,6 +1,12 @@
 // One cluster's objects in a store: their keys, and reads that never return damaged bytes.
 
-import { isMillraceError, type TopicId } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  reasonOf,
+  type TopicId,
+} from "@millrace/protocol";
 import {
   type ByteRange,
   type ObjectStore,
@@ -55,6 +61,15 @@ export const clusterSegment = (clusterId: string): string =>
 export const isDamage = (error: unknown): boolean =>
   isMillraceError(error) && error.code === "CORRUPT_MESSAGE";
 
+/** Returns the error; if it is damage, with the end of the offsets that the object covers. */
+export const withDamageEnd = (error: unknown, damageEndOffset: Offset): unknown =>
+  isDamage(error)
+    ? new MillraceError("CORRUPT_MESSAGE", reasonOf(error), {
+        cause: error,
+        details: { damageEndOffset },
+      })
+    : error;
+
 /** Lists the snapshots of one cluster or of all, each cluster's oldest first. */
 export async function listSnapshots(store: ObjectStore, cluster?: string): Promise<SnapshotName[]> {
   const names: SnapshotName[] = [];
@@ -67,12 +82,27 @@ export async function listSnapshots(store: ObjectStore, cluster?: string): Promi
   return names.sort((one, other) => (one.key < other.key ? -1 : 1));
 }
 
+/** Returns the error for a directory that is not the one with the cluster's backups. */
+export const vanishedDirectory = (): MillraceError =>
+  new MillraceError(
+    "INVALID_CONFIG",
+    "the directory of remote.storage.url lacks this cluster's earlier backups: mount its disk, or start over with millrace backup now --full",
+  );
+
 export class Archive {
   readonly store: ObjectStore;
   readonly runtime: ArchiveRuntime;
+  /** After an unmount, a directory looks like an empty store and accepts writes. */
+  readonly isDirectory: boolean;
   readonly #cluster: string;
 
-  constructor(store: ObjectStore, clusterId: string, runtime: ArchiveRuntime) {
+  constructor(
+    store: ObjectStore,
+    clusterId: string,
+    runtime: ArchiveRuntime,
+    { isDirectory = false } = {},
+  ) {
+    this.isDirectory = isDirectory;
     this.store = store;
     this.runtime = runtime;
     this.#cluster = clusterSegment(clusterId);
@@ -104,12 +134,13 @@ export class Archive {
     return this.#readDocument(key, snapshotFormat);
   }
 
-  writeSnapshot(
+  async writeSnapshot(
     { number, timeMs }: Pick<SnapshotName, "number" | "timeMs">,
     snapshot: Snapshot,
   ): Promise<void> {
     const key = `snapshots/${this.#cluster}/${padded(number)}-${timeMs}`;
-    return this.#writeDocument(key, snapshotFormat, snapshot);
+    await this.#writeDocument(key, snapshotFormat, snapshot);
+    await this.#assertMounted(snapshot.generation);
   }
 
   /** Stores an object of a partition under a new name, which no other writer can choose. */
@@ -121,6 +152,7 @@ export class Archive {
     const name = `${padded(place.commit)}-${this.#randomName()}.${extension}`;
     const crc = await this.crc(bytes);
     await this.store.put(this.keyOf(place, name), bytes);
+    await this.#assertMounted(place.generation);
     return { name, sizeBytes: bytes.length, crc };
   }
 
@@ -156,6 +188,13 @@ export class Archive {
 
   keyOf({ generation, partition, topicId }: Place, name: string): string {
     return `logs/${this.#cluster}/${generation}/${topicId}/${partition}/${name}`;
+  }
+
+  /** Follows a write, so that no commit names an object that lies below the mount point. */
+  async #assertMounted(generation: string): Promise<void> {
+    if (this.isDirectory && (await this.generation()) !== generation) {
+      throw vanishedDirectory();
+    }
   }
 
   async #get(key: string, range?: ByteRange): Promise<Uint8Array> {

@@ -51,7 +51,8 @@ export class BackupService {
       if (this.#archive === undefined) {
         const store = await runtime.openObjectStore(url, signal);
         this.#store ??= new WatchedStore(store, runtime.clock);
-        this.#archive ??= new Archive(this.#store, clusterId, runtime);
+        const isDirectory = url.startsWith("file:");
+        this.#archive ??= new Archive(this.#store, clusterId, runtime, { isDirectory });
       }
       return this.#archive;
     };

@@ -14,8 +14,8 @@ import {
   type SnapshotName,
 } from "./archive.js";
 import { hasBlocks } from "./blocks.js";
-import { chunksOf } from "./chunk-list.js";
-import type { Chunk, Snapshot, SnapshotPartition } from "./formats.js";
+import { readManifest } from "./chunk-list.js";
+import type { Chunk, Manifest, Page, Snapshot, SnapshotPartition } from "./formats.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 export interface BackupQuery {
@@ -108,8 +108,8 @@ export const incompleteOf = (backup: Backup, partitions = backup.snapshot.partit
 export interface CopyReader {
   /** Receives a verified chunk. */
   readonly consume: (chunk: Chunk, bytes: Uint8Array) => Promise<void> | void;
-  /** Receives a damaged or missing chunk of a tier, and returns whether to continue after it. */
-  readonly skip: (chunk: Chunk) => Promise<boolean> | boolean;
+  /** Receives a damaged or missing part of a tier, and returns whether to continue after it. */
+  readonly skip: (lost: Chunk | Page) => Promise<boolean> | boolean;
 }
 
 /** Reads a partition's chunks in order, up to the first damage that is not skipped. */
@@ -119,35 +119,46 @@ export async function readCopy(
   { consume, skip }: CopyReader,
 ): Promise<Shortfall[]> {
   const { copy, partition, topicId } = entry;
-  if (copy === null) {
+  if (!copy?.manifest) {
     return [];
   }
+  const { archive } = backup;
   const place = { ...copy, topicId, partition };
   const damage: Shortfall[] = [];
   let offset = copy.startOffset;
-  const readChunk = async (chunk: Chunk): Promise<Uint8Array | undefined> => {
-    try {
-      return await backup.archive.read(place, chunk);
-    } catch (error) {
-      if (!(isDamage(error) && hasBlocks(chunk) && (await skip(chunk)))) {
-        throw error;
+  /** Only a tier's damage may be skipped. */
+  const skipOrThrow = async (lost: Chunk | Page, error: unknown): Promise<undefined> => {
+    const { endOffset } = lost;
+    const isTier = "blocks" in lost ? hasBlocks(lost) : endOffset <= (copy.tier?.endOffset ?? 0);
+    if (!(isDamage(error) && isTier && (await skip(lost)))) {
+      throw error;
+    }
+    damage.push(shortfall(backup, entry, { offset, endOffset, reason: reasonOf(error) }));
+  };
+  // A tiered log's start moves before its chunks are dropped.
+  const remains = ({ endOffset }: Chunk | Page): boolean => endOffset > copy.startOffset;
+  const readAll = async ({ chunks, pages }: Manifest): Promise<void> => {
+    for (const page of pages.filter(remains)) {
+      const manifest = await readManifest(archive, place, page).catch((error: unknown) =>
+        skipOrThrow(page, error),
+      );
+      if (manifest !== undefined) {
+        await readAll(manifest);
       }
-      const { endOffset } = chunk;
-      damage.push(shortfall(backup, entry, { offset, endOffset, reason: reasonOf(error) }));
-      return undefined;
+      offset = page.endOffset;
+    }
+    for (const chunk of chunks.filter(remains)) {
+      const bytes = await archive
+        .read(place, chunk)
+        .catch((error: unknown) => skipOrThrow(chunk, error));
+      if (bytes !== undefined) {
+        await consume(chunk, bytes);
+      }
+      offset = chunk.endOffset;
     }
   };
   try {
-    for await (const chunk of chunksOf(backup.archive, place)) {
-      // A tiered log's start moves before its chunks are dropped.
-      if (chunk.endOffset > copy.startOffset) {
-        const bytes = await readChunk(chunk);
-        if (bytes !== undefined) {
-          await consume(chunk, bytes);
-        }
-        offset = chunk.endOffset;
-      }
-    }
+    await readAll(await readManifest(archive, place, copy.manifest));
   } catch (error) {
     if (!isDamage(error)) {
       throw error;

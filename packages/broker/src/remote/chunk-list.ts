@@ -174,6 +174,8 @@ export class ChunkList {
       sizeBytes: sum(this.#pages, (it) => it.chunkBytes) + bytesOf(chunks),
       ...timesOf([...this.#pages, ...chunks]),
       oldest: this.#oldest,
+      // Only the log knows them: see `withEpochs`.
+      epochs: [],
     };
   }
 

@@ -13,7 +13,7 @@ import {
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
-import type { Archive } from "./archive.js";
+import { type Archive, vanishedDirectory } from "./archive.js";
 import type { SnapshotPartition } from "./formats.js";
 import { recoverGeneration, tiersOf } from "./tiers.js";
 import { type BackupContext, problemText, type Uploader } from "./uploader.js";
@@ -86,7 +86,7 @@ export class Round {
 
   /**
    * The copies in the metadata are valid only for the store that they were made in. A store without
-   * the marker is new or was emptied; one with a newer snapshot has outlived this metadata.
+   * the marker is new, emptied or unmounted; one with a newer snapshot has outlived this metadata.
    */
   async #generation(archive: Archive, newestSnapshot: number): Promise<string> {
     const found = await archive.generation();
@@ -107,6 +107,9 @@ export class Round {
     }
     if (tier !== undefined) {
       return await recoverGeneration(archive, tier);
+    }
+    if (archive.isDirectory && found === undefined && this.claimed > 0 && !this.#isFull) {
+      throw vanishedDirectory();
     }
     const generation = await archive.beginGeneration();
     if (this.claimed > 0 || newestSnapshot > 0) {

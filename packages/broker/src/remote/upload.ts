@@ -1,11 +1,12 @@
 // One upload of a partition: it appends chunks from the leader's log to the copy, and commits it.
 
-import { isTiered, type PartitionCopy } from "@millrace/controller/internal";
+import { isTiered, type PartitionCopy, type Tier } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, BufferPool, PooledBuffer } from "@millrace/runtime";
 import type { Log, LogSlice } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
+import { withEpochs } from "../partitions/tier-epochs.js";
 import { type Archive, isDamage } from "./archive.js";
 import { encodeBlocks, noIndex } from "./blocks.js";
 import { bytesOf, ChunkList } from "./chunk-list.js";
@@ -57,6 +58,8 @@ export class Upload {
   readonly #context: UploadContext;
   readonly #leaderEpoch: number;
   readonly #startOffset: Offset;
+  /** The tier as of the last commit. */
+  #tier: Tier | undefined;
 
   constructor(partition: Partition, context: UploadContext, committed: PartitionCopy | undefined) {
     const { archive, generation } = context;
@@ -67,6 +70,7 @@ export class Upload {
     this.#context = context;
     this.#leaderEpoch = partition.leaderEpoch;
     this.#startOffset = partition.logStartOffset;
+    this.#tier = committed?.tier;
   }
 
   get endOffset(): Offset {
@@ -146,10 +150,11 @@ export class Upload {
   }
 
   async commit(): Promise<void> {
-    const { partition, topicId } = this.#partition;
-    const copy = await this.list.save(this.#startOffset);
+    const { log, partition, topicId } = this.#partition;
+    const copy = withEpochs(await this.list.save(this.#startOffset), this.#tier, log);
     const request = { topicId, partition, leaderEpoch: this.#leaderEpoch, copy };
     await this.#context.broker.controller.submit("commitCopy", request);
+    this.#tier = copy.tier;
   }
 
   /** An eviction forgets aborted ranges, and a full disk can take a transaction's marker back. */

@@ -16,7 +16,8 @@ export function applyFetched(
   buffer: PrefetchBuffer,
 ): MillraceError | undefined {
   if (entry.errorCode !== 0) {
-    return errorFromItem(entry);
+    const { damageEndOffset } = entry;
+    return errorFromItem(entry, damageEndOffset >= 0 ? { damageEndOffset } : {});
   }
   if (entry.divergingEpoch >= 0) {
     state.truncatedTo = state.epochs.commonEnd(entry.divergingEpoch, entry.divergingEndOffset);

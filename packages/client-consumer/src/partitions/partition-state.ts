@@ -176,6 +176,13 @@ export class PartitionState {
     }
   }
 
+  /** Passes over offsets that cannot be fetched. Their leader epochs are unknown. */
+  skipTo(offset: Offset): void {
+    this.fetchOffset = offset;
+    this.epochs.clear();
+    this.handedOut(offset);
+  }
+
   /** The user is done with all below `offset`. Never goes back. */
   processed(offset: Offset): void {
     if (offset > this.processedPosition) {

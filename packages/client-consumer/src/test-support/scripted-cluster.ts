@@ -289,6 +289,7 @@ export class ScriptedCluster implements ClusterPort {
       leaderEpoch: log.leaderEpoch,
       divergingEpoch: isDiverged ? common.epoch : -1,
       divergingEndOffset: isDiverged ? common.endOffset : -1,
+      damageEndOffset: -1,
       errorMessage: null,
     };
     return [{ entry, bytes }];

@@ -1,7 +1,15 @@
 // Backups in the metadata, as JSON entries of the cluster's configuration: one for the state of the
 // backup rounds, and one for each partition's copy. They do not grow with a partition's history.
 
-import { type Infer, integer, map, nullable, sparse, type TopicId } from "@millrace/protocol";
+import {
+  array,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  sparse,
+  type TopicId,
+} from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { anyText, parseEntry } from "../security/stored-entry.js";
@@ -21,6 +29,8 @@ const extentFields = {
   newestMs: integer(-1),
 } as const;
 
+const epochStart = map({ epoch: integer(0), startOffset: integer(0) });
+
 /** The part of a tiered partition's copy that readers use. It ends at a stable offset. */
 const tier = map({
   ...extentFields,
@@ -29,6 +39,8 @@ const tier = map({
   maxTimestamp: integer(-1),
   /** The first chunk; null without one. */
   oldest: nullable(map(extentFields)),
+  /** The first offsets of its latest leader epochs, in order. */
+  epochs: sparse<readonly Infer<typeof epochStart>[]>(array(epochStart), []),
 });
 export type Tier = Infer<typeof tier>;
 
@@ -65,6 +77,7 @@ export const emptyTier = (endOffset: number): Tier => ({
   lastEpoch: -1,
   maxTimestamp: -1,
   oldest: null,
+  epochs: [],
 });
 
 const backupRounds = map({

@@ -75,6 +75,8 @@ export const fetchResponse = map({
       divergingEpoch: optional(int32, -1),
       divergingEndOffset: optional(safeInteger, -1),
       errorMessage,
+      /** With `PARTITION_QUARANTINED`: the first offset behind the damage; -1 if it is unknown. */
+      damageEndOffset: optional(safeInteger, -1),
     }),
   ),
 });

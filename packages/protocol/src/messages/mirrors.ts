@@ -51,7 +51,10 @@ export const alterMirrorRequest = map({
 export const alterMirrorResponse = map({});
 
 const problem = map({
-  /** "unreachable", "login", "trimmed", "diverged", "recreated", "deleted", "conflict", "other". */
+  /**
+   * "unreachable", "stalled", "login", "trimmed", "diverged", "recreated", "deleted", "conflict",
+   * "other".
+   */
   cause: text(64),
   /** A topic, a partition, "groups" or "schemas"; "" for the whole mirror. */
   subject: text(),

@@ -50,7 +50,7 @@ export const topicMetadata = map({
   errorCode: errorNumber,
   errorMessage,
   isInternal: boolean,
-  /** The topic's `max.message.bytes`, so that producers can size their batches. */
+  /** The smaller of the topic's `max.message.bytes` and `segment.bytes`: its largest batch. */
   maxMessageBytes: optional(count, 0),
   partitions: array(partitionMetadata),
 });
@@ -147,6 +147,11 @@ export const partitionDescription = tuple({
     ),
     null,
   ),
+  /**
+   * What keeps a tiered partition's oldest segment on disk: "retention", "segment-roll",
+   * "replication", "transaction", "upload" or "local-retention". null: it has none, or is not tiered.
+   */
+  evictionWaitsFor: optional(nullable(text(64)), null),
 });
 
 const topicBackup = map({

@@ -5,6 +5,7 @@ import { copyOf, readOnlyReason, roundsOf } from "@millrace/controller/internal"
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../../broker-services.js";
+import { evictionWaitOf } from "../../partitions/eviction-wait.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
@@ -88,6 +89,7 @@ function describePartition(
     sizeBytes: log?.sizeBytes ?? -1,
     segmentCount: log?.segmentCount ?? -1,
     openTransaction: openTransactionOf(log),
+    evictionWaitsFor: here === undefined ? null : evictionWaitOf(here),
     state: log?.state ?? (isElsewhere ? "online" : "offline"),
   };
 }

@@ -129,6 +129,7 @@ export async function fetchMetadata(
       highWatermark: committedOffset,
       divergingEpoch: snapshot?.epoch ?? -1,
       divergingEndOffset: snapshot?.endOffset ?? -1,
+      damageEndOffset: -1,
     });
   } catch (error) {
     if (!isMillraceError(error) || error.code !== "OFFSET_OUT_OF_RANGE") {
@@ -152,6 +153,7 @@ export async function fetchMetadata(
       leaderEpoch: 0,
       divergingEpoch: -1,
       divergingEndOffset: -1,
+      damageEndOffset: -1,
       errorMessage: null,
       ...rest,
     };

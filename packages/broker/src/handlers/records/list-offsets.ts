@@ -108,11 +108,8 @@ async function list(broker: BrokerServices, wanted: Wanted, question: Question):
 /**
  * Returns the leader epoch of the record at `offset`; at the log's end, that of the next record.
  */
-function epochAt({ leaderEpoch, log }: Partition, offset: number): number {
-  if (offset >= log.logEndOffset) {
-    return leaderEpoch;
-  }
-  return log.leaderEpochs.findLast(({ startOffset }) => startOffset <= offset)?.epoch ?? -1;
+function epochAt({ leaderEpoch, wholeLog }: Partition, offset: number): number {
+  return offset >= wholeLog.logEndOffset ? leaderEpoch : wholeLog.epochAt(offset);
 }
 
 function failed(wanted: Wanted, error: unknown): Listed {

@@ -129,7 +129,7 @@ async function epochEnd(
   if (problem !== undefined) {
     return refused(problem);
   }
-  const { leaderEpoch: current, log } = lookup.partition;
+  const { leaderEpoch: current, wholeLog: log } = lookup.partition;
   if (leaderEpoch > log.latestEpoch && leaderEpoch <= current) {
     // The log knows an epoch from its first record on. Epochs without a record end where it does.
     const epoch = leaderEpoch === current || log.latestEpoch < 0 ? leaderEpoch : log.latestEpoch;

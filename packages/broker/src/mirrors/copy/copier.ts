@@ -7,10 +7,10 @@ import type { Partition } from "../../partitions/partition.js";
 import { within } from "../../within.js";
 import { pause, Throttle } from "../pacing.js";
 import { causeOf, Problems, startOver } from "../problems.js";
-import type { Source } from "../remote/source.js";
+import type { FetchedPartition, Source } from "../remote/source.js";
 import { ledPartitions, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
-import { PartitionCopy } from "./partition-copy.js";
+import { type Asked, PartitionCopy } from "./partition-copy.js";
 
 const MIB = 1024 * 1024;
 /** The bytes in flight for all loops. A long link needs large responses to stay full. */
@@ -159,13 +159,9 @@ export class Copier implements Worker {
       let bytes = 0;
       for (const [index, { asked, copy }] of round.entries()) {
         const fetched = results[index];
-        bytes += fetched?.records.length ?? 0;
-        try {
-          if (fetched !== undefined && !signal.aborted && (await copy.take(asked, fetched))) {
-            this.problems.clear(copy.name);
-          }
-        } catch (error) {
-          this.#refused(copy, error);
+        if (fetched !== undefined && !signal.aborted) {
+          await this.#take(copy, { asked, fetched, hadRoom: bytes === 0 });
+          bytes += fetched.records.length;
         }
         if (copy.partition.log.logEndOffset > asked.endOffset) {
           writes.push(this.#whenStored(copy));
@@ -178,6 +174,24 @@ export class Copier implements Worker {
       }
     }
     await stored;
+  }
+
+  /** Never rejects. */
+  async #take(
+    copy: PartitionCopy,
+    { asked, fetched, hadRoom }: { asked: Asked; fetched: FetchedPartition; hadRoom: boolean },
+  ): Promise<void> {
+    const stall = copy.stall(asked, fetched, hadRoom);
+    try {
+      const isTaken = await copy.take(asked, fetched);
+      if (stall !== undefined) {
+        this.#report(copy, stall);
+      } else if (isTaken) {
+        this.problems.clear(copy.name);
+      }
+    } catch (error) {
+      this.#refused(copy, error);
+    }
   }
 
   async #whenStored(copy: PartitionCopy): Promise<void> {
@@ -211,6 +225,10 @@ export class Copier implements Worker {
 
   #failed(copy: PartitionCopy, error: unknown): void {
     copy.route = undefined;
+    this.#report(copy, error);
+  }
+
+  #report(copy: PartitionCopy, error: unknown): void {
     if (this.#copies.get(copy.partition) === copy) {
       this.problems.report(copy.name, error);
     }

@@ -15,6 +15,9 @@ import { partitionName } from "../topics.js";
 import { appendBatches, isSameBatch } from "./append-batches.js";
 import { LagMeter } from "./lag.js";
 
+/** A source may need this long for the download of tiered records. */
+const STALLED_MS = 10_000;
+
 export interface Route {
   readonly leaderId: NodeId;
   readonly leaderEpoch: number;
@@ -39,6 +42,8 @@ export class PartitionCopy {
   readonly #broker: BrokerServices;
   readonly #leaderEpoch: number;
   #sourceStartOffset = 0;
+  /** Since when the source has sent none of the records that it has. */
+  #withheldSinceMs: number | undefined;
 
   constructor(broker: BrokerServices, partition: Partition) {
     this.partition = partition;
@@ -146,6 +151,25 @@ export class PartitionCopy {
     const position = Math.max(partition.log.logEndOffset, this.#firstOffset);
     this.lag.observe(position, highWatermark, runtime.clock.nowMs());
     return true;
+  }
+
+  /**
+   * Returns a fault if the source keeps responding without its next records.
+   * @param hadRoom whether no other partition's records came first in the response
+   */
+  stall({ offset }: Asked, fetched: FetchedPartition, hadRoom: boolean): MillraceError | undefined {
+    const nowMs = this.#broker.runtime.clock.monotonicMs();
+    if (fetched.records.length > 0 || fetched.highWatermark <= offset) {
+      this.#withheldSinceMs = undefined;
+    } else if (hadRoom) {
+      this.#withheldSinceMs ??= nowMs;
+    }
+    return nowMs - (this.#withheldSinceMs ?? nowMs) < STALLED_MS
+      ? undefined
+      : fault(
+          "stalled",
+          `the source has records from offset ${offset} on, but sends none: check its health, and its object store if the topic is tiered`,
+        );
   }
 
   /** Deletes the records that the source has deleted, as far as they are replicated here. */

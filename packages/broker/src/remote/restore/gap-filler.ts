@@ -7,7 +7,7 @@ import type { Compute } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
 import { placeholderBatches } from "@millrace/storage/internal";
 import { blocksOf, openBlock } from "../blocks.js";
-import type { Chunk } from "../formats.js";
+import type { Chunk, Page } from "../formats.js";
 import { flushed } from "./repair-state.js";
 
 export class GapFiller {
@@ -41,11 +41,13 @@ export class GapFiller {
   }
 
   /**
-   * Fills a lost chunk's offsets. The chunk may have held the markers of the open transactions, so
-   * they end here. Returns false, and appends nothing, if the offsets are too few for the markers.
+   * Fills the offsets of a lost chunk or page. It may have held the markers of the open transactions,
+   * so they end here. Returns false, and appends nothing, if the offsets are too few for the markers.
    */
-  async fill({ endOffset, lastEpoch, maxTimestamp, startOffset }: Chunk): Promise<boolean> {
+  async fill(lost: Chunk | Page): Promise<boolean> {
+    const { endOffset, maxTimestamp, startOffset } = lost;
     const log = this.#log;
+    const lastEpoch = "lastEpoch" in lost ? lost.lastEpoch : log.latestEpoch;
     if (log.logEndOffset === log.logStartOffset) {
       await log.truncateFullyAndStartAt(endOffset);
       return true;

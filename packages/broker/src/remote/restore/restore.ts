@@ -25,6 +25,7 @@ import { batchesOf } from "../blocks.js";
 import type { SnapshotPartition } from "../formats.js";
 import { PARALLEL_TRANSFERS } from "../uploader.js";
 import { GapFiller } from "./gap-filler.js";
+import { olderManifest } from "./older-manifest.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
 
 /** A single broker with the old values of these keys would refuse writes. */
@@ -39,8 +40,8 @@ export interface RestoreOptions {
   /** Restores only this topic, beside the internal ones. */
   readonly topic?: string | undefined;
   /**
-   * A tiered partition skips its damaged chunks, and any other damage ends a partition.
-   * Default: damage fails the restore.
+   * A tiered partition skips its damaged chunks and pages, and an older backup's manifest replaces
+   * a damaged one. Any other damage ends a partition. Default: damage fails the restore.
    */
   readonly allowsDamage?: boolean | undefined;
   /** Receives the bytes so far after each chunk. An exception ends the restore. */
@@ -182,8 +183,9 @@ class Restore {
     const leaderEpoch = (topic.partitions[partition]?.leaderEpoch ?? 0) + RESTORED_EPOCH_STEP;
     const { allowsDamage = false, onProgress, runtime } = this.#options;
     const gaps = new GapFiller(log, leaderEpoch, runtime.compute);
+    const older = allowsDamage ? await olderManifest(this.#backup, entry) : undefined;
     let isEmpty = true;
-    const damage = await readCopy(this.#backup, entry, {
+    const damage = await readCopy(this.#backup, older?.entry ?? entry, {
       consume: async (chunk, bytes) => {
         const batches = batchesOf(chunk, bytes);
         const { baseOffset } = readBatchHeader(batches, 0);
@@ -196,8 +198,11 @@ class Restore {
         this.#doneBytes += batches.length;
         onProgress?.(this.#doneBytes, this.#totalBytes);
       },
-      skip: (chunk) => allowsDamage && gaps.fill(chunk),
+      skip: (lost) => allowsDamage && gaps.fill(lost),
     });
+    if (older !== undefined) {
+      damage.push({ topic: topic.name, partition, ...older.loss });
+    }
     const [first] = damage;
     if (first !== undefined && !allowsDamage) {
       const remedy = isInTier(this.#backup, first)

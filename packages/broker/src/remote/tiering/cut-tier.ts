@@ -2,6 +2,7 @@
 
 import { batchHeaders, type Offset } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
+import { withEpochs } from "../../partitions/tier-epochs.js";
 import type { WholeLog } from "../../partitions/whole-log.js";
 import type { Archive, Place } from "../archive.js";
 import { blocksOf, encodeBlocks, hasBlocks, openBlock } from "../blocks.js";
@@ -26,7 +27,7 @@ export async function cutTier(
     await shortenLastChunk(list, offset, { archive, place });
     await list.dropBefore(copy.startOffset);
   }
-  const cut = await list.save(Math.min(offset, copy.startOffset));
+  const cut = withEpochs(await list.save(Math.min(offset, copy.startOffset)), copy.tier, local);
   await broker.controller.submit("commitCopy", { ...id, leaderEpoch, copy: cut, isCut: true });
   return offset < copy.tier.endOffset ? cut.endOffset : offset;
 }

@@ -1,7 +1,7 @@
 // Failed reads of tiered records: the error for the reader, and the report for the operator.
 
 import { MillraceError, type Offset, reasonOf } from "@millrace/protocol";
-import type { WholeLog } from "../../partitions/whole-log.js";
+import { damageEndOf, type WholeLog } from "../../partitions/whole-log.js";
 import { isDamage } from "../archive.js";
 import type { BackupContext } from "../uploader.js";
 
@@ -52,7 +52,10 @@ export class ReadFaults {
       const problem = `${message}; put the object back and read the offset again, or delete its records`;
       this.#damaged.set(log, { offset, leaderEpoch: log.leaderEpoch, problem });
       stalls?.blocked(repair(log), problem);
-      return new MillraceError("PARTITION_QUARANTINED", problem);
+      // The disk serves its own offsets, whatever the store has lost.
+      const { logStartOffset } = log.local;
+      const damageEndOffset = Math.min(damageEndOf(error) ?? logStartOffset, logStartOffset);
+      return new MillraceError("PARTITION_QUARANTINED", problem, { details: { damageEndOffset } });
     }
     this.counts.unavailable++;
     stalls?.retrying(reading(log), message);

@@ -3,7 +3,7 @@
 import type { TieredCopy } from "@millrace/controller/internal";
 import type { Offset } from "@millrace/protocol";
 import { setNewest } from "../../set-newest.js";
-import type { Archive, Place } from "../archive.js";
+import { type Archive, type Place, withDamageEnd } from "../archive.js";
 import { blocksOf, type PlacedBlock } from "../blocks.js";
 import { readManifest } from "../chunk-list.js";
 import type { Manifest, ObjectRef } from "../formats.js";
@@ -37,7 +37,11 @@ export class TierIndex {
     if (place.manifest !== null) {
       const { chunks, pages } = await this.#read(archive, place, place.manifest);
       for (const manifest of pages.filter(matches)) {
-        yield* this.blocks(archive, { ...place, manifest }, query);
+        try {
+          yield* this.blocks(archive, { ...place, manifest }, query);
+        } catch (error) {
+          throw withDamageEnd(error, manifest.endOffset);
+        }
       }
       for (const chunk of chunks.filter(matches)) {
         yield* [...blocksOf(chunk)].filter(matches);

@@ -5,6 +5,7 @@ import type { ReadOptions } from "@millrace/storage";
 import { visibleSlice } from "@millrace/storage/internal";
 import { firstIndexWhere } from "../../first-index.js";
 import type { RemoteState, WholeLog, WholeSlice } from "../../partitions/whole-log.js";
+import { withDamageEnd } from "../archive.js";
 import { type OpenBlock, openBlock, type PlacedBlock } from "../blocks.js";
 import type { BackupContext } from "../uploader.js";
 import { BlockCache, type CachedBlock } from "./block-cache.js";
@@ -142,7 +143,9 @@ export class TierReader {
       topicId: local.topicId,
       partition: local.partition,
     };
-    const bytes = await archive.read(place, block, block.position);
+    const bytes = await archive.read(place, block, block.position).catch((error: unknown) => {
+      throw withDamageEnd(error, block.endOffset);
+    });
     this.downloadedBytes += bytes.length;
     return openBlock(block, bytes);
   }

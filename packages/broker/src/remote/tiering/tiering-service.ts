@@ -3,6 +3,7 @@
 
 import type { TieredCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
+import type { Work } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
 import type { RemoteLogs } from "../../partitions/whole-log.js";
 import { within } from "../../within.js";
@@ -22,14 +23,25 @@ const LOOKUP_MS_MAX = 5_000;
 
 const UPLOAD = "the upload of tiered records";
 const EVICTION = "the eviction of tiered records";
-const RETENTION = "the retention of tiered records";
+const DISK_RETENTION = "the retention of tiered records on disk";
+const STORE_RETENTION = "the retention of tiered records in the object store";
 
 interface Progress {
   /** The earliest time of the next upload; infinite during one. */
   uploadAtMs: number;
+  /** The earliest time of the next eviction. */
+  evictAtMs: number;
   /** The commit after which the log was last evicted. */
   evictedCommit: number;
 }
+
+const isLedTier = ({ isLeading, isRemoved, log }: Partition): boolean =>
+  isLeading && !isRemoved && log.config.localRetention !== undefined;
+
+const workOf = (operation: string, { partition, topic }: Partition): Work => ({
+  operation,
+  subject: `${topic}-${partition}`,
+});
 
 export class TieringService {
   readonly reader: TierReader;
@@ -39,6 +51,8 @@ export class TieringService {
   readonly #uploader: Uploader;
   readonly #progress = new WeakMap<Partition, Progress>();
   readonly #uploads = new Set<Promise<unknown>>();
+  /** The partitions that may have a failed retention pass in the broker's health. */
+  readonly #failedRetention = new Set<Partition>();
 
   constructor(context: BackupContext, uploader: Uploader, faults: ReadFaults) {
     const { config, partitions, runtime } = context.broker;
@@ -51,9 +65,13 @@ export class TieringService {
     const { openArchive } = context;
     this.stopped = Promise.all([
       this.#every(TICK_MS, () => this.#tick()),
-      this.#every(retentionMs, () => this.#expire((it, copy) => expiredOnDisk(it, copy, nowMs()))),
       this.#every(retentionMs, () =>
-        this.#expire((it, copy) => expiredInStore(it, copy, { nowMs: nowMs(), openArchive })),
+        this.#expire(DISK_RETENTION, (it, copy) => expiredOnDisk(it, copy, nowMs())),
+      ),
+      this.#every(retentionMs, () =>
+        this.#expire(STORE_RETENTION, (it, copy) =>
+          expiredInStore(it, copy, { nowMs: nowMs(), openArchive }),
+        ),
       ),
     ]).then(() => Promise.all(this.#uploads));
   }
@@ -79,13 +97,15 @@ export class TieringService {
   }
 
   #led(): Partition[] {
-    return [...this.#context.broker.partitions].filter(
-      ({ isLeading, log }) => isLeading && log.config.localRetention !== undefined,
-    );
+    return [...this.#context.broker.partitions].filter(isLedTier);
   }
 
   #progressOf(partition: Partition): Progress {
-    const progress = this.#progress.get(partition) ?? { uploadAtMs: 0, evictedCommit: 0 };
+    const progress = this.#progress.get(partition) ?? {
+      uploadAtMs: 0,
+      evictAtMs: 0,
+      evictedCommit: 0,
+    };
     this.#progress.set(partition, progress);
     return progress;
   }
@@ -118,6 +138,19 @@ export class TieringService {
       await this.#evict(partition);
     }
     this.reader.sweep();
+    this.#endObsoleteReports();
+  }
+
+  /** No later pass resolves the failure of a partition that is gone, or has another leader. */
+  #endObsoleteReports(): void {
+    const { stalls } = this.#context.broker.runtime;
+    for (const partition of this.#failedRetention) {
+      if (!isLedTier(partition)) {
+        this.#failedRetention.delete(partition);
+        stalls?.resolved(workOf(DISK_RETENTION, partition));
+        stalls?.resolved(workOf(STORE_RETENTION, partition));
+      }
+    }
   }
 
   async #upload(partition: Partition): Promise<void> {
@@ -144,22 +177,27 @@ export class TieringService {
     const { clock } = this.#context.broker.runtime;
     const progress = this.#progressOf(partition);
     const commit = partition.wholeLog.copy?.commit ?? 0;
-    if (commit !== progress.evictedCommit) {
-      progress.evictedCommit = commit;
-      await this.#attempt(EVICTION, partition, () =>
+    if (commit !== progress.evictedCommit && progress.evictAtMs <= clock.monotonicMs()) {
+      const isDone = await this.#attempt(EVICTION, partition, () =>
         partition.log.applyRetention(clock.nowMs(), partition.lastStableOffset),
       );
+      if (isDone) {
+        progress.evictedCommit = commit;
+      } else {
+        progress.evictAtMs = clock.monotonicMs() + RETRY_MS;
+      }
     }
   }
 
   async #expire(
+    operation: string,
     expiredEnd: (partition: Partition, copy: TieredCopy) => Promise<Offset>,
   ): Promise<void> {
     for (const partition of this.#led()) {
       const { leaderEpoch, wholeLog } = partition;
       const { copy } = wholeLog;
       if (copy !== undefined && !this.#context.signal.aborted) {
-        await this.#attempt(RETENTION, partition, async () => {
+        await this.#attempt(operation, partition, async () => {
           const offset = Math.max(await expiredEnd(partition, copy), wholeLog.startOffset);
           if (partition.isLeading && partition.leaderEpoch === leaderEpoch) {
             await wholeLog.deleteBefore(offset);
@@ -172,24 +210,28 @@ export class TieringService {
   /** Reports a failure, and returns whether the work succeeded. */
   async #attempt(
     operation: string,
-    { partition, topic }: Partition,
+    partition: Partition,
     run: () => Promise<unknown>,
   ): Promise<boolean> {
     const { broker, signal } = this.#context;
     const { logger, stalls } = broker.runtime;
-    const work = { operation, subject: `${topic}-${partition}` };
+    const work = workOf(operation, partition);
     try {
       await run();
       stalls?.resolved(work);
       return true;
     } catch (error) {
-      if (!signal.aborted) {
+      if (signal.aborted) {
+        return false;
+      }
+      if (operation === UPLOAD || operation === EVICTION) {
+        // These are retried within seconds, so the stall monitor logs them.
         stalls?.retrying(work, error);
-        // Uploads are retried within seconds, so the stall monitor logs them.
-        logger[operation === UPLOAD ? "debug" : "warn"](
-          { ...work, error },
-          `${operation} failed; retrying`,
-        );
+        logger.debug({ ...work, error }, `${operation} failed; retrying`);
+      } else {
+        this.#failedRetention.add(partition);
+        stalls?.blocked(work, error);
+        logger.warn({ ...work, error }, `${operation} failed; the next pass retries`);
       }
       return false;
     }

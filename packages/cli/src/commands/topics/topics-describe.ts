@@ -108,6 +108,25 @@ const waitingReaders = ({ partitions }: TopicDescription): readonly string[] =>
         ],
   );
 
+const evictionWaits: Readonly<Record<string, string>> = {
+  retention:
+    "until it expires. Set local.retention.bytes or local.retention.ms to evict it earlier",
+  "segment-roll": "because it is the active segment. segment.bytes or segment.ms seals it",
+  replication: "until all in-sync replicas have its records",
+  transaction: "until an open transaction ends",
+  upload: "until it is uploaded. millrace cluster health names a failing upload",
+  "local-retention": "until it exceeds local.retention.bytes or local.retention.ms",
+};
+
+/** Returns one line for each reason why tiered partitions keep their oldest segment on disk. */
+function pendingEvictions({ partitions }: TopicDescription): readonly string[] {
+  return Object.entries(evictionWaits).flatMap(([wait, text]) => {
+    const numbers = partitions.flatMap((it) => (it.evictionWaitsFor === wait ? it.partition : []));
+    const subject = `${numbers.length === 1 ? "Partition" : "Partitions"} ${numbers.join(", ")}`;
+    return numbers.length === 0 ? [] : `${subject}: the oldest segment stays on disk ${text}.`;
+  });
+}
+
 function printTopic(
   context: CommandContext,
   topic: TopicDescription,
@@ -151,6 +170,9 @@ function printTopic(
     indent: 2,
   });
   terminal.out(table);
+  for (const line of pendingEvictions(topic)) {
+    terminal.out(`  ${line}`);
+  }
   for (const line of waitingReaders(topic)) {
     terminal.out(`  ${colors.yellow(line)}`);
   }
