@@ -29,6 +29,13 @@ export function copy16(to: i32, from: i32): void {
   v128.store(to, v128.load(from));
 }
 
+export function xor16(to: i32, a: i32, b: i32, c: i32, d: i32, e: i32): void {
+  const first = v128.xor(v128.load(to), v128.load(a));
+  const second = v128.xor(v128.load(b), v128.load(c));
+  const third = v128.xor(v128.load(d), v128.load(e));
+  v128.store(to, v128.xor(v128.xor(first, second), third));
+}
+
 export function copy(to: i32, from: i32, length: i32): void {
   memory.copy(to, from, length);
 }

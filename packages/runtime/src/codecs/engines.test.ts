@@ -1,12 +1,14 @@
-// LZ4 and Snappy as WebAssembly and as JavaScript: against each other, and against the Rust
-// implementations in lz4-napi and snappy.
+// The kernels as WebAssembly and as JavaScript: against each other, against the Rust
+// implementations in lz4-napi and snappy, and against the CRC by tables.
 
 import * as fc from "fast-check";
 import * as lz4 from "lz4-napi";
 import * as snappy from "snappy";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { ComputeError } from "../compute.js";
+import { crc32c } from "../crc32c.js";
 import { copyOut } from "./copy-out.js";
+import { FOLD_MEMORY_BYTES, foldingCrc32c } from "./folding-crc32c.js";
 import { javaScriptEngine } from "./javascript-engine.js";
 import { readLz4, writeLz4 } from "./lz4.js";
 import { readSnappy, writeSnappy } from "./snappy.js";
@@ -143,6 +145,24 @@ describe.each(codecs)("$name", ({ write, read, theirWrite, theirRead }) => {
   });
 });
 
+describe.each(Object.entries(engines))("the folding CRC-32C as %s", (_name, engine) => {
+  it("agrees with the tables at every length, alignment and seed", () => {
+    const folding = foldingCrc32c(engine(FOLD_MEMORY_BYTES));
+    const source = noise(110_000, 1);
+    const nearEdge = fc
+      .tuple(fc.constantFrom(2_048, 32_768, 34_816, 65_536), fc.integer({ min: -20, max: 20 }))
+      .map(([edge, offset]) => edge + offset);
+    const lengths = fc.oneof(nearEdge, fc.nat(100_000));
+    fc.assert(
+      fc.property(fc.nat(9_000), lengths, fc.nat(0xffff_ffff), (from, length, seed) => {
+        const bytes = source.subarray(from, from + length);
+        expect(folding(bytes, seed)).toBe(crc32c(bytes, seed));
+      }),
+      { numRuns: 500 },
+    );
+  });
+});
+
 describe("workspaces", () => {
   const packed = lz4.compressFrameSync(Buffer.from("mill"));
 
@@ -166,7 +186,7 @@ describe("workspaces", () => {
   });
 });
 
-describe("the codecs' exports", () => {
+describe("codecs and CRC", () => {
   afterEach(() => {
     vi.unstubAllGlobals();
   });
@@ -181,8 +201,10 @@ describe("the codecs' exports", () => {
   ])("work on a platform that %s", async (_name, replacement) => {
     vi.resetModules();
     const { compressLz4, decompressLz4 } = await import("./index.js");
+    const { webAssemblyCrc32c } = await import("../node/webassembly-crc32c.js");
     vi.stubGlobal("WebAssembly", replacement);
-    const bytes = Buffer.alloc(1_000, "mill");
-    expect(bytes.equals(atOnce(decompressLz4(compressLz4(bytes), 1_000)))).toBe(true);
+    const bytes = Buffer.alloc(5_000, "mill");
+    expect(webAssemblyCrc32c(bytes)).toBe(crc32c(bytes));
+    expect(bytes.equals(atOnce(decompressLz4(compressLz4(bytes), 5_000)))).toBe(true);
   });
 });

@@ -9,6 +9,7 @@ export function javaScriptEngine(length: number): KernelInstance {
   return {
     bytes: memory.bytes,
     kernels: {
+      foldCrc32c: withMemory(memory, kernels.foldCrc32c),
       readLz4Block: withMemory(memory, kernels.readLz4Block),
       writeLz4Block: withMemory(memory, kernels.writeLz4Block),
       readSnappyElements: withMemory(memory, kernels.readSnappyElements),

@@ -2,8 +2,9 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { crc32c as portable } from "../crc32c.js";
 import { type Crc32c, fastestCrc32c } from "./native-crc32c.js";
+import { webAssemblyCrc32c } from "./webassembly-crc32c.js";
 
-const long = new Uint8Array(2_000).map((_, at) => at * 7);
+const long = new Uint8Array(5_000).map((_, at) => at * 7);
 
 describe("fastestCrc32c", () => {
   it("agrees with the portable one at every length, alignment and seed, whatever is installed", () => {
@@ -32,7 +33,7 @@ describe("fastestCrc32c", () => {
     lengths.length = 0;
     expect(fastest(long, 5)).toBe(portable(long, 5));
     expect(fastest(long.subarray(0, 100), 5)).toBe(portable(long.subarray(0, 100), 5));
-    expect(lengths).toEqual([2_000]);
+    expect(lengths).toEqual([5_000]);
   });
 
   const useless: [string, unknown][] = [
@@ -56,7 +57,8 @@ describe("fastestCrc32c", () => {
       },
     ],
   ];
-  it.each(useless)("stays with the portable one when the module %s", (_, module) => {
-    expect(fastestCrc32c(module)).toBe(portable);
+  it.each(useless)("needs no native code when the module %s", (_, module) => {
+    expect(fastestCrc32c(module)).toBe(webAssemblyCrc32c);
+    expect(fastestCrc32c(module)(long, 5)).toBe(portable(long, 5));
   });
 });

@@ -1,9 +1,10 @@
 // The CRC-32C of @node-rs/crc32, which uses the processor's instruction, if that optional
-// dependency of the server and the CLI is installed; otherwise the portable one. The loaded module
-// must first pass known test vectors: every reader would find a wrong checksum, but too late.
+// dependency of the server and the CLI is installed; otherwise the one in WebAssembly. The loaded
+// module must first pass known test vectors: every reader would find a wrong checksum, but too late.
 
 import { createRequire } from "node:module";
 import { crc32c as portable } from "../crc32c.js";
+import { webAssemblyCrc32c } from "./webassembly-crc32c.js";
 
 export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
 
@@ -50,7 +51,7 @@ function isRight(native: Crc32c): boolean {
 export function fastestCrc32c(module: unknown = load()): Crc32c {
   const native = (module as { crc32c?: unknown } | undefined)?.crc32c;
   if (typeof native !== "function" || !isRight(native as Crc32c)) {
-    return portable;
+    return webAssemblyCrc32c;
   }
   const crc32c = native as Crc32c;
   return (bytes, seed = 0) =>

@@ -44,6 +44,14 @@ export function copy16(to: number, from: number): void {
   memory.setInt32(to + 12, memory.getInt32(from + 12, true), true);
 }
 
+/** XORs the 16 bytes at each of five addresses into those at `to`. The ranges must not overlap. */
+export function xor16(to: number, a: number, b: number, c: number, d: number, e: number): void {
+  for (let at = 0; at < 16; at += 4) {
+    const sum = load32(a + at) ^ load32(b + at) ^ load32(c + at) ^ load32(d + at) ^ load32(e + at);
+    store32(to + at, load32(to + at) ^ sum);
+  }
+}
+
 export function copy(to: number, from: number, length: number): void {
   bytes.copyWithin(to, from, from + length);
 }

@@ -45,14 +45,15 @@ export class PortableZstd implements Codec {
     copy: Copy<Result>,
   ): Promise<Result | undefined> {
     this.#inputBytes += bytes.length;
-    if (this.#library === undefined && this.#inputBytes < LOAD_AFTER_BYTES) {
+    const isWorthLoading = this.#inputBytes >= LOAD_AFTER_BYTES && "WebAssembly" in globalThis;
+    if (this.#library === undefined && !isWorthLoading) {
       return undefined;
     }
     const frame = soleZstdFrame(bytes);
     if (frame === undefined || Math.max(bytes.length, frame.contentBytesMax) > LIBRARY_BYTES_MAX) {
       return undefined;
     }
-    // Reading works without the library, as under `node --jitless`. Writing reports the failure.
+    // Reading also works if the library fails to load, which it reports on stderr.
     const library = await this.#load().catch(() => undefined);
     return library?.decompress(bytes, Math.min(frame.contentBytesMax, maxBytes), copy);
   }
