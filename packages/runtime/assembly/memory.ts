@@ -45,7 +45,7 @@ export function clear(at: i32, length: i32): void {
 }
 
 export function equalBytes(left: i32, right: i32): i32 {
-  return i32(ctz(load<i64>(left) ^ load<i64>(right))) >> 3;
+  return ctz(~i8x16.bitmask(i8x16.eq(v128.load(left), v128.load(right))));
 }
 
 export function multiply(left: i32, right: i32): i32 {

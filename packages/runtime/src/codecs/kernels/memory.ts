@@ -60,14 +60,15 @@ export function clear(at: number, length: number): void {
   bytes.fill(0, at, at + length);
 }
 
-/** Returns how many of the eight bytes at both addresses are equal, up to the first difference. */
+/** Returns how many of the 16 bytes at both addresses are equal, up to the first difference. */
 export function equalBytes(left: number, right: number): number {
-  const low = load32(left) ^ load32(right);
-  if (low !== 0) {
-    return trailingZeroBytes(low);
+  for (let at = 0; at < 16; at += 4) {
+    const difference = load32(left + at) ^ load32(right + at);
+    if (difference !== 0) {
+      return at + trailingZeroBytes(difference);
+    }
   }
-  const high = load32(left + 4) ^ load32(right + 4);
-  return high === 0 ? 8 : 4 + trailingZeroBytes(high);
+  return 16;
 }
 
 const trailingZeroBytes = (word: number): number => (31 - Math.clz32(word & -word)) >> 3;
