@@ -11,6 +11,7 @@ import {
 } from "@millrace/protocol";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { BatchBuffers } from "./batches/batch-buffers.js";
 import { Accumulator } from "./batches/accumulator.js";
 import { deliveryError, isDefinite } from "./batches/delivery-errors.js";
 import type { ProducerBatch } from "./batches/producer-batch.js";
@@ -168,7 +169,7 @@ class World {
       maxInFlight: 5,
       deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
       isIdempotent: true,
-      takeBuffer: (minBytes) => new Uint8Array(minBytes),
+      buffers: new BatchBuffers(0),
       onOpened: () => {
         this.openedCount++;
       },

@@ -104,11 +104,12 @@ export class Producer implements AsyncDisposable {
     this.#partitioner = createPartitioner(this.#config.partitioner, runtime.random);
     this.#space = new BufferSpace(this.#config.bufferBytes);
     this.#buffers = new BatchBuffers(this.#config.bufferBytes * KEPT_BUFFERS_SHARE);
+    const report = (batch: ProducerBatch): void => this.#batchSettled(batch);
     this.#accumulator = new Accumulator({
       isIdempotent: this.#config.idempotent,
-      takeBuffer: (minBytes) => this.#buffers.take(minBytes),
+      buffers: this.#buffers,
       onOpened: (batch) => {
-        batch.report = () => this.#batchSettled(batch);
+        batch.report = report;
       },
       onClosed: (batch) => this.#batchClosed(batch),
       onDone: (batch) => this.#space.release(batch.reservedBytes),

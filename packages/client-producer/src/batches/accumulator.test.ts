@@ -17,17 +17,14 @@ function nodeWith(maxRequestBytes: number, requestsOut = 0): Leaders {
   };
 }
 
-function accumulatorOf(
-  done: ProducerBatch[] = [],
-  takeBuffer = (minBytes: number): Uint8Array => new Uint8Array(minBytes),
-): Accumulator {
+function accumulatorOf(done: ProducerBatch[] = [], buffers = new BatchBuffers(0)): Accumulator {
   const accumulator = new Accumulator({
     batchBytes: 100_000,
     lingerMs: LINGER_MS,
     maxInFlight: 5,
     deliveryTimeoutMs: TIMEOUT_MS,
     isIdempotent: true,
-    takeBuffer,
+    buffers,
     onOpened: () => {},
     onClosed: () => {},
     onDone: (batch) => done.push(batch),
@@ -192,7 +189,7 @@ describe("the delivery timeout", () => {
 
 it("has one buffer for all batches of one text each, one after the other", () => {
   const buffers = new BatchBuffers(1_000_000);
-  const accumulator = accumulatorOf([], (minBytes) => buffers.take(minBytes));
+  const accumulator = accumulatorOf([], buffers);
   const record = { key: null, value: "x".repeat(1_000), timestamp: 0 };
   const estimatedBytes = RecordBatchBuilder.estimateBytes(record);
   const place = { topic: "topic", partition: 0, estimatedBytes, maxMessageBytes: 0 };

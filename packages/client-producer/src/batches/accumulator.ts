@@ -7,6 +7,7 @@ import {
   type RecordInput,
 } from "@millrace/protocol";
 import type { BatchAcknowledgement } from "../producer-record.js";
+import type { BatchBuffers } from "./batch-buffers.js";
 import { expiryError } from "./batch-expiry.js";
 import { type AttemptFailure, PartitionQueue } from "./partition-queue.js";
 import type { ProducerBatch } from "./producer-batch.js";
@@ -18,8 +19,7 @@ export interface AccumulatorOptions {
   readonly maxInFlight: number;
   readonly deliveryTimeoutMs: number;
   readonly isIdempotent: boolean;
-  /** Memory for a new batch. */
-  takeBuffer(minBytes: number): Uint8Array;
+  readonly buffers: BatchBuffers;
   /** The first record is in it. */
   onOpened(batch: ProducerBatch): void;
   /**
@@ -60,6 +60,8 @@ interface OpenRequest extends NodeRequest {
   sizeBytes: number;
   /** Known from the second batch on. */
   maxBytes: number | undefined;
+  /** A batch did not fit. It begins the next request. */
+  isFull: boolean;
 }
 
 const nothing: ReadonlyMap<number, NodeRequest> = new Map();
@@ -71,8 +73,10 @@ export class Accumulator {
   isUrgent = false;
   readonly #options: AccumulatorOptions;
   readonly #queues = new Map<string, (PartitionQueue | undefined)[]>();
-  /** Queues that hold batches; the order is the order of service. */
+  /** Queues that hold batches. */
   readonly #active = new Set<PartitionQueue>();
+  /** Queues with a batch that waits for its turn, in the order of service. */
+  readonly #unsent = new Set<PartitionQueue>();
   /** No batch's time is over before: thousands of them are not looked at each time. */
   #nothingExpiresBeforeMs = Number.POSITIVE_INFINITY;
 
@@ -107,11 +111,12 @@ export class Accumulator {
       const batch = queue.append(record, place.estimatedBytes, {
         nowMs,
         batchBytes,
-        takeBuffer: this.#options.takeBuffer,
+        buffers: this.#options.buffers,
         onClosed: this.#options.onClosed,
       });
       if (batch.recordCount === 1) {
         this.#active.add(queue);
+        this.#unsent.add(queue);
         this.#options.onOpened(batch);
         const expiryMs = batch.createdMs + this.#options.deliveryTimeoutMs;
         this.#nothingExpiresBeforeMs = Math.min(this.#nothingExpiresBeforeMs, expiryMs);
@@ -128,55 +133,54 @@ export class Accumulator {
    * until empty.
    */
   drain(nowMs: number, leaders: Leaders): ReadonlyMap<number, NodeRequest> {
-    if (!this.#hasUnsent) {
+    if (this.#unsent.size === 0) {
       return nothing;
     }
     const requests = new Map<number, OpenRequest>();
-    let isSomeoneLeft = false;
-    for (const queue of this.#active) {
-      const nodeId = queue.hasUnsent ? leaders.leaderOf(queue.topic, queue.partition) : undefined;
+    const served: PartitionQueue[] = [];
+    for (const queue of this.#unsent) {
+      const nodeId = leaders.leaderOf(queue.topic, queue.partition);
       if (nodeId === undefined) {
         continue;
       }
       const request = requests.get(nodeId) ?? begin(requests, nodeId, leaders);
       const { batches, requestsOut } = request;
-      if (requestsOut >= this.#options.maxInFlight) {
+      if (request.isFull || requestsOut >= this.#options.maxInFlight) {
         continue;
       }
       if (!hasRoom(request, queue.nextBytes, () => leaders.maxRequestBytes(nodeId))) {
-        isSomeoneLeft = true;
+        request.isFull = true;
         continue;
       }
       const batch = this.#take(queue, nodeId, { nowMs, isIdle: requestsOut === 0 });
       if (batch !== undefined) {
         batches.push(batch);
         request.sizeBytes += batch.sizeBytes;
+        served.push(queue);
       }
+    }
+    for (const queue of served) {
+      // A queue with further batches goes to the end of the line.
+      this.#unsent.delete(queue);
+      this.#track(queue);
     }
     for (const [nodeId, { batches }] of requests) {
       if (batches.length === 0) {
         requests.delete(nodeId);
-      } else if (isSomeoneLeft) {
-        this.#serveLast(batches);
       }
     }
     return requests;
   }
 
-  get #hasUnsent(): boolean {
-    for (const queue of this.#active) {
-      if (queue.hasUnsent) {
-        return true;
-      }
+  /** Updates the sets of queues after a batch has left, failed or ended. */
+  #track(queue: PartitionQueue): void {
+    if (queue.hasUnsent) {
+      this.#unsent.add(queue);
+    } else {
+      this.#unsent.delete(queue);
     }
-    return false;
-  }
-
-  #serveLast(batches: readonly ProducerBatch[]): void {
-    for (const { topic, partition } of batches) {
-      const queue = this.#queue(topic, partition);
+    if (queue.isEmpty) {
       this.#active.delete(queue);
-      this.#active.add(queue);
     }
   }
 
@@ -195,6 +199,7 @@ export class Accumulator {
   ): Verdict {
     const queue = this.#queue(batch.topic, batch.partition);
     const verdict = queue.attemptFailed(batch, failure);
+    this.#track(queue);
     if (verdict === "fail") {
       this.#done(queue, batch);
       batch.fail(error(!batch.hasUncertainAttempt));
@@ -285,10 +290,8 @@ export class Accumulator {
   nextWakeMs(nowMs: number): number {
     const { lingerMs } = this.#options;
     let earliestMs = this.isEmpty ? Number.POSITIVE_INFINITY : this.#nothingExpiresBeforeMs;
-    for (const queue of this.#active) {
-      if (queue.hasUnsent) {
-        earliestMs = Math.min(earliestMs, queue.nextWakeMs(nowMs, lingerMs));
-      }
+    for (const queue of this.#unsent) {
+      earliestMs = Math.min(earliestMs, queue.nextWakeMs(nowMs, lingerMs));
     }
     return earliestMs;
   }
@@ -339,9 +342,7 @@ export class Accumulator {
   }
 
   #done(queue: PartitionQueue, batch: ProducerBatch): void {
-    if (queue.isEmpty) {
-      this.#active.delete(queue);
-    }
+    this.#track(queue);
     this.#options.onDone(batch);
   }
 
@@ -363,7 +364,7 @@ export class Accumulator {
 
 function begin(requests: Map<number, OpenRequest>, nodeId: number, leaders: Leaders): OpenRequest {
   const requestsOut = leaders.requestsInFlight(nodeId);
-  const request = { requestsOut, batches: [], sizeBytes: 0, maxBytes: undefined };
+  const request = { requestsOut, batches: [], sizeBytes: 0, maxBytes: undefined, isFull: false };
   requests.set(nodeId, request);
   return request;
 }

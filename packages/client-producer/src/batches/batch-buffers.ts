@@ -11,20 +11,22 @@ const WORTH_KEEPING_BYTES = 96;
  * each other's buffers.
  */
 const STEPS = 4;
-/**
- * A buffer may be this many sizes larger than requested, which is less than double. A batch that
- * fills less than half of its buffer is copied out, or a small batch would hold the memory of a
- * large one.
- */
+/** A buffer may be this many sizes larger than requested, which is less than double. */
 const STEPS_LARGER_MAX = 2;
 const KEPT_COUNT_MAX = 4_096;
 
+/** The free buffers of one size. The one used last comes last: the processor may have it cached. */
+interface Shelf {
+  readonly buffers: Uint8Array[];
+  /** For each buffer, how many were given back before it. */
+  readonly ages: number[];
+}
+
 export class BatchBuffers {
   readonly #maxBytes: number;
-  /** By size; the one used last comes last: the processor may still have it in its cache. */
-  readonly #bySize = new Map<number, Uint8Array[]>();
-  /** All that are kept, the oldest first. */
-  readonly #kept = new Set<Uint8Array>();
+  readonly #shelves = new Map<number, Shelf>();
+  #givenCount = 0;
+  #keptCount = 0;
   #keptBytes = 0;
 
   /** Keeps at most `maxBytes` for later. */
@@ -40,9 +42,11 @@ export class BatchBuffers {
   take(minBytes: number): Uint8Array {
     const size = sizeFor(minBytes);
     for (let larger = size; larger <= size + STEPS_LARGER_MAX; larger++) {
-      const buffer = this.#bySize.get(larger)?.pop();
+      const shelf = this.#shelves.get(larger);
+      const buffer = shelf?.buffers.pop();
       if (buffer !== undefined) {
-        this.#kept.delete(buffer);
+        shelf?.ages.pop();
+        this.#keptCount--;
         this.#keptBytes -= buffer.length;
         return buffer;
       }
@@ -56,27 +60,30 @@ export class BatchBuffers {
       return;
     }
     const size = sizeOf(buffer);
-    const ofSize = this.#bySize.get(size);
-    if (ofSize === undefined) {
-      this.#bySize.set(size, [buffer]);
-    } else {
-      ofSize.push(buffer);
+    let shelf = this.#shelves.get(size);
+    if (shelf === undefined) {
+      shelf = { buffers: [], ages: [] };
+      this.#shelves.set(size, shelf);
     }
-    this.#kept.add(buffer);
+    shelf.buffers.push(buffer);
+    shelf.ages.push(this.#givenCount++);
+    this.#keptCount++;
     this.#keptBytes += buffer.length;
-    while (this.#keptBytes > this.#maxBytes || this.#kept.size > KEPT_COUNT_MAX) {
+    while (this.#keptBytes > this.#maxBytes || this.#keptCount > KEPT_COUNT_MAX) {
       this.#dropOldest();
     }
   }
 
   #dropOldest(): void {
-    for (const oldest of this.#kept) {
-      this.#kept.delete(oldest);
-      this.#keptBytes -= oldest.length;
-      // The oldest of all is the oldest of its size.
-      this.#bySize.get(sizeOf(oldest))?.shift();
-      return;
+    let oldest: Shelf | undefined;
+    for (const shelf of this.#shelves.values()) {
+      if ((shelf.ages[0] ?? this.#givenCount) < (oldest?.ages[0] ?? this.#givenCount)) {
+        oldest = shelf;
+      }
     }
+    oldest?.ages.shift();
+    this.#keptBytes -= oldest?.buffers.shift()?.length ?? 0;
+    this.#keptCount--;
   }
 }
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { BatchBuffers } from "./batch-buffers.js";
 import { PartitionQueue, type TakeRules } from "./partition-queue.js";
 import type { ProducerBatch } from "./producer-batch.js";
 
@@ -20,7 +21,7 @@ function queueOf(count: number): PartitionQueue {
     queue.append(record, 100, {
       nowMs: 0,
       batchBytes: 1,
-      takeBuffer: (minBytes) => new Uint8Array(minBytes),
+      buffers: new BatchBuffers(0),
       onClosed: () => {},
     });
   }

@@ -18,6 +18,7 @@ import {
   type RecordInput,
 } from "@millrace/protocol";
 import { provesNotAppended } from "@millrace/protocol/internal";
+import type { BatchBuffers } from "./batch-buffers.js";
 import { ProducerBatch } from "./producer-batch.js";
 import { judgeFailure, SequenceCounter, type Verdict } from "./sequence.js";
 
@@ -40,8 +41,7 @@ const meansAnotherId: ReadonlySet<ErrorName> = new Set([
 export interface AppendLimits {
   readonly nowMs: number;
   readonly batchBytes: number;
-  /** Memory for a new batch. */
-  readonly takeBuffer: (minBytes: number) => Uint8Array;
+  readonly buffers: BatchBuffers;
   /** The batch is full. */
   readonly onClosed: (batch: ProducerBatch) => void;
 }
@@ -131,9 +131,9 @@ export class PartitionQueue {
       limits.onClosed(batch);
     }
     if (batch === undefined || batch.state !== "open") {
-      // A batch that outgrows its buffer leaves a larger one behind than the next batch asks for.
+      const { buffers, nowMs } = limits;
       const minBytes = Math.max(this.#expectedBytes, RECORD_BATCH_HEADER_BYTES + estimatedBytes);
-      batch = new ProducerBatch(this, limits.nowMs, limits.takeBuffer(minBytes));
+      batch = new ProducerBatch(this, nowMs, buffers.take(minBytes), buffers);
       this.#waiting.push(batch);
     }
     batch.append(record, limits.nowMs);

@@ -9,6 +9,7 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import type { BatchAcknowledgement, RecordMetadata } from "../producer-record.js";
+import type { BatchBuffers } from "./batch-buffers.js";
 import { SendTimes } from "./send-times.js";
 import type { BatchSequence } from "./sequence.js";
 
@@ -100,9 +101,9 @@ export class ProducerBatch {
   /** Encoded size of the record appended last. */
   lastRecordBytes = 0;
   /** Called when the batch itself is acknowledged or given up; not when it is split. */
-  report: (() => void) | undefined;
-  /** Places of records whose senders gave up. */
-  readonly #withdrawn = new Set<number>();
+  report: ((batch: ProducerBatch) => void) | undefined;
+  /** Places of records whose senders gave up. Few batches have any. */
+  #withdrawn: Set<number> | undefined;
   #singles: SingleWaiter[] = [];
   #runs: BulkRun[] = [];
   #listeners: (() => void)[] = [];
@@ -111,11 +112,12 @@ export class ProducerBatch {
     place: { readonly topic: string; readonly partition: number },
     createdMs: number,
     buffer: Uint8Array,
+    pool?: BatchBuffers,
   ) {
     this.topic = place.topic;
     this.partition = place.partition;
     this.createdMs = createdMs;
-    this.builder = new RecordBatchBuilder({ buffer });
+    this.builder = new RecordBatchBuilder({ buffer, pool });
   }
 
   get recordCount(): number {
@@ -164,14 +166,22 @@ export class ProducerBatch {
     ) {
       const { firstIndex, count } = last;
       if (last.indexes === undefined && firstIndex + count !== index) {
-        last.indexes = Array.from({ length: count }, (_, at) => firstIndex + at);
+        last.indexes = [];
+        for (let at = 0; at < count; at++) {
+          last.indexes.push(firstIndex + at);
+        }
       }
       last.indexes?.push(index);
       last.count++;
       return;
     }
-    const run = { firstIndex: index, firstDelta: delta, count: 1, indexes: undefined };
-    this.#runs.push({ receiver, ...run });
+    this.#runs.push({
+      receiver,
+      firstDelta: delta,
+      count: 1,
+      firstIndex: index,
+      indexes: undefined,
+    });
   }
 
   /**
@@ -219,8 +229,8 @@ export class ProducerBatch {
   failLate(isLate: (sentMs: number) => boolean, error: MillraceError): void {
     const lateBefore = this.lateCount;
     this.lateCount = Math.max(lateBefore, this.sendTimes.passLate(isLate));
-    for (let delta = lateBefore; delta < this.lateCount && this.#withdrawn.size > 0; delta++) {
-      this.#withdrawn.delete(delta);
+    for (let delta = lateBefore; delta < this.lateCount && this.#withdrawnCount > 0; delta++) {
+      this.#withdrawn?.delete(delta);
     }
     if (this.state === "open") {
       this.state = "closed";
@@ -252,13 +262,18 @@ export class ProducerBatch {
   /** The sender of the record at `delta` gave up. Not for records of a list. */
   withdraw(delta: number): void {
     if (delta >= this.lateCount) {
+      this.#withdrawn ??= new Set();
       this.#withdrawn.add(delta);
     }
   }
 
+  get #withdrawnCount(): number {
+    return this.#withdrawn?.size ?? 0;
+  }
+
   /** All of its records are late or withdrawn. */
   get isUnwanted(): boolean {
-    return this.lateCount + this.#withdrawn.size === this.recordCount;
+    return this.lateCount + this.#withdrawnCount === this.recordCount;
   }
 
   /**
@@ -267,17 +282,16 @@ export class ProducerBatch {
    */
   dropUnwanted(): void {
     const { attempts, builder, lateCount } = this;
-    const isUnwanted = (delta: number): boolean => delta < lateCount || this.#withdrawn.has(delta);
+    if (attempts > 0 || lateCount + this.#withdrawnCount === 0 || this.isUnwanted) {
+      return;
+    }
+    const isUnwanted = (delta: number): boolean =>
+      delta < lateCount || this.#withdrawn?.has(delta) === true;
     const places: number[] = [];
     let count = 0;
-    if (attempts === 0 && (lateCount > 0 || this.#withdrawn.size > 0)) {
-      for (let delta = 0; delta < builder.recordCount; delta++) {
-        places.push(count);
-        count += isUnwanted(delta) ? 0 : 1;
-      }
-    }
-    if (count === 0 || count === builder.recordCount) {
-      return;
+    for (let delta = 0; delta < builder.recordCount; delta++) {
+      places.push(count);
+      count += isUnwanted(delta) ? 0 : 1;
     }
     this.builder = new RecordBatchBuilder({ initialBytes: builder.sizeBytes });
     // Only the header of these bytes is read, so that they need no CRC.
@@ -299,7 +313,7 @@ export class ProducerBatch {
     }
     this.droppedCount += builder.recordCount - count;
     this.lateCount = 0;
-    this.#withdrawn.clear();
+    this.#withdrawn = undefined;
   }
 
   #moveWaiters(first: ProducerBatch, second: ProducerBatch, middle: number): void {
@@ -356,7 +370,7 @@ export class ProducerBatch {
         fsynced,
       });
     }
-    this.report?.();
+    this.report?.(this);
     this.#tellTheRest();
   }
 
@@ -370,7 +384,7 @@ export class ProducerBatch {
     for (const { reject } of this.#singles) {
       reject(error);
     }
-    this.report?.();
+    this.report?.(this);
     this.#tellTheRest();
   }
 

@@ -190,6 +190,7 @@ export class RecordIntake {
 
   /** Puts the records into batches, until none is left or one has to wait for room. */
   #place(call: SendCall, topic: TopicMetadata): void {
+    const sinceMs = this.#sinceMs(call);
     for (
       let bytes = this.#nextBytes(call, topic);
       bytes !== undefined;
@@ -199,8 +200,13 @@ export class RecordIntake {
         this.#waitForRoom(call, topic, bytes);
         return;
       }
-      this.#append(call, topic, bytes);
+      this.#append(call, topic, bytes, sinceMs);
     }
+  }
+
+  /** Returns the start of the call's delivery timeout, which includes the time in line. */
+  #sinceMs(call: SendCall): number {
+    return this.#waiting.get(call)?.sinceMs ?? this.#options.clock.monotonicMs();
   }
 
   /**
@@ -222,16 +228,14 @@ export class RecordIntake {
     return undefined;
   }
 
-  #append(call: SendCall, topic: TopicMetadata, bytes: number): void {
-    const { accumulator, clock, partitioner, space } = this.#options;
+  #append(call: SendCall, topic: TopicMetadata, bytes: number, sinceMs: number): void {
+    const { accumulator, partitioner, space } = this.#options;
     const record = call.record as TakenRecord;
     let usedBytes = 0;
     try {
       const partition = choosePartition(record, topic.partitions.length, partitioner);
       const { name, maxMessageBytes } = topic;
       const place = { topic: name, partition, estimatedBytes: bytes, maxMessageBytes };
-      // The delivery timeout includes the time in line.
-      const sinceMs = this.#waiting.get(call)?.sinceMs ?? clock.monotonicMs();
       const batch = accumulator.append(place, record, sinceMs);
       usedBytes = batch.lastRecordBytes;
       call.appended(batch);
@@ -249,7 +253,7 @@ export class RecordIntake {
     const waiter: SpaceWaiter & { nextBytes: number | undefined } = {
       nextBytes: bytes,
       admit: () => {
-        this.#append(call, topic, waiter.nextBytes ?? 0);
+        this.#append(call, topic, waiter.nextBytes ?? 0, this.#sinceMs(call));
         waiter.nextBytes = this.#nextBytes(call, topic);
         if (waiter.nextBytes === undefined) {
           this.#left(call);
@@ -274,8 +278,7 @@ export class RecordIntake {
 
   /** A call that changes from one line to the other keeps its time. */
   #wait(call: SendCall, waiting: Omit<Waiting, "sinceMs">): void {
-    const sinceMs = this.#waiting.get(call)?.sinceMs ?? this.#options.clock.monotonicMs();
-    this.#waiting.set(call, { ...waiting, sinceMs });
+    this.#waiting.set(call, { ...waiting, sinceMs: this.#sinceMs(call) });
     if (this.#waiting.size > WAITING_SENDS_MAX) {
       this.withdraw(call);
       refuseAll(call, tooLong(call.topic, "BUFFER_FULL", "too many calls wait already"));

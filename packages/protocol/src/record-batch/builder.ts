@@ -24,6 +24,17 @@ const RECORD_OVERHEAD_BYTES_MAX = 5 + 1 + 10 + 5 + 5 + 5 + 5;
 const HEADER_OVERHEAD_BYTES_MAX = 10;
 /** Up to here copying byte by byte beats the call of a built-in. */
 const SHORT_BYTES = 24;
+const NO_BYTES = new Uint8Array(0);
+
+interface BuilderOptions {
+  readonly initialBytes?: number;
+  /** Memory with any content, to use instead of fresh memory. The builder owns it from now on. */
+  readonly buffer?: Uint8Array;
+  /** The source of a larger buffer when the records outgrow theirs. It gets the old one back. */
+  readonly pool?:
+    | { take(minBytes: number): Uint8Array; give(buffer: Uint8Array): void }
+    | undefined;
+}
 
 export class RecordBatchBuilder {
   #bytes: Uint8Array;
@@ -32,12 +43,10 @@ export class RecordBatchBuilder {
   #baseTimestamp = NO_TIMESTAMP;
   #maxTimestamp = NO_TIMESTAMP;
   #isBuilt = false;
+  readonly #pool: BuilderOptions["pool"];
 
-  /**
-   * `buffer`, whatever it holds, is written to instead of fresh memory; the builder owns it from
-   * now on.
-   */
-  constructor(options: { readonly initialBytes?: number; readonly buffer?: Uint8Array } = {}) {
+  constructor(options: BuilderOptions = {}) {
+    this.#pool = options.pool;
     const size = Math.max(RECORDS_AT, options.initialBytes ?? INITIAL_BYTES_DEFAULT);
     const { buffer } = options;
     this.#bytes =
@@ -104,8 +113,9 @@ export class RecordBatchBuilder {
    */
   build(options: BuildOptions & { readonly compute: Pick<Compute, "crc32c"> }): Uint8Array {
     const records = this.#take();
-    const whole = records.length < this.#bytes.length >> 1 ? records.slice() : records;
-    return this.#finish(whole, options, "none");
+    // A view keeps all of its memory. A pool's buffer is kept in any case, until `takeBuffer`.
+    const isWasteful = this.#pool === undefined && records.length < this.#bytes.length >> 1;
+    return this.#finish(isWasteful ? records.slice() : records, options, "none");
   }
 
   /**
@@ -137,7 +147,7 @@ export class RecordBatchBuilder {
   takeBuffer(): Uint8Array {
     const bytes = this.#bytes;
     this.#isBuilt = true;
-    this.#bytes = new Uint8Array(0);
+    this.#bytes = NO_BYTES;
     return bytes;
   }
 
@@ -176,8 +186,10 @@ export class RecordBatchBuilder {
   }
 
   #grow(needed: number): void {
-    const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
+    const minBytes = Math.max(needed, this.#bytes.length * 2);
+    const larger = this.#pool?.take(minBytes) ?? new Uint8Array(minBytes);
     larger.set(this.#bytes.subarray(0, this.#position));
+    this.#pool?.give(this.#bytes);
     this.#bytes = larger;
   }
 
