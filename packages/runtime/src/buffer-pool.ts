@@ -5,6 +5,8 @@
 
 /** Buffers are whole multiples of this, so that requests of about the same size share them. */
 const GRAIN_BYTES = 8 * 1024;
+/** Larger buffers have a larger grain: there are this many sizes for each doubling. */
+const SIZES_PER_DOUBLING = 8;
 /** Less is few bytes of garbage, and a buffer for it would be mostly waste. */
 const LEAST_BYTES = 2 * GRAIN_BYTES;
 /**
@@ -35,6 +37,11 @@ export interface BufferPoolOptions {
    * exposes a use after release. Default false.
    */
   readonly spoils?: boolean | undefined;
+}
+
+function roundedUp(length: number): number {
+  const grain = Math.max(GRAIN_BYTES, 2 ** Math.floor(Math.log2(length)) / SIZES_PER_DOUBLING);
+  return Math.ceil(length / grain) * grain;
 }
 
 export class BufferPool {
@@ -69,8 +76,7 @@ export class BufferPool {
     if (!this.keeps(length)) {
       return this.#lend(new ArrayBuffer(length), length);
     }
-    const grains = Math.ceil(length / GRAIN_BYTES);
-    return this.takeFree(length) ?? this.#lend(new ArrayBuffer(grains * GRAIN_BYTES), length);
+    return this.takeFree(length) ?? this.#lend(new ArrayBuffer(roundedUp(length)), length);
   }
 
   /**

@@ -90,6 +90,11 @@ export const NO_RECORDS = -1;
 const STEP_PARTITIONS = 256;
 /** Disk reads of one fetch that overlap. The pool's other threads stay free for syncs. */
 const READS_AT_ONCE = 4;
+/**
+ * A response is full when this many partitions had no batch that fits into its rest. Each further
+ * try could cost a disk read.
+ */
+export const MISFITS_MAX = 4;
 
 /**
  * Reads the partitions in order while bytes are left; the first batch of all comes however
@@ -110,6 +115,7 @@ export class FetchReader<Slice extends LogSlice> {
   readonly #nextStep: () => Promise<void> | undefined;
   #bytesLeft: number;
   #countedBytes = 0;
+  #misfits = 0;
 
   /** `nextStep` is called between steps: the reader continues when its promise resolves. */
   constructor(
@@ -178,7 +184,7 @@ export class FetchReader<Slice extends LogSlice> {
     const { partition } = target;
     const isolation = this.#isolation;
     const isFirst = this.#slices.size === 0;
-    const hasRoom = this.#bytesLeft >= (isFirst ? 0 : 1);
+    const hasRoom = isFirst ? this.#bytesLeft >= 0 : !this.#isFull;
     const availableBytes = hasRoom ? partition.availableBytes(entry.fetchOffset, isolation) : 0;
     // The read reports a failed download.
     if (availableBytes === 0 && partition.wholeLog.prepare(entry.fetchOffset) !== "failed") {
@@ -196,6 +202,8 @@ export class FetchReader<Slice extends LogSlice> {
       this.#answers[index] = answer;
       if (slice.sizeBytes > 0) {
         this.#slices.set(answer, slice);
+      } else if (maxBytes < entry.maxBytes) {
+        this.#misfits++;
       }
     };
     const fail = (error: unknown): void => {
@@ -216,6 +224,10 @@ export class FetchReader<Slice extends LogSlice> {
       fail(error);
     }
     return undefined;
+  }
+
+  get #isFull(): boolean {
+    return this.#bytesLeft <= 0 || this.#misfits >= MISFITS_MAX;
   }
 
   /** Lets the next partition begin beside a read, while the bounds have room for a whole one. */

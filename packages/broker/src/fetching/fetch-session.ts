@@ -24,8 +24,7 @@ interface SessionPartition {
   logStartOffset: number;
 }
 
-const keyOf = (entry: { topicId: string; partition: number }): string =>
-  `${entry.topicId}:${entry.partition}`;
+type PartitionName = Pick<FetchPartition, "topicId" | "partition">;
 
 export class FetchSession {
   readonly id: number;
@@ -39,7 +38,9 @@ export class FetchSession {
    * The partitions in reading order: one that returned records moves to the end, so that none
    * starves.
    */
-  readonly #partitions = new Map<string, SessionPartition>();
+  readonly #partitions = new Set<SessionPartition>();
+  /** The same by topic and number. A joined text key would cost more than the rest of a visit. */
+  readonly #byTopic = new Map<string, Map<number, SessionPartition>>();
 
   constructor(options: { id: number; owner: object; nowMs: number }) {
     this.id = options.id;
@@ -54,32 +55,51 @@ export class FetchSession {
   /** Takes in the new and changed partitions, and leaves out the forgotten. */
   update(request: Pick<FetchRequest, "partitions" | "forgotten">): void {
     for (const entry of request.forgotten) {
-      this.#partitions.delete(keyOf(entry));
+      this.#forget(entry);
     }
     for (const entry of request.partitions) {
-      const known = this.#partitions.get(keyOf(entry));
+      const known = this.#find(entry);
       if (known === undefined) {
-        this.#partitions.set(keyOf(entry), {
-          request: entry,
-          highWatermark: -1,
-          logStartOffset: -1,
-        });
+        this.#add(entry);
       } else {
         known.request = entry;
       }
     }
   }
 
+  #find({ topicId, partition }: PartitionName): SessionPartition | undefined {
+    return this.#byTopic.get(topicId)?.get(partition);
+  }
+
+  #add(request: FetchPartition): void {
+    const added = { request, highWatermark: -1, logStartOffset: -1 };
+    const ofTopic = this.#byTopic.get(request.topicId) ?? new Map<number, SessionPartition>();
+    this.#byTopic.set(request.topicId, ofTopic.set(request.partition, added));
+    this.#partitions.add(added);
+  }
+
+  #forget({ topicId, partition }: PartitionName): void {
+    const ofTopic = this.#byTopic.get(topicId);
+    const known = ofTopic?.get(partition);
+    if (ofTopic === undefined || known === undefined) {
+      return;
+    }
+    this.#partitions.delete(known);
+    ofTopic.delete(partition);
+    if (ofTopic.size === 0) {
+      this.#byTopic.delete(topicId);
+    }
+  }
+
   /** All partitions of the session, in reading order. */
   wanted(): FetchPartition[] {
-    return [...this.#partitions.values()].map((entry) => entry.request);
+    return [...this.#partitions].map((entry) => entry.request);
   }
 
   /** The part of a response that is news: records, an error, or moved marks. */
   changed(answers: readonly FetchedPartition[]): FetchedPartition[] {
     return answers.filter((answer) => {
-      const key = keyOf(answer);
-      const known = this.#partitions.get(key);
+      const known = this.#find(answer);
       if (known === undefined) {
         return true;
       }
@@ -95,8 +115,8 @@ export class FetchSession {
         known.highWatermark = -1;
       }
       if (answer.recordsLength > 0) {
-        this.#partitions.delete(key);
-        this.#partitions.set(key, known);
+        this.#partitions.delete(known);
+        this.#partitions.add(known);
       }
       return isNews;
     });

@@ -176,3 +176,48 @@ describe("buffers of reads", () => {
       expect(await readAll(world, client, topicId)).toBe(BATCHES);
     }));
 });
+
+describe("a response that is nearly full", () => {
+  const PARTITIONS = 60;
+  const everyPartition = Array.from({ length: PARTITIONS }, (_, partition) => partition);
+
+  it("does not read every further partition in vain, and serves each in its turn", () => {
+    let reads = 0;
+    const countReads = (runtime: ServerRuntime): ServerRuntime => ({
+      ...runtime,
+      fileSystem: proxied(runtime.fileSystem, {
+        open: async (...args: Parameters<FileSystem["open"]>) => {
+          const file = await runtime.fileSystem.open(...args);
+          return proxied(file, {
+            read: (target: Uint8Array, position: number) => {
+              reads++;
+              return file.read(target, position);
+            },
+          });
+        },
+      }),
+    });
+    return run(countReads, async ({ world, client }) => {
+      const topicId = await createTopic(client, "t", { partitions: PARTITIONS });
+      const batch = batchOf(world.clientRuntime, [new Uint8Array(1_000)]);
+      for (const partition of everyPartition) {
+        await produce(client, topicId, batch.slice(), { partition });
+      }
+      const maxBytes = Math.floor(2.5 * batch.length);
+      const served: number[] = [];
+      let changed = everyPartition.map((partition) => wanted(topicId, 0, { partition }));
+      let sessionId = 0;
+      for (let sessionEpoch = 0; sessionEpoch < PARTITIONS / 2; sessionEpoch++) {
+        reads = 0;
+        const request = fetchRequest(changed, { maxBytes, sessionId, sessionEpoch });
+        const { body } = await client.request("fetch", request);
+        expect(reads).toBeLessThan(10);
+        sessionId = body.sessionId;
+        const withRecords = body.partitions.filter(({ recordsLength }) => recordsLength > 0);
+        served.push(...withRecords.map(({ partition }) => partition));
+        changed = withRecords.map(({ partition }) => wanted(topicId, 1, { partition }));
+      }
+      expect(served).toEqual(everyPartition);
+    });
+  });
+});

@@ -17,6 +17,7 @@ import type { PartitionSet } from "../partitions/partition-set.js";
 import type { FollowerSession } from "../replication/leadership.js";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import { wireErrorOf } from "../wire-error.js";
+import { MISFITS_MAX } from "./fetch-reader.js";
 
 type Request = RequestOf<"fetch">;
 type Wanted = Request["partitions"][number];
@@ -138,8 +139,9 @@ export class ReplicaSession implements FollowerSession {
     const partitions: Answer[] = [];
     const slices: LogSlice[] = [];
     let bytesLeft = maxBytes;
+    let misfits = 0;
     for (const key of [...this.#due]) {
-      if (bytesLeft <= 0) {
+      if (bytesLeft <= 0 || misfits >= MISFITS_MAX) {
         break;
       }
       this.#due.delete(key);
@@ -149,6 +151,7 @@ export class ReplicaSession implements FollowerSession {
         partitions.push(answer);
         if (slice !== undefined) {
           slices.push(slice);
+          misfits += slice.sizeBytes === 0 && bytesLeft < followed.wanted.maxBytes ? 1 : 0;
           bytesLeft -= slice.sizeBytes;
         }
       }

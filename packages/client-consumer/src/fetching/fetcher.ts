@@ -48,6 +48,10 @@ export class Fetcher {
 
   /** A batch has left the buffer, so there may be room for a fetch. */
   batchTaken(): void {
+    if (this.#areAllAsked) {
+      // Each response leads to the next plan.
+      return;
+    }
     this.#visitsOwed -= VISITS_PER_BATCH;
     if (this.#visitsOwed <= 0) {
       this.wake();
@@ -55,6 +59,15 @@ export class Fetcher {
       this.#isPlanDelayed = true;
       this.#wakeAt(this.#nowMs() + PLAN_DELAY_MS);
     }
+  }
+
+  get #areAllAsked(): boolean {
+    for (const leader of this.#leaders.values()) {
+      if (!leader.isAsked) {
+        return false;
+      }
+    }
+    return this.#leaders.size > 0;
   }
 
   /** Plans the next fetches, because a position, a leader or the demand has changed. */

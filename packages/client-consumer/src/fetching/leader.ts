@@ -75,6 +75,11 @@ export class Leader {
     this.#answerSize = new AnswerSize(options.config.maxBytes);
   }
 
+  /** A request is under way. */
+  get isAsked(): boolean {
+    return this.#current !== undefined;
+  }
+
   /** The request under way asks for what comes next in this partition. */
   isAskedFor({ key, generation }: PartitionState): boolean {
     return this.#current?.plan.asked.get(key)?.generation === generation;

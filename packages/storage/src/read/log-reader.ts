@@ -19,6 +19,8 @@ const CURSORS_MAX = 64;
 interface Cursor {
   readonly segment: Segment;
   readonly position: number;
+  /** The size of the batch at `position`; 0 when it is unknown. */
+  readonly batchBytes: number;
   /** The log's count of truncations: after another one the position means nothing any more. */
   readonly truncations: number;
 }
@@ -52,13 +54,27 @@ export class LogReader {
 
   #readBatches(options: ReadOptions): LogSlice | Promise<LogSlice> {
     const endOffset = Math.min(options.endOffset, this.#log.marks.end);
-    if (options.offset >= endOffset) {
+    if (options.offset >= endOffset || this.#isKnownTooLarge(options)) {
       return { chunks: [], sizeBytes: 0, nextOffset: options.offset };
     }
     return (
       this.#readTail({ ...options, endOffset }) ??
       this.#orQuarantine(() => this.#readFile({ ...options, endOffset }))
     );
+  }
+
+  /** Whether an earlier read has shown that not even the first batch fits, which saves a read. */
+  #isKnownTooLarge({ maxBytes, minOneBatch, offset }: ReadOptions): boolean {
+    const cursor = minOneBatch ? undefined : this.#cursorAt(offset);
+    return cursor !== undefined && cursor.batchBytes > maxBytes;
+  }
+
+  #cursorAt(offset: number): Cursor | undefined {
+    const cursor = this.#cursors.get(offset);
+    const { segments, truncations } = this.#log;
+    const isValid =
+      cursor?.truncations === truncations.count && cursor.segment === segments.at(offset);
+    return isValid ? cursor : undefined;
   }
 
   #readTail(options: ReadOptions): LogSlice | undefined {
@@ -141,9 +157,10 @@ export class LogReader {
       ) {
         throw new MillraceError("PARTITION_QUARANTINED", log.damage);
       }
-      if (slice.sizeBytes > 0 && !isDisturbed()) {
-        const { nextPosition: position, nextOffset } = slice;
-        this.#remember(nextOffset, { segment, position, truncations: log.truncations.count });
+      if ((slice.sizeBytes > 0 || start.fromOffset === options.offset) && !isDisturbed()) {
+        const { nextBatchBytes: batchBytes, nextPosition: position, nextOffset } = slice;
+        const truncations = log.truncations.count;
+        this.#remember(nextOffset, { segment, position, batchBytes, truncations });
       }
       return slice;
     } finally {
@@ -170,8 +187,8 @@ export class LogReader {
   }
 
   async #startOf(segment: Segment, offset: number, run: UndamagedRun | undefined): Promise<Start> {
-    const cursor = this.#cursors.get(offset);
-    if (cursor?.segment === segment && cursor.truncations === this.#log.truncations.count) {
+    const cursor = this.#cursorAt(offset);
+    if (cursor?.segment === segment) {
       this.#cursors.delete(offset);
       return { from: cursor.position, fromOffset: offset, slackBytes: 0 };
     }

@@ -32,6 +32,20 @@ function withLog(body: (log: Log) => Promise<void>): Promise<void> {
 const next = async (log: Log, offset: number) =>
   await log.read({ offset, maxBytes: MAX_BYTES, endOffset: COUNT, minOneBatch: true });
 
+it("does not read the disk again for a batch that is known not to fit", () =>
+  withLog(async (log) => {
+    const small = { maxBytes: 1_000, endOffset: COUNT, minOneBatch: false };
+    expect((await log.read({ ...small, offset: 0 })).sizeBytes).toBe(0);
+    const { nextOffset } = await next(log, 7);
+    // A read from the disk would return a promise.
+    expect(log.read({ ...small, offset: 0 })).toMatchObject({ sizeBytes: 0, nextOffset: 0 });
+    expect(log.read({ ...small, offset: nextOffset })).toMatchObject({ sizeBytes: 0, nextOffset });
+    for (const offset of [0, nextOffset]) {
+      const slice = await log.read({ ...small, offset, minOneBatch: true });
+      expect(slice.nextOffset).toBe(offset + 1);
+    }
+  }));
+
 describe("a reader that goes through a log in order", () => {
   it("gets the same records as one that does not", () =>
     withLog(async (log) => {

@@ -52,6 +52,8 @@ export interface SegmentReadOptions {
 export interface SegmentSlice extends LogSlice {
   /** Where the next read begins in the file. */
   readonly nextPosition: number;
+  /** The size of the batch at `nextPosition`, if the read saw its header; otherwise 0. */
+  readonly nextBatchBytes: number;
 }
 
 /** @throws SegmentDamage */
@@ -76,7 +78,8 @@ export async function readSegment(options: SegmentReadOptions): Promise<SegmentS
     expectedOffset = found.nextOffset;
     lengthWanted = Math.max(lengthWanted, found.neededBytes);
   }
-  return { chunks: [], sizeBytes: 0, nextOffset: options.offset, nextPosition: position };
+  const nextOffset = options.offset;
+  return { chunks: [], sizeBytes: 0, nextOffset, nextPosition: position, nextBatchBytes: 0 };
 }
 
 /** Fills the whole buffer; it is released when that fails. */
@@ -134,8 +137,9 @@ function collect(options: CollectOptions): Collected {
   let start = 0;
   let end = 0;
   let nextOffset = offset;
+  let header: BatchHeader | undefined;
   for (;;) {
-    const header = walk.peekBehind(end - start);
+    header = walk.peekBehind(end - start);
     const isPartial = header === undefined || end + header.sizeBytes > bytes.length;
     if (isPartial && start === end && !isTooLarge(header, options)) {
       return {
@@ -145,7 +149,7 @@ function collect(options: CollectOptions): Collected {
         neededBytes: header?.sizeBytes ?? RECORD_BATCH_HEADER_BYTES,
       };
     }
-    if (isPartial) {
+    if (header === undefined || isPartial) {
       break;
     }
     if (header.lastOffset >= options.endOffset) {
@@ -167,8 +171,13 @@ function collect(options: CollectOptions): Collected {
     end = walk.at;
     nextOffset = header.lastOffset + 1;
   }
-  const chunks = end === start ? [] : [bytes.subarray(start, end)];
-  const slice = { chunks, sizeBytes: end - start, nextOffset, nextPosition: position + end };
+  const slice = {
+    chunks: end === start ? [] : [bytes.subarray(start, end)],
+    sizeBytes: end - start,
+    nextOffset,
+    nextPosition: position + end,
+    nextBatchBytes: header?.sizeBytes ?? 0,
+  };
   return { slice, passedBytes: 0, nextOffset, neededBytes: 0 };
 }
 
