@@ -11,6 +11,7 @@ import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
 import { EventLoopWatch } from "./event-loop-watch.js";
 import { refuseFewerNodes } from "./host/host-directory.js";
+import { syncsAtOnceFor } from "./host/thread-pool.js";
 import type { IdentityProvider } from "./identity-provider.js";
 import { rememberOwner } from "./internal/directory-owner.js";
 import { refuseUnknown } from "./known-options.js";
@@ -271,6 +272,7 @@ async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
     rack: options.rack,
     hostId: options.hostId,
     storage: {
+      syncsAtOnceMax: syncsAtOnceFor(process.env["UV_THREADPOOL_SIZE"]),
       tailCacheBytes: Math.ceil(storageConfigDefaults.tailCacheBytes / (options.nodes ?? 1)),
     },
     allowedOrigins: options.allowedOrigins ?? [],

@@ -175,7 +175,7 @@ export const brokerConfigKeys = {
     "Disk space of the commit journal. While many partitions are written to, one sync of it stands for one of each partition. 0: none, each partition syncs for itself.",
   ),
   "log.blocking.bytes": number(
-    { default: 32 * KIB, min: 0, unit: "bytes", example: 0 },
+    { default: 128 * KIB, min: 0, unit: "bytes", example: 0 },
     "While the disk is quick, the broker writes and syncs up to this much without handing it to another thread: a record that is sent alone is acknowledged sooner. After a call that took long it uses threads for a hundred times as long. 0: always threads.",
   ),
   "log.scrub.bytes.per.second": number(

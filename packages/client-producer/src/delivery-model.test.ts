@@ -11,8 +11,8 @@ import {
 } from "@millrace/protocol";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { BatchBuffers } from "./batches/batch-buffers.js";
 import { Accumulator } from "./batches/accumulator.js";
+import { BatchBuffers } from "./batches/batch-buffers.js";
 import { deliveryError, isDefinite } from "./batches/delivery-errors.js";
 import type { ProducerBatch } from "./batches/producer-batch.js";
 import { SingleCall } from "./intake/send-calls.js";

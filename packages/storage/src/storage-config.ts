@@ -17,8 +17,7 @@ export interface StorageConfig {
   /**
    * How many syncs may run at once. Each occupies a thread of the platform's pool, and reads need
    * one too: keep it below the pool's size. As many more run now and then, while the commit journal
-   * empties one of its files. Default 3 (Node's pool has 4 threads unless told otherwise; the
-   * server's has 8).
+   * empties one of its files. Default 3, for Node's pool of 4 threads; the server has more.
    */
   readonly syncsAtOnceMax: number;
   /**
@@ -29,7 +28,7 @@ export interface StorageConfig {
   readonly roundBytesMax: number;
   /**
    * Up to this size writes and syncs are done synchronously, which is cheaper than a trip through
-   * the pool, unless one has just blocked. Default 32 KiB.
+   * the pool, unless one has just blocked. Default 128 KiB.
    */
   readonly synchronousBytesMax: number;
   /** @deprecated Use `synchronousBytesMax`. */
@@ -38,14 +37,10 @@ export interface StorageConfig {
   readonly readAheadBytes?: number;
   /**
    * The maximum disk space of the commit journal: two files of half this size, emptied in turn. It
-   * is used while more logs wait than may sync at once. 0: none, each log syncs for itself. Default
-   * 128 MiB.
+   * is used while more than three logs wait. 0: none, each log syncs for itself. Default 128 MiB.
    */
   readonly journalBytes: number;
-  /**
-   * Rounds up to this size may go through the journal, which writes them twice. On a disk with quick
-   * syncs the limit is at most 16 KiB. Default 64 KiB.
-   */
+  /** Rounds up to this size may go through the journal, which writes them twice. Default 32 KiB. */
   readonly journalRoundBytesMax: number;
   /** Recently written batches kept in memory, over all logs. Default 32 MiB. */
   readonly tailCacheBytes: number;
@@ -100,11 +95,11 @@ export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   syncsAtOnceMax: 3,
   queuedBytesMax: 256 * 1024 * 1024,
   roundBytesMax: 32 * 1024 * 1024,
-  synchronousBytesMax: 32 * 1024,
-  synchronousWriteBytesMax: 32 * 1024,
+  synchronousBytesMax: 128 * 1024,
+  synchronousWriteBytesMax: 128 * 1024,
   readAheadBytes: 8 * 1024 * 1024,
   journalBytes: 128 * 1024 * 1024,
-  journalRoundBytesMax: 64 * 1024,
+  journalRoundBytesMax: 32 * 1024,
   tailCacheBytes: 32 * 1024 * 1024,
   readBufferBytes: 16 * 1024 * 1024,
   indexCacheBytes: 64 * 1024 * 1024,

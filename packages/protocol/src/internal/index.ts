@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 
+export { writeInt64 } from "../big-endian.js";
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
 export { provesNotAppended } from "../definite-errors.js";
 export { joined } from "../joined.js";

@@ -12,54 +12,74 @@ import { OFFSET_INDEX_ENTRY_BYTES } from "../segment/offset-index.js";
 import { Segment } from "../segment/segment.js";
 import { TIME_INDEX_ENTRY_BYTES } from "../segment/time-index.js";
 import type { Hold } from "../state/hold.js";
-import { directoryName, type LogState, segmentPlace } from "../state/log-state.js";
+import { type LogState, segmentPlace } from "../state/log-state.js";
 import { storeProducerSnapshot } from "../state/producer-snapshots.js";
 import type { PendingBatch } from "../state/tail-cache.js";
 
 const RELATIVE_OFFSET_MAX = 2 ** 31 - 1;
-/** Where syncs are quick, writing more than this twice costs more than a sync of its own. */
-const QUICK_DISK_JOURNAL_BYTES = 16 * 1024;
+
+/** Undefined when there was nothing to write, or the write is no longer needed. */
+export type Written = JournalExtent | undefined;
 
 /**
  * Writes the oldest queued batches (up to `roundBytesMax`, within one segment) and moves the
- * written mark. The result is undefined when there was nothing to write, or the write is no longer
- * needed. `holds` gets the round's own shares in the batches, which may leave the tail meanwhile:
+ * written mark. A small write needs no promise, which counts with a thousand busy logs.
+ * `holds` gets the round's own shares in the batches, which may leave the tail meanwhile:
  * for the caller to give back when neither the write nor the extent is looked at any more.
  * `journaled`: the batches are to become durable in the commit journal, and so do new leader
  * epochs.
  * @throws RoundRefused when the disk is full; the file was cut back to where it was, and synced.
  *   Anything else that is thrown is final.
  */
-export async function writeRound(
+export function writeRound(
   log: LogState,
   holds: Hold[],
   journaled: JournaledLog | undefined,
-): Promise<JournalExtent | undefined> {
-  let batches: PendingBatch[];
-  try {
-    if (isNextRollDue(log)) {
-      await roll(log);
-    }
-    // While one is stored, the topic may change again, or batches of yet another epoch be appended:
-    // those would be taken, too.
-    while (isFlushNew(log) || !log.epochs.isDurable) {
-      await (isFlushNew(log) ? storeFlush(log) : storeEpochs(log, journaled));
-    }
-    batches = takeRound(log);
-    for (const { hold } of batches) {
-      if (hold !== undefined) {
-        holds.push(hold.another());
-      }
-    }
-    await write(log, batches);
-  } catch (error) {
-    const isFull = isFileError(error, "STORAGE_FULL");
-    if (!isFull && !isFileError(error, "TOO_MANY_OPEN_FILES")) {
-      throw error;
-    }
-    await cutBack(log);
-    throw new RoundRefused(isFull ? "STORAGE_FULL" : "KAFKA_STORAGE_ERROR", error);
+): Written | Promise<Written> {
+  const refuse = (error: unknown): Promise<never> => refuseRound(log, error);
+  const preparing = prepare(log, journaled);
+  if (preparing !== undefined) {
+    // Meanwhile the topic may change again, or batches of yet another epoch be appended.
+    return preparing.then(() => writeRound(log, holds, journaled), refuse);
   }
+  const batches = takeRound(log);
+  for (const { hold } of batches) {
+    if (hold !== undefined) {
+      holds.push(hold.another());
+    }
+  }
+  const chunks = batches.map((batch) => batch.bytes);
+  const writing = write(log, chunks);
+  return writing === undefined
+    ? noteWritten(log, batches, chunks)
+    : writing.then(() => noteWritten(log, batches, chunks), refuse);
+}
+
+/** Begins the next step that must be durable before the write; undefined when none is left. */
+function prepare(log: LogState, journaled: JournaledLog | undefined): Promise<void> | undefined {
+  if (isNextRollDue(log)) {
+    return roll(log);
+  }
+  if (isFlushNew(log)) {
+    return storeFlush(log);
+  }
+  return log.epochs.isDurable ? undefined : storeEpochs(log, journaled);
+}
+
+async function refuseRound(log: LogState, error: unknown): Promise<never> {
+  const isFull = isFileError(error, "STORAGE_FULL");
+  if (!isFull && !isFileError(error, "TOO_MANY_OPEN_FILES")) {
+    throw error;
+  }
+  await cutBack(log);
+  throw new RoundRefused(isFull ? "STORAGE_FULL" : "KAFKA_STORAGE_ERROR", error);
+}
+
+function noteWritten(
+  log: LogState,
+  batches: readonly PendingBatch[],
+  chunks: readonly Uint8Array[],
+): Written {
   if (log.isOffline) {
     // Refused meanwhile: what was written is not part of the log.
     return undefined;
@@ -77,8 +97,7 @@ export async function writeRound(
   log.services.countQueued(-bytes);
   log.services.countWritten(bytes);
   const { baseOffset } = segment;
-  const chunks = batches.map((batch) => batch.bytes);
-  const name = directoryName(log);
+  const name = log.directoryName;
   return bytes === 0
     ? undefined
     : { kind: "extent", name, baseOffset, position, chunks, sizeBytes: bytes };
@@ -89,15 +108,12 @@ export async function writeRound(
  * take its bytes, and replaying them leaves no gap.
  */
 export function fitsJournal(log: LogState): boolean {
-  const { config, marks, services, storage, tail } = log;
-  const bytesMax = services.io.isDiskQuick
-    ? Math.min(storage.journalRoundBytesMax, QUICK_DISK_JOURNAL_BYTES)
-    : storage.journalRoundBytesMax;
+  const { config, marks, storage, tail } = log;
   return (
     config.flush === "sync" &&
     !isFlushNew(log) &&
     marks.synced === marks.written &&
-    tail.pendingBytes <= bytesMax &&
+    tail.pendingBytes <= storage.journalRoundBytesMax &&
     log.epochs.hasOnlyGrown &&
     !isNextRollDue(log)
   );
@@ -142,7 +158,7 @@ export async function storeEpochs(
     epochs.hasOnlyGrown &&
     (await epochs.storeInJournal((content) => {
       const { length: sizeBytes } = content;
-      const place = { name: directoryName(log), baseOffset: 0, position: 0 };
+      const place = { name: log.directoryName, baseOffset: 0, position: 0 };
       const entry = { kind: "epochs", ...place, chunks: [content], sizeBytes } as const;
       return services.journal.append(entry, journaled);
     }));
@@ -161,7 +177,7 @@ export async function leaveJournal(log: LogState): Promise<void> {
   if (log.epochs.isFileBehind) {
     await log.epochs.store();
   }
-  await log.services.journal.forget(directoryName(log));
+  await log.services.journal.forget(log.directoryName);
 }
 
 /**
@@ -298,13 +314,17 @@ function isRollDue(segment: Segment, question: RollQuestion): boolean {
   );
 }
 
-async function write(log: LogState, batches: readonly PendingBatch[]): Promise<void> {
+/** Returns undefined when the chunks are written already. */
+function write(log: LogState, chunks: readonly Uint8Array[]): Promise<void> | undefined {
+  const { io } = log.services;
   const segment = log.segments.active;
-  const chunks = batches.map((batch) => batch.bytes);
-  if (chunks.length > 0) {
-    const file = segment.openFile ?? (await segment.file());
-    await log.services.io.write(file, chunks, segment.sizeBytes);
+  const { openFile, sizeBytes } = segment;
+  if (chunks.length === 0) {
+    return undefined;
   }
+  return openFile === undefined
+    ? segment.file().then((file) => io.write(file, chunks, sizeBytes))
+    : io.write(openFile, chunks, sizeBytes);
 }
 
 /**

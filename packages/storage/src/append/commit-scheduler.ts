@@ -1,5 +1,5 @@
 // Decides which logs of a data directory write and sync, how many at once, and which way: each log
-// syncs its own file, or, while more logs wait than may do that, they share the commit journal.
+// syncs its own file, or, while more than a few logs wait, small rounds share the commit journal.
 // Fair: a log that is still busy after its round goes to the back of the queue. Only urgent logs
 // never wait. Knows nothing about files: a round is the log's own.
 
@@ -52,6 +52,8 @@ const JOURNAL_ROUNDS_MAX = 4_096;
  * its files.
  */
 const JOURNAL_THREADS = 2;
+/** Up to this many logs sync their own files for less than the journal costs. */
+const FEW_LOGS = 3;
 
 export class CommitScheduler {
   readonly #options: CommitSchedulerOptions;
@@ -118,15 +120,18 @@ export class CommitScheduler {
   }
 
   /**
-   * More logs have something to commit than may sync at once. Once some share the journal, others
-   * join them: a sync of one's own costs as much as theirs.
+   * More than a few logs have something to commit, or more than may sync at once. Once some share
+   * the journal, others join them: a sync of one's own costs as much as theirs.
    */
   get #isCrowded(): boolean {
     const count = this.#queue.size + this.#forFile.size + this.#inFile.size;
-    return this.#inJournal.size > 0 || count > this.#options.roundsAtOnceMax;
+    return this.#inJournal.size > 0 || count > Math.min(FEW_LOGS, this.#options.roundsAtOnceMax);
   }
 
   #startRounds(): void {
+    if (this.#urgent.size + this.#forFile.size + this.#queue.size === 0) {
+      return;
+    }
     for (const target of this.#urgent) {
       this.#urgent.delete(target);
       this.#run(target, "file");
@@ -170,7 +175,7 @@ export class CommitScheduler {
       this.runningCount === 1 &&
       this.#queue.size + this.#forFile.size === 0;
     this.#last = target;
-    void target.commitRound(way, isAlone).finally(() => {
+    void target.commitRound(way, isAlone).then(() => {
       running.delete(target);
       onRound?.({
         way,

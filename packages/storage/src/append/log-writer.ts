@@ -17,6 +17,7 @@ import {
   storeEpochs,
   syncInBackground,
   syncRound,
+  type Written,
   writeRound,
 } from "./commit-round.js";
 import type { CommitTarget, CommitWay } from "./commit-scheduler.js";
@@ -24,10 +25,10 @@ import { type FlushWaiter, FlushWaiters } from "./flush-waiters.js";
 import { SyncTimer } from "./sync-timer.js";
 
 /**
- * The writer stores hints when they lag this far behind the log. To store them costs about what a
- * start needs to read as many bytes.
+ * The writer stores hints when they lag this far behind the log. A start after a crash reads up to
+ * as much of each log; storing them takes nine trips through the thread pool.
  */
-const HINTS_LAG_BYTES_MAX = 512 * 1024;
+const HINTS_LAG_BYTES_MAX = 2 * 1024 * 1024;
 const REFUSALS_TOLD_EVERY_MS = 10_000;
 
 export class LogWriter implements CommitTarget {
@@ -246,7 +247,8 @@ export class LogWriter implements CommitTarget {
     try {
       // Only then: a replay must not find a gap.
       const isDurableSoFar = parts.marks.synced === parts.marks.written;
-      const extent = await this.#write(holds, way);
+      const writing = this.#write(holds, way);
+      const extent = writing instanceof Promise ? await writing : writing;
       if (parts.storedFlush === "sync") {
         this.#tell(this.#writeListeners);
         const isJournaled =
@@ -299,15 +301,15 @@ export class LogWriter implements CommitTarget {
     }
   }
 
-  #write(holds: Hold[], way: CommitWay): Promise<JournalExtent | undefined> {
+  #write(holds: Hold[], way: CommitWay): Written | Promise<Written> {
     const { marks, mayUseReserveTo, services } = this.#parts;
     const journaled = way === "journal" ? this : undefined;
-    const write = (): Promise<JournalExtent | undefined> =>
-      writeRound(this.#parts, holds, journaled);
-    return mayUseReserveTo > marks.written ? services.reserve.useAll(write) : write();
+    return mayUseReserveTo > marks.written
+      ? services.reserve.useAll(async () => await writeRound(this.#parts, holds, journaled))
+      : writeRound(this.#parts, holds, journaled);
   }
 
-  #sync(extent: JournalExtent | undefined, isAlone: boolean): Promise<void> {
+  #sync(extent: Written, isAlone: boolean): Promise<void> {
     // Several senders are served sooner while the disk works, and write listeners send the batches
     // to replicas meanwhile.
     const isSingle = extent?.chunks.length === 1;
@@ -316,14 +318,15 @@ export class LogWriter implements CommitTarget {
     return syncRound(this.#parts, mayBlock ? extent?.sizeBytes : undefined);
   }
 
-  async #journal(extent: JournalExtent): Promise<boolean> {
+  #journal(extent: JournalExtent): Promise<boolean> {
     const { marks, services } = this.#parts;
     const { written } = marks;
-    const isDurable = await services.journal.append(extent, this);
-    if (isDurable && !this.#parts.isOffline) {
-      marks.journaledTo(written);
-    }
-    return isDurable;
+    return services.journal.append(extent, this).then((isDurable) => {
+      if (isDurable && !this.#parts.isOffline) {
+        marks.journaledTo(written);
+      }
+      return isDurable;
+    });
   }
 
   /** Rolls back everything unwritten (log end, producers, epochs), and rejects its waiters. */

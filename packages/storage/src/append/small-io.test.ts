@@ -76,7 +76,9 @@ it("leaves small writes to the pool for a hundred times as long as one held up t
     };
     expect(await append()).toEqual([true]);
     disk.blocksMs = 5;
-    expect(await append()).toEqual([true]);
+    for (let count = 0; count < 4; count++) {
+      expect(await append()).toEqual([true]);
+    }
     expect(await append()).toEqual([false]);
     await sleep(400);
     expect(await append()).toEqual([false]);
@@ -91,7 +93,18 @@ it("leaves small writes to the pool for a hundred times as long as one held up t
     expect(await append()).toEqual([true]);
   }));
 
-it("does so for all logs and their journal at once", () =>
+it("forgives a short pause now and then", () =>
+  withDisk(async (manager, disk, sleep) => {
+    const log = await createLog(manager);
+    disk.blocksMs = 8;
+    for (let count = 0; count < 20; count++) {
+      await appendFlushed(log, { values: ["x"] });
+      await sleep(300);
+    }
+    expect(disk.waited).toEqual(Array.from({ length: 20 }, () => true));
+  }));
+
+it("leaves them to the pool for all logs and their journal at once", () =>
   withDisk(async (manager, disk) => {
     const logs = await Promise.all([0, 1, 2].map((partition) => createLog(manager, {}, partition)));
     const appendToAll = (): Promise<unknown> =>
@@ -120,7 +133,7 @@ describe("a sync of few bytes", () => {
       disk.syncMs = 0;
       expect(await appended(log, disk)).toEqual([false]);
       expect(await appended(log, disk)).toEqual([true]);
-      expect(await appended(log, disk, "x".repeat(40_000))).toEqual([false]);
+      expect(await appended(log, disk, "x".repeat(140_000))).toEqual([false]);
       expect(await appended(log, disk)).toEqual([true]);
     }));
 

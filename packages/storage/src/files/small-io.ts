@@ -3,21 +3,23 @@
 // back who writes, up to 200 ms at a time on Linux, and a disk takes as long for a sync as it
 // likes. Meanwhile the broker would look dead. So after a call that blocked, the pool does all of
 // its kind for a while: the longer the call took, the longer. And a sync is tried only when the
-// last one was quick.
+// last one was quick. A rare short pause in a write is forgiven, because a garbage collection or
+// another process causes those too.
 
 import type { Clock, FileHandle } from "@millrace/runtime";
 import { assertWhole } from "./files.js";
 
 const BLOCKED_BY_WRITE_MS = 5;
 const BLOCKED_BY_SYNC_MS = 1;
+/** Blocked writes may take this long in each period before the pool takes over. */
+const FORGIVEN_MS = 20;
+const FORGIVING_PERIOD_MS = 500;
 /**
  * The pool takes over for this multiple of the blocked time, so that probing costs the event loop
  * at most a hundredth of its time.
  */
 const POOL_TIMES = 100;
 const POOL_MS_MAX = 5_000;
-/** Load delays single syncs. A disk is slow when this many in a row are. */
-const SLOW_DISK_SYNCS = 500;
 
 type Monotonic = Pick<Clock, "monotonicMs">;
 
@@ -26,8 +28,9 @@ export class SmallIo {
   readonly #bytesMax: number;
   #poolWritesUntilMs = Number.NEGATIVE_INFINITY;
   #poolSyncsUntilMs = Number.NEGATIVE_INFINITY;
-  /** The syncs since the last quick one. */
-  #slowSyncs = SLOW_DISK_SYNCS;
+  #wasSyncQuick = false;
+  /** The time that blocked writes took in the period that ends at `endMs`. */
+  #period = { blockedMs: 0, endMs: Number.NEGATIVE_INFINITY };
 
   /** @param bytesMax more than that always goes through the pool */
   constructor(clock: Monotonic, bytesMax: number) {
@@ -35,39 +38,48 @@ export class SmallIo {
     this.#bytesMax = bytesMax;
   }
 
-  /** Whether the disk can sync within a millisecond. */
-  get isDiskQuick(): boolean {
-    return this.#slowSyncs < SLOW_DISK_SYNCS;
-  }
-
   /**
-   * Writes every byte, whatever the size.
-   * @throws FileError; `STORAGE_FULL` also when only a part was written
+   * Writes every byte, whatever the size. Returns undefined when that is done already. The promise
+   * rejects with a FileError; `STORAGE_FULL` also when only a part was written.
    */
-  async write(file: FileHandle, chunks: readonly Uint8Array[], position: number): Promise<void> {
+  write(file: FileHandle, chunks: readonly Uint8Array[], at: number): Promise<void> | undefined {
     const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
     const startedMs = this.#clock.monotonicMs();
     if (sizeBytes > this.#bytesMax || startedMs < this.#poolWritesUntilMs) {
-      assertWhole(file, sizeBytes, await file.write(chunks, position));
-      return;
+      return file.write(chunks, at).then((written) => assertWhole(file, sizeBytes, written));
     }
-    const written = file.writeSync(chunks, position);
-    const endedMs = this.#clock.monotonicMs();
-    if (endedMs - startedMs >= BLOCKED_BY_WRITE_MS) {
+    try {
+      const written = file.writeSync(chunks, at);
+      const endedMs = this.#clock.monotonicMs();
+      if (endedMs - startedMs >= BLOCKED_BY_WRITE_MS) {
+        this.#writeBlocked(startedMs, endedMs);
+      }
+      assertWhole(file, sizeBytes, written);
+      return undefined;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #writeBlocked(startedMs: number, endedMs: number): void {
+    if (startedMs >= this.#period.endMs) {
+      this.#period = { blockedMs: 0, endMs: startedMs + FORGIVING_PERIOD_MS };
+    }
+    this.#period.blockedMs += endedMs - startedMs;
+    if (this.#period.blockedMs >= FORGIVEN_MS) {
       this.#poolWritesUntilMs = poolUntil(startedMs, endedMs);
     }
-    assertWhole(file, sizeBytes, written);
   }
 
   /** Syncs a file that has `sizeBytes` of new data. @throws FileError */
   async sync(file: FileHandle, sizeBytes: number): Promise<void> {
     const startedMs = this.#clock.monotonicMs();
     const mayBlock =
-      this.#slowSyncs === 0 && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs;
+      this.#wasSyncQuick && sizeBytes <= this.#bytesMax && startedMs >= this.#poolSyncsUntilMs;
     await file.sync({ mayBlock });
     const endedMs = this.#clock.monotonicMs();
-    this.#slowSyncs = endedMs - startedMs < BLOCKED_BY_SYNC_MS ? 0 : this.#slowSyncs + 1;
-    if (mayBlock && this.#slowSyncs > 0) {
+    this.#wasSyncQuick = endedMs - startedMs < BLOCKED_BY_SYNC_MS;
+    if (mayBlock && !this.#wasSyncQuick) {
       this.#poolSyncsUntilMs = poolUntil(startedMs, endedMs);
     }
   }

@@ -13,6 +13,7 @@
 //   entry    0 kind uint8 (1 extent, 2 forget, 3 epochs)   1 reserved uint8   2 name bytes uint16   4 extent bytes uint32
 //            8 segment's base offset int64      16 position in its log file int64     24 name, then the extent
 
+import { writeInt64 } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder } from "@millrace/runtime";
 
 export const JOURNAL_FILES = ["commit-journal-0", "commit-journal-1"] as const;
@@ -30,6 +31,7 @@ const VERSION = 1;
 const EXTENT = 1;
 const FORGET = 2;
 const EPOCHS = 3;
+const KIND_NUMBERS = { extent: EXTENT, forget: FORGET, epochs: EPOCHS } as const;
 
 type Checksum = Pick<Compute, "crc32c">;
 
@@ -110,19 +112,24 @@ export function journalEntryBytes(entry: JournalEntry): number {
   return ENTRY_HEADER_BYTES + entry.name.length + extentBytes;
 }
 
-/** @param sizeBytes the sum of `journalEntryBytes` */
+/**
+ * Returns a frame. It is a view of `options.memory`, if that is large enough.
+ * @param sizeBytes the sum of `journalEntryBytes`
+ */
 export function encodeJournalFrame(
   entries: readonly JournalEntry[],
   sizeBytes: number,
-  options: { readonly salt: number; readonly compute: Checksum },
+  options: { readonly salt: number; readonly compute: Checksum; readonly memory?: Uint8Array },
 ): Uint8Array {
-  const bytes = new Uint8Array(JOURNAL_FRAME_HEADER_BYTES + sizeBytes);
-  const view = new DataView(bytes.buffer);
+  const { salt, compute, memory } = options;
+  const frameBytes = JOURNAL_FRAME_HEADER_BYTES + sizeBytes;
+  const fits = memory !== undefined && memory.length >= frameBytes;
+  const bytes = fits ? memory.subarray(0, frameBytes) : new Uint8Array(frameBytes);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, frameBytes);
   let at = JOURNAL_FRAME_HEADER_BYTES;
   for (const entry of entries) {
     at = putEntry({ bytes, view }, entry, at);
   }
-  const { salt, compute } = options;
   view.setUint32(0, sizeBytes);
   view.setUint32(4, compute.crc32c(bytes.subarray(0, 4), salt));
   view.setUint32(8, compute.crc32c(bytes.subarray(JOURNAL_FRAME_HEADER_BYTES), salt));
@@ -136,7 +143,8 @@ function putEntry(
 ): number {
   const { bytes, view } = frame;
   const { name } = entry;
-  view.setUint8(start, { extent: EXTENT, forget: FORGET, epochs: EPOCHS }[entry.kind]);
+  bytes.fill(0, start, start + ENTRY_HEADER_BYTES);
+  view.setUint8(start, KIND_NUMBERS[entry.kind]);
   view.setUint16(start + 2, name.length);
   let at = start + ENTRY_HEADER_BYTES;
   for (let index = 0; index < name.length; index++) {
@@ -144,8 +152,8 @@ function putEntry(
   }
   if (entry.kind !== "forget") {
     view.setUint32(start + 4, entry.sizeBytes);
-    view.setBigInt64(start + 8, BigInt(entry.baseOffset));
-    view.setBigInt64(start + 16, BigInt(entry.position));
+    writeInt64(bytes, start + 8, entry.baseOffset);
+    writeInt64(bytes, start + 16, entry.position);
     for (const chunk of entry.chunks) {
       bytes.set(chunk, at);
       at += chunk.length;

@@ -1,5 +1,5 @@
 // The commit journal: one append-only file that makes rounds of many logs durable with one write
-// and one sync, when more logs wait than syncs may run at once. The logs' own files are written
+// and one sync, when more than a few logs wait with little each. The logs' own files are written
 // first, without a sync; the journal syncs them one by one before it reuses a file. Two files take
 // turns. Reading them is journal-replay.ts; ADR 0007 explains why it is there and what it must not
 // break.
@@ -80,6 +80,8 @@ export class CommitJournal {
   #lastGeneration = 0;
   #waiting: Waiting[] = [];
   #isWriting = false;
+  /** Frames are written one at a time, so they share their memory. */
+  #frameMemory: Uint8Array | undefined;
   #recycling: Promise<void> | undefined;
   #isFull = false;
   /**
@@ -210,7 +212,12 @@ export class CommitJournal {
       }
       const entries = group.map(({ entry }) => entry);
       const { compute } = this.#options.runtime;
-      const frame = encodeJournalFrame(entries, sizeBytes, { salt: generation.salt, compute });
+      this.#frameMemory ??= new Uint8Array(JOURNAL_FRAME_HEADER_BYTES + JOURNAL_BODY_BYTES_MAX);
+      const frame = encodeJournalFrame(entries, sizeBytes, {
+        salt: generation.salt,
+        compute,
+        memory: this.#frameMemory,
+      });
       await this.#write(
         generation,
         Array.from({ length: copies }, () => frame),

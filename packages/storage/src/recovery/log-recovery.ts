@@ -10,6 +10,7 @@ import {
   FLUSH_OS_FILE,
   LOG_SUFFIX,
   parseSegmentFileName,
+  partitionDirectoryName,
   QUARANTINE_FILE,
   TEMPORARY_SUFFIX,
 } from "../files/segment-name.js";
@@ -125,6 +126,7 @@ export async function recoverLog(options: RecoverLogOptions): Promise<RecoveredL
   const parts: LogState = {
     id,
     directory,
+    directoryName: partitionDirectoryName(id.topic, id.partition),
     runtime: environment.runtime,
     storage: environment.storage,
     services: environment.services,

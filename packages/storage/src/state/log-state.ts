@@ -3,7 +3,6 @@
 // producers, tail. Each other field documents what sets it.
 
 import type { BufferPool } from "@millrace/runtime";
-import { partitionDirectoryName } from "../files/segment-name.js";
 import type { SmallIo } from "../files/small-io.js";
 import type { CommitJournal } from "../journal/commit-journal.js";
 import type { LogConfig } from "../log-config.js";
@@ -62,6 +61,8 @@ export interface Reserve {
 export interface LogState {
   readonly id: LogId;
   readonly directory: string;
+  /** The name of `directory` in the data directory. */
+  readonly directoryName: string;
   readonly runtime: StorageRuntime;
   readonly storage: StorageConfig;
   readonly services: LogServices;
@@ -131,9 +132,4 @@ export function segmentPlace(
 
 export function logName(id: Pick<LogId, "topic" | "partition">): string {
   return `${id.topic}-${id.partition}`;
-}
-
-/** The log's directory in the data directory. */
-export function directoryName({ id }: Pick<LogState, "id">): string {
-  return partitionDirectoryName(id.topic, id.partition);
 }

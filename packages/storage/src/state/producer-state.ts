@@ -165,11 +165,13 @@ export class ProducerState {
     }
     const previous = this.#entries.get(batch.producerId);
     const isSameEpoch = previous?.producerEpoch === batch.producerEpoch;
-    const batches = isSameEpoch ? previous.batches.slice(1 - IN_FLIGHT_BATCHES_MAX) : [];
-    const { baseSequence, lastSequence, baseOffset, lastOffset, maxTimestamp } = batch;
-    if (batch.isControl !== true) {
-      batches.push({ baseSequence, lastSequence, baseOffset, lastOffset, timestamp: maxTimestamp });
-    }
+    const kept = isSameEpoch ? previous.batches.slice(1 - IN_FLIGHT_BATCHES_MAX) : [];
+    const { baseSequence, lastSequence, baseOffset, lastOffset, maxTimestamp: timestamp } = batch;
+    // Unlike `push`, `concat` leaves no spare room in an array that lives long.
+    const batches =
+      batch.isControl === true
+        ? kept
+        : kept.concat([{ baseSequence, lastSequence, baseOffset, lastOffset, timestamp }]);
     // Goes to the end: the entries are in the order in which the producers wrote last.
     if (batch.producerId !== this.#newestId) {
       this.#entries.delete(batch.producerId);

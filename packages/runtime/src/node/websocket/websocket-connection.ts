@@ -10,7 +10,7 @@ import type { CloseReason, Connection, ConnectionEvents } from "../../network.js
 import { toUint8Array } from "../sockets/bytes.js";
 import { addressOf } from "../sockets/socket-address.js";
 import { securityOf } from "../tls/tls-security.js";
-import { joinWritesOfTurn, writeMessage } from "./websocket-frame.js";
+import { joinWritesOfTurn, sendIfLarge, writeMessage } from "./websocket-frame.js";
 
 const UNSUPPORTED_DATA = 1_003;
 
@@ -80,6 +80,7 @@ export class WebSocketConnection implements Connection {
     }
     joinWritesOfTurn(this.#socket);
     writeMessage(this.#socket, chunks, { masked: this.#masked, onLeft });
+    sendIfLarge(this.#socket);
   }
 
   pauseReading(): void {

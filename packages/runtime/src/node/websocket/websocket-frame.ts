@@ -17,6 +17,8 @@ const FINAL_BINARY = 0x82;
 const MASKED = 0x80;
 /** Messages up to this size are copied into one buffer. */
 export const JOIN_BYTES = 4_096;
+/** From this size on, joining further writes saves next to nothing. */
+const LARGE_BYTES = 256 * 1024;
 
 /** The part of a socket that a message needs. */
 export interface FrameSink {
@@ -74,6 +76,17 @@ export function joinWritesOfTurn(socket: Corkable): void {
     if (corked.length === 1) {
       nextTick(uncorkAll);
     }
+  }
+}
+
+/**
+ * Sends the joined writes at once when they are large, so that the peer can begin while this
+ * process prepares the next message.
+ */
+export function sendIfLarge(socket: Corkable & Pick<Writable, "writableLength">): void {
+  if (socket.writableLength >= LARGE_BYTES) {
+    socket.uncork();
+    socket.cork();
   }
 }
 
