@@ -93,5 +93,12 @@ export function kafkaFrame(random: Random): Uint8Array {
   header.writeInt32BE(1, 4);
   header.writeInt16BE(-1, 8);
   const tags = Buffer.alloc(Number(version) >= flexibleFrom ? 1 : 0);
-  return Buffer.concat([header, tags, Buffer.from(hex, "hex")]);
+  const body = Buffer.from(hex, "hex");
+  if (name === "joinGroup") {
+    // A group's second member would hold its lane until the first one's session ends. So each frame
+    // replaces the "text" in its group id, which is the first field.
+    const letters = random.below(36 ** 4).toString(36);
+    body.write(letters.padStart(4, "0"), body.indexOf("text"), "latin1");
+  }
+  return Buffer.concat([header, tags, body]);
 }
