@@ -59,7 +59,8 @@ it("has every option that a message names", async () => {
     signal: new AbortController().signal,
     exitCode: 0,
   });
-  const known = new Set([...optionsOf(program), "--help", "--no-json", "--no-install"]);
+  const ofOtherPrograms = ["--no-install", "--jitless"];
+  const known = new Set([...optionsOf(program), "--help", "--no-json", ...ofOtherPrograms]);
   const wanted = named(/(?<![\w-])(--[a-z][a-z-]+)/g);
   expect(wanted.length).toBeGreaterThan(50);
   expect(wanted.filter(([name]) => !known.has(name))).toEqual([]);
