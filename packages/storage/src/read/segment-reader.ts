@@ -137,9 +137,8 @@ function collect(options: CollectOptions): Collected {
   let start = 0;
   let end = 0;
   let nextOffset = offset;
-  let header: BatchHeader | undefined;
   for (;;) {
-    header = walk.peekBehind(end - start);
+    const header = walk.peekBehind(end - start);
     const isPartial = header === undefined || end + header.sizeBytes > bytes.length;
     if (isPartial && start === end && !isTooLarge(header, options)) {
       return {
@@ -149,7 +148,7 @@ function collect(options: CollectOptions): Collected {
         neededBytes: header?.sizeBytes ?? RECORD_BATCH_HEADER_BYTES,
       };
     }
-    if (header === undefined || isPartial) {
+    if (isPartial) {
       break;
     }
     if (header.lastOffset >= options.endOffset) {
@@ -176,7 +175,7 @@ function collect(options: CollectOptions): Collected {
     sizeBytes: end - start,
     nextOffset,
     nextPosition: position + end,
-    nextBatchBytes: header?.sizeBytes ?? 0,
+    nextBatchBytes: walk.peekedBytes,
   };
   return { slice, passedBytes: 0, nextOffset, neededBytes: 0 };
 }
@@ -194,6 +193,8 @@ function isTooLarge(header: BatchHeader | undefined, options: CollectOptions): b
 /** Steps from batch to batch through the bytes read, checking each. */
 class Walk {
   at = 0;
+  /** The size of the batch at the current place, once `peek` has seen its header; otherwise 0. */
+  peekedBytes = 0;
   readonly #options: CollectOptions;
   #sequence: BatchSequence | undefined;
 
@@ -219,6 +220,7 @@ class Walk {
     if (problem !== undefined) {
       throw this.#damage(problem);
     }
+    this.peekedBytes = header.sizeBytes;
     return header;
   }
 
@@ -250,6 +252,7 @@ class Walk {
       this.verifyCrc();
     }
     this.at += header.sizeBytes;
+    this.peekedBytes = 0;
   }
 
   /** When nothing will be returned on a header's word alone, it must be genuine. */
