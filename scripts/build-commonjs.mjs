@@ -2,8 +2,9 @@
 // entry in `exports` that has a `require` condition. Jest loads these. Node itself takes the ES module
 // through the condition `module-sync`, so a process never holds two copies of a class.
 //
-// A `module-sync` target that ends in `.mjs` gets a bundled ES module as well. The broker's packages
-// use that, because loading their hundreds of files would be most of a start.
+// A target that ends in `.mjs` gets a bundled ES module as well. The larger packages give it to Node,
+// because loading their hundreds of files would be most of a start. Browsers' bundlers get the
+// separate files, of which they can drop the unused ones.
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
@@ -64,7 +65,9 @@ function entriesOf(exported, ending) {
 /** @param {string[]} names */
 const inputOf = (names) => Object.fromEntries(names.map((name) => [name, `./dist/${name}.js`]));
 
-const { exports } = manifestOf(".");
+const { exports, sideEffects } = manifestOf(".");
+/** These files stay outside the ES bundle, because the order of their imports matters. */
+const separate = Array.isArray(sideEffects) ? sideEffects.map((file) => resolve(file)) : [];
 const entries = entriesOf(exports, ".cjs");
 const modules = entriesOf(exports, ".mjs");
 for (const name of readdirSync("dist").filter((file) => /\.chunk\.[cm]js$/.test(file))) {
@@ -74,7 +77,7 @@ if (modules.length > 0) {
   await build({
     input: inputOf(modules),
     platform: "node",
-    external: (id) => !id.startsWith(".") && !isAbsolute(id),
+    external: (id) => separate.includes(id) || (!id.startsWith(".") && !isAbsolute(id)),
     // A test replaces a constant in the output, which must therefore stay in one place.
     optimization: { inlineConst: false },
     output: {

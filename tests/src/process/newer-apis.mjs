@@ -13,10 +13,10 @@ if (isMainThread) {
 
 export async function load(url, context, next) {
   const loaded = await next(url, context);
-  if (!url.endsWith("/protocol/dist/apis.js")) {
+  const source = url.includes("/protocol/dist/") ? loaded.source.toString() : "";
+  if (!source.includes("const apis = ")) {
     return loaded;
   }
-  const source = loaded.source.toString();
   if (!newest.test(source)) {
     throw new Error(`${url} does not say its versions where it did: correct ${import.meta.url}`);
   }

@@ -1,6 +1,6 @@
 // A built checkout of Millrace: this one, or that of a release.
 
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
@@ -45,8 +45,13 @@ export function load<Folder extends keyof Modules>(
   // The first release has the simulation only as an entry of the runtime.
   const isInRuntime =
     folder === "packages/simulation" && !readdirSync(join(root, "packages")).includes("simulation");
-  const path = isInRuntime ? "packages/runtime/dist/sim/index.js" : `${folder}/dist/index.js`;
-  return import(pathToFileURL(join(root, path)).href);
+  const entry = join(
+    root,
+    isInRuntime ? "packages/runtime/dist/sim/index" : `${folder}/dist/index`,
+  );
+  // Where a package has a bundle, the other packages import that one.
+  const file = existsSync(`${entry}.mjs`) ? `${entry}.mjs` : `${entry}.js`;
+  return import(pathToFileURL(file).href);
 }
 
 /** Returns the path of every file with this ending, in all releases, relative to `recordsFolder`. */
