@@ -18,7 +18,8 @@ function declarationsOf(target: unknown, platform: string): string {
     return target.replace(/\.js$/, ".d.ts");
   }
   const conditions = target as Record<string, unknown>;
-  return declarationsOf(conditions[platform] ?? conditions["default"], platform);
+  const chosen = conditions["types"] ?? conditions[platform] ?? conditions["default"];
+  return declarationsOf(chosen, platform);
 }
 
 /** Returns the declaration file of each public entry. */
