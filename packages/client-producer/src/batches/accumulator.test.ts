@@ -203,3 +203,20 @@ it("has one buffer for all batches of one text each, one after the other", () =>
   expect(buffers.keptBytes).toBeGreaterThan(0);
   expect(buffers.keptBytes).toBeLessThan(2 * estimatedBytes);
 });
+
+it("needs no fresh memory for batches that outgrow their buffers, once the pool has some", () => {
+  const buffers = new BatchBuffers(1_000_000);
+  const accumulator = accumulatorOf([], buffers);
+  const used = new Set<ArrayBufferLike>();
+  for (let round = 0; round < 100; round++) {
+    const recordCount = round % 2 === 0 ? 1 : 20;
+    const [batch] = Array.from({ length: recordCount }, () => append(accumulator, 0, round));
+    expect(batch?.recordCount).toBe(recordCount);
+    accumulator.drain(round, nodeWith(1_000_000));
+    accumulator.acknowledged(batch as ProducerBatch, ACKNOWLEDGED);
+    const buffer = batch?.takeBuffer() ?? new Uint8Array(0);
+    used.add(buffer.buffer);
+    buffers.give(buffer);
+  }
+  expect(used.size).toBeLessThan(5);
+});
