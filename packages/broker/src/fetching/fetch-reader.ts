@@ -11,6 +11,7 @@ import { divergence } from "../replication/follower-step.js";
 import type { Access } from "../security/access.js";
 import { wireErrorOf } from "../wire-error.js";
 import type { FetchedPartition, FetchPartition } from "./fetch-session.js";
+import { MISFITS_MAX } from "./full-response.js";
 
 export type FetchTarget =
   | { readonly ok: true; readonly partition: Partition }
@@ -90,11 +91,6 @@ export const NO_RECORDS = -1;
 const STEP_PARTITIONS = 256;
 /** Disk reads of one fetch that overlap. The pool's other threads stay free for syncs. */
 const READS_AT_ONCE = 4;
-/**
- * A response is full when this many partitions had no batch that fits into its rest. Each further
- * try could cost a disk read.
- */
-export const MISFITS_MAX = 4;
 
 /**
  * Reads the partitions in order while bytes are left; the first batch of all comes however

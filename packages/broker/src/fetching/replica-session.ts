@@ -17,7 +17,7 @@ import type { PartitionSet } from "../partitions/partition-set.js";
 import type { FollowerSession } from "../replication/leadership.js";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import { wireErrorOf } from "../wire-error.js";
-import { MISFITS_MAX } from "./fetch-reader.js";
+import { MISFITS_MAX } from "./full-response.js";
 
 type Request = RequestOf<"fetch">;
 type Wanted = Request["partitions"][number];
