@@ -3,34 +3,39 @@
  * runtime.
  * @packageDocumentation
  */
-export {
-  addServerOptions,
-  readServerSettings,
-  type ServerFlags,
-  serverFlags,
-} from "./command-line.js";
+
 export {
   type ServerExitCode,
   StorageFailedError,
   serverExitCodeOf,
   serverExitCodes,
 } from "./exit-codes.js";
-export { type FirstUser, leaveFirstUser } from "./first-user.js";
-export { refuseUnknown } from "./known-options.js";
+export { createPinoLogger, type PinoLoggerOptions } from "./monitoring/pino-logger.js";
 export { type Node, type StartNodeOptions, startNode } from "./node.js";
 export type { NodeConfig } from "./node-config.js";
-export { type OwnAuthority, type OwnAuthorityOptions, ownAuthority } from "./own-authority.js";
-export { createPinoLogger, type PinoLoggerOptions } from "./pino-logger.js";
 export { type RunServerOptions, runServer } from "./run-server.js";
+export { type FirstUser, leaveFirstUser } from "./security/first-user.js";
+export {
+  type OwnAuthority,
+  type OwnAuthorityOptions,
+  ownAuthority,
+} from "./security/own-authority.js";
 export { startServer } from "./server.js";
+export { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
+export {
+  addServerOptions,
+  readServerSettings,
+  type ServerFlags,
+  serverFlags,
+} from "./settings/command-line.js";
+export { refuseUnknown } from "./settings/known-options.js";
 export {
   type LogLevelName,
   type ServerOption,
   type ServerOptionKind,
   type ServerSettings,
   serverOptions,
-} from "./server-options.js";
-export { mergeSettings, type SettingsSources } from "./server-settings.js";
-export { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
+} from "./settings/server-options.js";
+export { mergeSettings, type SettingsSources } from "./settings/server-settings.js";
+export { parseTopicSpecs, parseTopicsFile, type TopicSpec } from "./settings/topics-file.js";
 export { softwareVersion } from "./software-version.js";
-export { parseTopicSpecs, parseTopicsFile, type TopicSpec } from "./topics-file.js";

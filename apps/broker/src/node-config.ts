@@ -3,7 +3,7 @@
 import type { BrokerConfig, BrokerListenerOptions, BrokerOptions } from "@millrace/broker";
 import type { ListenTls } from "@millrace/runtime";
 import type { StorageConfig } from "@millrace/storage";
-import type { TopicSpec } from "./topics-file.js";
+import type { TopicSpec } from "./settings/topics-file.js";
 
 export interface NodeConfig {
   /** Where the node listens; port 0 picks a free one. */

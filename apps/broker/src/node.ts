@@ -18,10 +18,10 @@ import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import { withStallMonitor } from "@millrace/runtime/internal";
 import { LogManager, type LogManagerOptions } from "@millrace/storage";
 import { StorageFailedError } from "./exit-codes.js";
-import { createFirstUser, type FirstUser } from "./first-user.js";
 import { Membership } from "./membership.js";
 import type { NodeConfig } from "./node-config.js";
-import { applyTopics } from "./topics-file.js";
+import { createFirstUser, type FirstUser } from "./security/first-user.js";
+import { applyTopics } from "./settings/topics-file.js";
 
 export interface StartNodeOptions {
   readonly runtime: ServerRuntime;

@@ -1,10 +1,10 @@
 // The command line of `millrace-server`. Loaded by main.ts once the environment is set.
 
 import { Command } from "commander";
-import { addServerOptions, serverFlags } from "./command-line.js";
 import { serverExitCodes } from "./exit-codes.js";
 import { SUPERVISED_ARGUMENT } from "./host/messages.js";
 import { runServer } from "./run-server.js";
+import { addServerOptions, serverFlags } from "./settings/command-line.js";
 import { softwareVersion } from "./software-version.js";
 
 /** Parses the arguments and runs the server; resolves with the exit code. */

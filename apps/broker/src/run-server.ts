@@ -2,10 +2,10 @@
 // (`--json`), waits for a signal or a failure, stops it, and gives the exit code. The caller exits.
 
 import { reasonOf } from "@millrace/protocol";
-import { readServerSettings, type ServerFlags } from "./command-line.js";
 import { type ServerExitCode, serverExitCodeOf, serverExitCodes } from "./exit-codes.js";
-import { leaveFirstUser } from "./first-user.js";
+import { leaveFirstUser } from "./security/first-user.js";
 import { loggerOf, startServer } from "./server.js";
+import { readServerSettings, type ServerFlags } from "./settings/command-line.js";
 
 export interface RunServerOptions {
   readonly flags: ServerFlags & { readonly json?: boolean };

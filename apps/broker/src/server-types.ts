@@ -1,10 +1,10 @@
 // The options of a server, their defaults, and the running server.
 
 import type { AbortSignalLike, Logger } from "@millrace/runtime";
-import type { FirstUser } from "./first-user.js";
 import type { NodeIdentity } from "./node.js";
-import type { ServerSettings } from "./server-options.js";
-import type { TopicSpec } from "./topics-file.js";
+import type { FirstUser } from "./security/first-user.js";
+import type { ServerSettings } from "./settings/server-options.js";
+import type { TopicSpec } from "./settings/topics-file.js";
 
 export const serverDefaults = {
   host: "127.0.0.1",

@@ -9,25 +9,25 @@ import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
-import { EventLoopWatch } from "./event-loop-watch.js";
 import { refuseFewerNodes } from "./host/host-directory.js";
 import { syncsAtOnceFor } from "./host/thread-pool.js";
-import type { IdentityProvider } from "./identity-provider.js";
 import { rememberOwner } from "./internal/directory-owner.js";
-import { refuseUnknown } from "./known-options.js";
-import { parseListeners } from "./listener-option.js";
+import { EventLoopWatch } from "./monitoring/event-loop-watch.js";
+import { createPinoLogger } from "./monitoring/pino-logger.js";
+import { ProcessReader } from "./monitoring/process-reader.js";
 import { type Node, type StartNodeOptions, startNode } from "./node.js";
 import type { NodeConfig } from "./node-config.js";
-import { type OwnAuthority, ownAuthority } from "./own-authority.js";
-import { createPinoLogger } from "./pino-logger.js";
-import { ProcessReader } from "./process-reader.js";
-import { type ServerSettings, serverOptions } from "./server-options.js";
-import { checkSettings } from "./server-settings.js";
+import type { IdentityProvider } from "./security/identity-provider.js";
+import { type OwnAuthority, ownAuthority } from "./security/own-authority.js";
+import { TlsFiles } from "./security/tls-files.js";
 import { type RunningServer, type ServerOptions, serverDefaults } from "./server-types.js";
-import { plainConfig, readSettingFile } from "./setting-files.js";
+import { refuseUnknown } from "./settings/known-options.js";
+import { parseListeners } from "./settings/listener-option.js";
+import { type ServerSettings, serverOptions } from "./settings/server-options.js";
+import { checkSettings } from "./settings/server-settings.js";
+import { plainConfig, readSettingFile } from "./settings/setting-files.js";
+import { parseTopicsFile, type TopicSpec } from "./settings/topics-file.js";
 import { softwareVersion } from "./software-version.js";
-import { TlsFiles } from "./tls-files.js";
-import { parseTopicsFile, type TopicSpec } from "./topics-file.js";
 
 /**
  * Starts a server and resolves when it serves.
@@ -242,7 +242,7 @@ async function openIdentityProvider(
     );
   }
   // Loaded by those who need it.
-  const { IdentityProvider: Provider } = await import("./identity-provider.js");
+  const { IdentityProvider: Provider } = await import("./security/identity-provider.js");
   const provider = new Provider({ issuer, audience, audienceClaim, claim, keys, clock, logger });
   void provider.warmUp();
   return provider;

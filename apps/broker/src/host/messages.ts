@@ -1,7 +1,7 @@
 // The messages between the first node of `--nodes` and the processes of the others.
 
 import type { Health } from "@millrace/broker";
-import type { ServerSettings } from "../server-options.js";
+import type { ServerSettings } from "../settings/server-options.js";
 
 /** The only argument of a supervised process. Its settings hold secrets, so they are a message. */
 export const SUPERVISED_ARGUMENT = "supervised-node";

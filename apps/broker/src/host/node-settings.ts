@@ -2,8 +2,8 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { storageConfigDefaults } from "@millrace/storage";
-import { parseListeners } from "../listener-option.js";
-import type { ServerSettings } from "../server-options.js";
+import { parseListeners } from "../settings/listener-option.js";
+import type { ServerSettings } from "../settings/server-options.js";
 import { nodeDirectory } from "./host-directory.js";
 
 export type HostSettings = Omit<ServerSettings, "topics"> &

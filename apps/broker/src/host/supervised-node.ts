@@ -5,7 +5,7 @@ import type { Health } from "@millrace/broker";
 import type { Logger } from "@millrace/runtime";
 import { NodeExitedError } from "../exit-codes.js";
 import { keepRunning } from "../internal/keep-running.js";
-import type { ServerSettings } from "../server-options.js";
+import type { ServerSettings } from "../settings/server-options.js";
 import { type FromNode, SUPERVISED_ARGUMENT, type ToNode } from "./messages.js";
 
 /** A node that reports nothing for this long counts as down. */

@@ -14,7 +14,7 @@ const [one, other] = [made(), made()];
 const { revocations }: { readonly revocations: string } = JSON.parse(
   readFileSync(
     new URL(
-      "../../../packages/runtime/src/node/tls/testdata/revoked-certificate.json",
+      "../../../../packages/runtime/src/node/tls/testdata/revoked-certificate.json",
       import.meta.url,
     ),
     "utf8",

@@ -6,7 +6,7 @@ import { topicConfig } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
-import { parseJsonText } from "./internal/json-text.js";
+import { parseJsonText } from "../internal/json-text.js";
 import { plainConfig } from "./setting-files.js";
 
 export interface TopicSpec {

@@ -2,7 +2,7 @@
 // what they say together with the environment and the configuration file.
 
 import { type Command, Option } from "commander";
-import { cleanEnvironment } from "./internal/text.js";
+import { cleanEnvironment } from "../internal/text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 import { mergeSettings } from "./server-settings.js";
 import { readSettingFile } from "./setting-files.js";

@@ -5,7 +5,7 @@
 import { isBrokerConfigKey } from "@millrace/broker";
 import { nearMissOf } from "@millrace/client-core/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
-import { parseJsonText } from "./internal/json-text.js";
+import { parseJsonText } from "../internal/json-text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 
 /**

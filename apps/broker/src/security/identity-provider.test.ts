@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { issuerProblem } from "../settings/server-options.js";
 import { IdentityProvider, type IdentityProviderOptions } from "./identity-provider.js";
-import { issuerProblem } from "./server-options.js";
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -6,8 +6,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { reasonOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
-import { keysUrlProblem } from "./server-options.js";
-import { readSettingFile } from "./setting-files.js";
+import { keysUrlProblem } from "../settings/server-options.js";
+import { readSettingFile } from "../settings/setting-files.js";
 
 const TIMEOUT_MS = 5_000;
 /** Tokens with unknown key ids cause at most one request in this time. */

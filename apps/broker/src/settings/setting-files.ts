@@ -2,7 +2,7 @@
 
 import { InputError, plainSetting } from "@millrace/client-core/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
-import { type DecodeOptions, readTextFile } from "./internal/text.js";
+import { type DecodeOptions, readTextFile } from "../internal/text.js";
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` that names the option, the file and the cause */
 export async function readSettingFile(
