@@ -15,7 +15,11 @@ export function compressBlocks(codec: BlockCodec, bytes: Uint8Array): Uint8Array
 }
 
 /** @throws ComputeError `MALFORMED`, `TOO_LARGE` */
-export function decompressBlocks(codec: BlockCodec, bytes: Uint8Array, maxBytes: number): Uint8Array {
+export function decompressBlocks(
+  codec: BlockCodec,
+  bytes: Uint8Array,
+  maxBytes: number,
+): Uint8Array {
   const read = codec === "lz4" ? readLz4 : readSnappy;
   return atOnce(copyOut(read(javaScriptWorkspaces, bytes, maxBytes)));
 }

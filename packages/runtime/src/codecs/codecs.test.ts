@@ -197,6 +197,11 @@ describe("Snappy", () => {
     expect(decompressSnappy(bare, 9)).toEqual(text("abcabcabc"));
   });
 
+  it("reads a literal's length and a copy's distance of four bytes", () => {
+    const bare = Uint8Array.of(7, 0xfc, 2, 0, 0, 0, 0x61, 0x62, 0x63, 0x0f, 3, 0, 0, 0);
+    expect(decompressSnappy(bare, 7)).toEqual(text("abcabca"));
+  });
+
   it("refuses a length that its bytes cannot give, before memory is taken for it", () => {
     const lie = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x0f, 0x00, 0x61);
     expect(() => decompressSnappy(lie, 2 ** 40)).toThrow("more than it can give");

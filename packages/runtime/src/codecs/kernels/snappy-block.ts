@@ -100,15 +100,10 @@ export function readSnappyElements(
   let end = output;
   while (at < pauseAt) {
     const tag = load8(at++);
-    const kind = tag & 3;
-    let length = 1 + (tag >> 2);
-    if (kind === LITERAL) {
-      if (length > SHORT_LITERAL) {
-        const lengthBytes = length - SHORT_LITERAL;
-        // A length from 2^31 on wraps around to zero or less.
-        length = (1 + (load32(at) & (-1 >>> (32 - 8 * lengthBytes)))) | 0;
-        at += lengthBytes;
-      }
+    let length = 0;
+    if ((tag & 3) === LITERAL) {
+      length = literalLength(tag, at);
+      at += literalLengthBytes(tag);
       if (length <= 0 || length > to - at) {
         return TRUNCATED;
       }
@@ -118,17 +113,10 @@ export function readSnappyElements(
       copyLiterals(end, at, length);
       at += length;
     } else {
-      let distance = 0;
-      if (kind === COPY_2) {
-        distance = load16(at);
-        at += 2;
-      } else if (kind === COPY_1) {
-        length = 4 + ((tag >> 2) & 7);
-        distance = ((tag >> 5) << 8) | load8(at++);
-      } else {
-        distance = load32(at);
-        at += 4;
-      }
+      length = copyLength(tag);
+      const distance = copyDistance(tag, at);
+      // The three kinds of copies have distances of one, two and four bytes.
+      at += 1 << ((tag & 3) - 1);
       if (distance <= 0 || distance > end - history) {
         return BAD_DISTANCE;
       }
@@ -141,4 +129,29 @@ export function readSnappyElements(
   }
   store32(RESUME_AT, at);
   return at > to ? TRUNCATED : end;
+}
+
+/** Returns how many bytes behind a literal's tag hold its length. */
+function literalLengthBytes(tag: number): number {
+  return tag >> 2 < SHORT_LITERAL ? 0 : (tag >> 2) - SHORT_LITERAL + 1;
+}
+
+/** A length from 2^31 on wraps around to zero or less. */
+function literalLength(tag: number, at: number): number {
+  if (tag >> 2 < SHORT_LITERAL) {
+    return 1 + (tag >> 2);
+  }
+  return (1 + (load32(at) & (-1 >>> (32 - 8 * literalLengthBytes(tag))))) | 0;
+}
+
+function copyLength(tag: number): number {
+  return (tag & 3) === COPY_1 ? 4 + ((tag >> 2) & 7) : 1 + (tag >> 2);
+}
+
+/** A distance from 2^31 on is negative. */
+function copyDistance(tag: number, at: number): number {
+  if ((tag & 3) === COPY_1) {
+    return ((tag >> 5) << 8) | load8(at);
+  }
+  return (tag & 3) === COPY_2 ? load16(at) : load32(at);
 }
