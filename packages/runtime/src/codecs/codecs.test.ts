@@ -13,6 +13,7 @@ import {
 import { ByteCopier } from "./byte-copier.js";
 import { atOnce, type Steps } from "./steps.js";
 import { xxh32 } from "./xxh32.js";
+import { xxh64 } from "./xxh64.js";
 import { loadZstdCompressor } from "./zstd-compress.js";
 import { decompressZstd as zstdSteps } from "./zstd-decompress.js";
 
@@ -214,6 +215,35 @@ describe("Snappy", () => {
 });
 
 describe("zstd in JavaScript", () => {
+  // The checksums that libzstd gives these contents.
+  it.each([
+    [0, 0x51d8e999],
+    [1, 0xdb052768],
+    [4, 0x4453cc1e],
+    [31, 0x9b4d8ee1],
+    [32, 0x16ff32b4],
+    [77, 0x6280ead3],
+    [400_003, 0x0d9f6ac9],
+  ])("computes the checksum of %i bytes", (length, checksum) => {
+    const content = Uint8Array.from({ length }, (_, at) => at % 251);
+    expect(Number(BigInt.asUintN(32, atOnce(xxh64(content))))).toBe(checksum);
+  });
+
+  it("refuses content that does not match the frame's checksum", () => {
+    const frame = Buffer.from("28b52ffd2451850000486d696c6c7261636520010045b41c01cb8faed0", "hex");
+    expect(decompressZstd(frame, MIB)).toEqual(text("millrace ".repeat(9)));
+    frame[frame.indexOf("m")] = 0x4d;
+    expect(() => decompressZstd(frame, MIB)).toThrow(/checksum/);
+  });
+
+  it("refuses a block that is larger than the frame's window, as streaming decoders do", () => {
+    const windowOf1KiB = [0x28, 0xb5, 0x2f, 0xfd, 0, 0];
+    const runOf = (size: number): Uint8Array =>
+      Uint8Array.of(...windowOf1KiB, (size << 3) | 3, size >> 5, 0, 7);
+    expect(decompressZstd(runOf(1_024), MIB)).toHaveLength(1_024);
+    expect(() => decompressZstd(runOf(1_025), MIB)).toThrow(/larger than it may be/);
+  });
+
   it("brings back what the reference implementation wrote, at any level", async () => {
     const compress = await loadZstdCompressor();
     fc.assert(

@@ -1,8 +1,9 @@
 // Decompresses zstd frames (RFC 8878). Work and memory grow with the input and with what comes out
-// of it, whatever the frames' headers ask for. Checksums are not looked at: a batch has its own.
+// of it, whatever the frames' headers ask for.
 
 import { malformed, tooLarge } from "./codec-errors.js";
 import type { Steps } from "./steps.js";
+import { xxh64 } from "./xxh64.js";
 import {
   BLOCK_BYTES_MAX,
   RUN,
@@ -29,6 +30,12 @@ export function* decompressZstd(bytes: Uint8Array, maxBytes: number): Steps<Uint
     const end = yield* readFrame(frame, output, { from: length, maxBytes });
     if (frame.contentBytes !== undefined && frame.contentBytes !== end - length) {
       throw malformed("a zstd frame does not hold as much as it declares");
+    }
+    if (frame.checksum !== undefined) {
+      const hash = yield* xxh64(output.subarray(length, end));
+      if (Number(BigInt.asUintN(32, hash)) !== frame.checksum) {
+        throw malformed("the content of a zstd frame does not match its checksum");
+      }
     }
     length = end;
   }

@@ -20,6 +20,8 @@ export interface ZstdFrame {
   readonly contentBytesMax: number;
   /** The first block's header. */
   readonly blocksAt: number;
+  /** The lower half of the content's xxHash64; undefined when the frame has none. */
+  readonly checksum: number | undefined;
 }
 
 /**
@@ -61,6 +63,7 @@ function readFrame(input: Uint8Array, at: number): ZstdFrame {
     throw malformed("a zstd frame with a reserved bit, or with a dictionary");
   }
   const sizeAt = at + (isSingleSegment ? 5 : 6);
+  const blockBytesMax = isSingleSegment ? BLOCK_BYTES_MAX : blockLimit(input[at + 5] ?? 0);
   let blockAt = sizeAt + sizeBytes;
   let contentBytesMax = 0;
   for (let isLast = false; !isLast; ) {
@@ -68,7 +71,7 @@ function readFrame(input: Uint8Array, at: number): ZstdFrame {
       throw malformed("a zstd frame ends too early");
     }
     const { isLast: endsFrame, kind, size, takes } = readBlockHeader(input, blockAt);
-    if (kind === RESERVED || size > BLOCK_BYTES_MAX) {
+    if (kind === RESERVED || size > blockBytesMax) {
       throw malformed("a block of a zstd frame is larger than it may be");
     }
     isLast = endsFrame;
@@ -84,7 +87,14 @@ function readFrame(input: Uint8Array, at: number): ZstdFrame {
     contentBytes: sizeBytes === 0 ? undefined : readSize(input, sizeAt, sizeBytes),
     contentBytesMax,
     blocksAt: sizeAt + sizeBytes - at,
+    checksum: end === blockAt ? undefined : readUint32(input, blockAt),
   };
+}
+
+/** Returns the largest size of a block, which may not exceed the frame's window. */
+function blockLimit(windowDescriptor: number): number {
+  const base = 2 ** (10 + (windowDescriptor >>> 3));
+  return Math.min(BLOCK_BYTES_MAX, base + (base / 8) * (windowDescriptor & 7));
 }
 
 export interface BlockHeader {
