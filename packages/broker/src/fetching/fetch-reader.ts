@@ -11,7 +11,7 @@ import { divergence } from "../replication/follower-step.js";
 import type { Access } from "../security/access.js";
 import { wireErrorOf } from "../wire-error.js";
 import type { FetchedPartition, FetchPartition } from "./fetch-session.js";
-import { MISFITS_MAX } from "./full-response.js";
+import { Misfits } from "./full-response.js";
 
 export type FetchTarget =
   | { readonly ok: true; readonly partition: Partition }
@@ -109,9 +109,9 @@ export class FetchReader<Slice extends LogSlice> {
   readonly #reading = new Set<Promise<void>>();
   readonly #read: ReadPartition<Slice>;
   readonly #nextStep: () => Promise<void> | undefined;
+  readonly #misfits: Misfits;
   #bytesLeft: number;
   #countedBytes = 0;
-  #misfits = 0;
 
   /** `nextStep` is called between steps: the reader continues when its promise resolves. */
   constructor(
@@ -135,6 +135,7 @@ export class FetchReader<Slice extends LogSlice> {
     this.#responses = request.responses;
     this.#nextStep = nextStep;
     this.#bytesLeft = Math.min(request.maxBytes, broker.config["fetch.max.bytes"]);
+    this.#misfits = new Misfits(this.#bytesLeft);
   }
 
   run(): ReadPass<Slice> | Promise<ReadPass<Slice>> {
@@ -198,8 +199,8 @@ export class FetchReader<Slice extends LogSlice> {
       this.#answers[index] = answer;
       if (slice.sizeBytes > 0) {
         this.#slices.set(answer, slice);
-      } else if (maxBytes < entry.maxBytes) {
-        this.#misfits++;
+      } else {
+        this.#misfits.add({ partitionBytes: entry.maxBytes, roomBytes });
       }
     };
     const fail = (error: unknown): void => {
@@ -223,7 +224,7 @@ export class FetchReader<Slice extends LogSlice> {
   }
 
   get #isFull(): boolean {
-    return this.#bytesLeft <= 0 || this.#misfits >= MISFITS_MAX;
+    return this.#bytesLeft <= 0 || this.#misfits.areTooMany;
   }
 
   /** Lets the next partition begin beside a read, while the bounds have room for a whole one. */

@@ -203,7 +203,7 @@ describe("a response that is nearly full", () => {
       for (const partition of everyPartition) {
         await produce(client, topicId, batch.slice(), { partition });
       }
-      const maxBytes = Math.floor(2.5 * batch.length);
+      const maxBytes = Math.floor(2.2 * batch.length);
       const served: number[] = [];
       let changed = everyPartition.map((partition) => wanted(topicId, 0, { partition }));
       let sessionId = 0;
@@ -220,4 +220,18 @@ describe("a response that is nearly full", () => {
       expect(served).toEqual(everyPartition);
     });
   });
+
+  it("serves small batches behind many that are too large, while much room is left", () =>
+    run(spoilReads, async ({ world, client }) => {
+      const sizes = [9_000, 35_000, 35_000, 35_000, 35_000, 35_000, 100];
+      const topicId = await createTopic(client, "t", { partitions: sizes.length });
+      for (const [partition, size] of sizes.entries()) {
+        const batch = batchOf(world.clientRuntime, [new Uint8Array(size)]);
+        await produce(client, topicId, batch, { partition });
+      }
+      const entries = sizes.map((_, partition) => wanted(topicId, 0, { partition }));
+      const { body } = await client.request("fetch", fetchRequest(entries, { maxBytes: 40_000 }));
+      const withRecords = body.partitions.filter(({ recordsLength }) => recordsLength > 0);
+      expect(withRecords.map(({ partition }) => partition)).toEqual([0, 6]);
+    }));
 });

@@ -17,7 +17,7 @@ import type { PartitionSet } from "../partitions/partition-set.js";
 import type { FollowerSession } from "../replication/leadership.js";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import { wireErrorOf } from "../wire-error.js";
-import { MISFITS_MAX } from "./full-response.js";
+import { Misfits } from "./full-response.js";
 
 type Request = RequestOf<"fetch">;
 type Wanted = Request["partitions"][number];
@@ -139,9 +139,9 @@ export class ReplicaSession implements FollowerSession {
     const partitions: Answer[] = [];
     const slices: LogSlice[] = [];
     let bytesLeft = maxBytes;
-    let misfits = 0;
+    const misfits = new Misfits(maxBytes);
     for (const key of [...this.#due]) {
-      if (bytesLeft <= 0 || misfits >= MISFITS_MAX) {
+      if (bytesLeft <= 0 || misfits.areTooMany) {
         break;
       }
       this.#due.delete(key);
@@ -151,8 +151,10 @@ export class ReplicaSession implements FollowerSession {
         partitions.push(answer);
         if (slice !== undefined) {
           slices.push(slice);
-          misfits += slice.sizeBytes === 0 && bytesLeft < followed.wanted.maxBytes ? 1 : 0;
           bytesLeft -= slice.sizeBytes;
+        }
+        if (slice?.sizeBytes === 0) {
+          misfits.add({ partitionBytes: followed.wanted.maxBytes, roomBytes: bytesLeft });
         }
       }
     }
