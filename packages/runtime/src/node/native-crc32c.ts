@@ -2,7 +2,6 @@
 // dependency of the server and the CLI is installed; otherwise the one in WebAssembly. The loaded
 // module must first pass known test vectors: every reader would find a wrong checksum, but too late.
 
-import { createRequire } from "node:module";
 import { crc32c as portable } from "../crc32c.js";
 import { webAssemblyCrc32c } from "./webassembly-crc32c.js";
 
@@ -23,7 +22,8 @@ const PROBE_BYTES = [0, 1, 7, 8, 9, 255, 512, 1_025, 70_001];
  */
 function load(): unknown {
   try {
-    return createRequire(import.meta.url)("@node-rs/crc32");
+    // With an imported `createRequire`, webpack would try to bundle the binary, and fail.
+    return process.getBuiltinModule("node:module").createRequire(import.meta.url)("@node-rs/crc32");
   } catch {
     // Optional.
     return undefined;
