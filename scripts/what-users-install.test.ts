@@ -101,3 +101,19 @@ describe("installing Millrace", () => {
     expect(places.filter((place) => packages[place]?.cpu !== undefined)).toEqual([]);
   });
 });
+
+// Jest 29 stays within the first condition that matches, where Node goes on to the next.
+it("gives each set of nested export conditions its own `require` and `default`", () => {
+  const folders = Object.keys(packages).filter((folder) => /^(packages|apps)\/[^/]+$/.test(folder));
+  for (const folder of folders) {
+    const manifest = readFileSync(new URL(`../${folder}/package.json`, import.meta.url), "utf8");
+    const { exports } = JSON.parse(manifest) as {
+      exports: Record<string, { node?: object; require?: string }>;
+    };
+    for (const [path, { node, require }] of Object.entries(exports)) {
+      const wanted = require === undefined ? ["default"] : ["require", "default"];
+      const conditions = node === undefined ? wanted : Object.keys(node);
+      expect(conditions, `${folder} ${path}`).toEqual(expect.arrayContaining(wanted));
+    }
+  }
+});
