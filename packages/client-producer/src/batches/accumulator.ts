@@ -52,6 +52,8 @@ export interface RecordPlace {
 /** The next request to one node. */
 export interface NodeRequest {
   readonly batches: readonly ProducerBatch[];
+  /** The size of the batches before compression. */
+  readonly sizeBytes: number;
 }
 
 interface OpenRequest extends NodeRequest {

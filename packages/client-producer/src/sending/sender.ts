@@ -16,6 +16,9 @@ import type { MetricsRecorder } from "../producer-metrics.js";
 import { DeliveryHealth, type ProducerHealth } from "./delivery-health.js";
 import { type BatchOutcome, ProduceRequester } from "./produce-requester.js";
 
+/** After requests of this size, sockets and timers get a turn. */
+const TURN_BYTES = 512 * 1024;
+
 export interface SenderOptions {
   readonly client: ClusterPort;
   readonly config: ProducerConfig;
@@ -118,16 +121,7 @@ export class Sender {
     if (this.#leaderless.size > 0) {
       this.#leaderless.clear();
     }
-    // The loop is bounded: each iteration sends a request, and those are limited per node.
-    for (;;) {
-      const requests = accumulator.drain(nowMs, this.#leaders);
-      if (requests.size === 0) {
-        break;
-      }
-      for (const [nodeId, { batches }] of requests) {
-        this.#requester.send(nodeId, batches);
-      }
-    }
+    this.#sendReady(nowMs);
     if (accumulator.needsIdentity) {
       this.#start(this.#obtainIdentity());
     }
@@ -135,6 +129,25 @@ export class Sender {
       this.#start(this.#refreshTopic(topic));
     }
     this.#armTimer(accumulator.nextWakeMs(nowMs), nowMs);
+  }
+
+  /**
+   * Sends requests until nothing is ready, or a turn's bytes have left. The broker then works on
+   * those while the next ones are compressed, and responses are read in between.
+   */
+  #sendReady(nowMs: number): void {
+    const { accumulator, client } = this.#options;
+    for (let sentBytes = 0; sentBytes < TURN_BYTES; ) {
+      const requests = accumulator.drain(nowMs, this.#leaders);
+      if (requests.size === 0) {
+        return;
+      }
+      for (const [nodeId, { batches, sizeBytes }] of requests) {
+        sentBytes += sizeBytes;
+        this.#requester.send(nodeId, batches);
+      }
+    }
+    client.runtime.clock.defer(() => this.wake());
   }
 
   #leaderOf(topic: string, partition: number): number | undefined {
