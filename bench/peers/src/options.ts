@@ -6,7 +6,7 @@ import { type Workload, workloads } from "./workloads.js";
 
 /** How long each part of a job takes, in seconds. */
 export interface Profile {
-  /** Before loads in batches. */
+  /** Before loads in batches. Kafka's Java client has a fraction of its speed in the first seconds. */
   readonly warmUp: number;
   /** Before single records and latencies, client and server: code that runs seldom takes longer to be compiled. */
   readonly warmUpSingle: number;
@@ -18,7 +18,7 @@ export interface Profile {
 
 export const profiles = {
   quick: { warmUp: 0.4, warmUpSingle: 0.4, load: 0.7, latency: 0.8, idle: 1.5, baseline: 0.3 },
-  standard: { warmUp: 0.6, warmUpSingle: 2.5, load: 1.2, latency: 1.5, idle: 5, baseline: 1 },
+  standard: { warmUp: 5, warmUpSingle: 2.5, load: 1.2, latency: 1.5, idle: 5, baseline: 1 },
 } as const satisfies Record<string, Profile>;
 
 export interface Options {
