@@ -1,7 +1,8 @@
+import { nodeCompute } from "@millrace/runtime/node";
 import { describe, expect, it } from "vitest";
 import { diskResult, rates } from "./bench-result.js";
 import { LatencyRecorder } from "./latency-recorder.js";
-import { createPayloads, markPayload, readMark } from "./payloads.js";
+import { createJsonPayloads, createPayloads, markPayload, readMark } from "./payloads.js";
 import { RateSamples } from "./rate-samples.js";
 import { spreadOf } from "./spread.js";
 
@@ -50,6 +51,17 @@ describe("payloads", () => {
     expect(new Set(payloads.map((payload) => payload.join())).size).toBe(payloads.length);
     expect(payloads.every((payload) => payload.length === 100)).toBe(true);
     expect(payloads[0]?.every((byte) => byte >= 0x20 && byte < 0x7f)).toBe(true);
+  });
+
+  it("for a codec compress like JSON, with no repeat within a batch", async () => {
+    const payloads = createJsonPayloads(100, 1024 * 1024);
+    expect(payloads.every((payload) => payload.length === 100)).toBe(true);
+    const batch = Buffer.concat(payloads, 1024 * 1024);
+    const shareOf = async (codec: "lz4" | "zstd") =>
+      (await nodeCompute.compress(codec, batch)).length / batch.length;
+    expect(await shareOf("lz4")).toBeLessThan(0.6);
+    expect(await shareOf("zstd")).toBeGreaterThan(0.15);
+    expect(new Set(payloads.map((payload) => payload.join())).size).toBe(payloads.length);
   });
 
   it("carry a number there and back, and only marked ones do", () => {

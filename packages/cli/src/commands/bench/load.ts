@@ -5,7 +5,7 @@ import { ClusterClient } from "@millrace/client-core";
 import { Producer, type ProducerRecord } from "@millrace/client-producer";
 import type { ClientAccess } from "../../client-access.js";
 import type { LatencyRecorder } from "./latency-recorder.js";
-import { createPayloads, MARK_BYTES, markPayload } from "./payloads.js";
+import { createJsonPayloads, createPayloads, MARK_BYTES, markPayload } from "./payloads.js";
 import type { RateSamples } from "./rate-samples.js";
 
 export interface LoadOptions extends ClientAccess {
@@ -82,10 +82,12 @@ export class ProduceLoad {
   }
 
   #makeChunks(): ProducerRecord[][] {
-    const records = createPayloads(this.#options.recordBytes).map((value) => ({
-      topic: this.#options.topic,
-      value,
-    }));
+    const { batchBytes, compression, recordBytes, topic } = this.#options;
+    const payloads =
+      compression === "none"
+        ? createPayloads(recordBytes)
+        : createJsonPayloads(recordBytes, batchBytes);
+    const records = payloads.map((value) => ({ topic, value }));
     const count = Math.max(1, Math.floor(records.length / this.#chunkRecords));
     return Array.from({ length: count }, (_, chunk) =>
       Array.from(

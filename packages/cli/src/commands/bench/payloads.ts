@@ -33,6 +33,32 @@ export function createPayloads(size: number): Uint8Array[] {
   });
 }
 
+/** The most JSON-like payloads. Tiny ones repeat within a large batch after all. */
+const JSON_POOL_SIZE_MAX = 100_000;
+const STATES = ["created", "paid", "packed", "shipped", "delivered"];
+
+/**
+ * Returns payloads of `size` bytes that compress like typical JSON. They fill two batches, because
+ * a codec would profit from a repeat within one.
+ */
+export function createJsonPayloads(size: number, batchBytes: number): Uint8Array[] {
+  const wanted = Math.ceil(Math.min(2 * batchBytes, POOL_BYTES_MAX) / Math.max(1, size));
+  const next = createSequence(0x6a736f6e);
+  const encoder = new TextEncoder();
+  return Array.from({ length: Math.min(JSON_POOL_SIZE_MAX, wanted + 1) }, () => {
+    let text = "";
+    while (text.length < size) {
+      text += JSON.stringify({
+        orderId: next() * 1_000 + (next() % 1_000),
+        customerId: `c-${next()}`,
+        status: STATES[next() % STATES.length],
+        amountCents: next(),
+      });
+    }
+    return encoder.encode(text.slice(0, size));
+  });
+}
+
 /** Bytes at the front of a payload that carry a number. */
 export const MARK_BYTES = 8;
 const MARK_TAG = 0x6d72;

@@ -29,7 +29,12 @@ export function addProducerOptions(command: Command): Command {
     .addOption(
       new Option("--acks <acks>", "0, 1 or all").argParser(parseAcks).default("all" as Acks, "all"),
     )
-    .option("--batch-bytes <bytes>", "batch size", parseBytes, DEFAULT_BATCH_BYTES)
+    .option(
+      "--batch-bytes <bytes>",
+      "batch size; the SDK's default is 64 KiB",
+      parseBytes,
+      DEFAULT_BATCH_BYTES,
+    )
     .option("--linger <ms>", "the linger time of a batch", parseDurationMs, 5)
     .option(
       "--window <bytes>",
@@ -37,5 +42,5 @@ export function addProducerOptions(command: Command): Command {
       parseBytes,
       DEFAULT_WINDOW_BYTES,
     )
-    .addOption(compressionOption());
+    .addOption(compressionOption("compress batches, of JSON-like records instead of random text"));
 }
