@@ -1,5 +1,6 @@
 // Backups in object storage. A broker loads their code only if it has `remote.storage.url`.
 
+import { roundsOf } from "@millrace/controller/internal";
 import { uploaders } from "../handlers/cluster/backups.js";
 import { remoteStorageUrl } from "../remote-storage-url.js";
 import type { Feature, FeatureContext } from "./feature.js";
@@ -18,7 +19,7 @@ export function backupsFeature(broker: FeatureContext): Feature {
   const url = remoteStorageUrl(broker.config);
   if (url === undefined) {
     reportUnreachableTiers(broker);
-    return {};
+    return stoppedBackups(broker);
   }
   const service = loadBackups().then(({ BackupService }) => new BackupService(broker, url));
   service.catch((error: unknown) =>
@@ -40,6 +41,25 @@ export function backupsFeature(broker: FeatureContext): Feature {
         service.then((running) => running.close()),
         "timed out waiting for the backup to stop",
       ),
+  };
+}
+
+/**
+ * A cluster that had backups may have lost the URL by mistake. Their age stays in the metrics, so
+ * that an alert fires. Health stays clear, because turning backups off is legitimate.
+ */
+function stoppedBackups({ controller, runtime }: FeatureContext): Feature {
+  const { completeMs } = roundsOf(controller.image);
+  if (completeMs < 0) {
+    return {};
+  }
+  const lastBackup = new Date(completeMs).toISOString();
+  runtime.logger.warn({ lastBackup }, "backups are off: this broker has no remote.storage.url");
+  return {
+    metrics(text) {
+      const ageMs = runtime.clock.nowMs() - roundsOf(controller.image).completeMs;
+      text.add("millrace_backup_age_seconds", Math.max(0, ageMs) / 1000);
+    },
   };
 }
 
