@@ -39,7 +39,8 @@ const hints: Partial<Record<ErrorName, string>> = {
     "`millrace topics describe NAME` shows each partition's first and last offset.",
   CORRUPT_RECORD: "`millrace consume --skip-corrupt` leaves out what cannot be read.",
   MESSAGE_TOO_LARGE: "Send smaller records, or raise the topic's max.message.bytes.",
-  RECORD_TOO_LARGE: "Send smaller records, or raise the topic's max.message.bytes.",
+  RECORD_TOO_LARGE:
+    "Send smaller records, or raise the topic's max.message.bytes, and its segment.bytes if that is smaller.",
   INVALID_CONFIG: "`millrace config describe WORD` finds a key, and says what it means.",
   STORAGE_FULL: "Free space on the broker's disk; it recovers automatically.",
   PARTITION_QUARANTINED:

@@ -62,7 +62,10 @@ export const wireErrors = {
     17,
     "The topic name is not legal: 1 to 249 of a-z A-Z 0-9 . _ - and not . or ..",
   ),
-  RECORD_LIST_TOO_LARGE: row(18, "The request exceeds the broker's size limit."),
+  RECORD_LIST_TOO_LARGE: row(
+    18,
+    "The request exceeds the broker's size limit, or a batch its topic's segment.bytes.",
+  ),
   NOT_ENOUGH_REPLICAS: row(19, "Fewer in-sync replicas than min.insync.replicas.", retriable),
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: row(
     20,

@@ -243,7 +243,7 @@ export const topicConfigKeys = {
   ),
   "segment.bytes": integer(
     { default: 1_073_741_824, min: 14, max: INT32_MAX, unit: "bytes", example: 268_435_456 },
-    "The size at which a log starts a new segment file. Retention deletes whole segments.",
+    "The size at which a log starts a new segment file. Retention deletes whole segments. A batch must fit into one, whatever `max.message.bytes` allows.",
   ),
   "segment.index.bytes": integer(
     { default: 10_485_760, min: 4, max: INT32_MAX, unit: "bytes", example: 1_048_576 },

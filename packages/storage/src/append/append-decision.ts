@@ -99,7 +99,10 @@ function batchProblem(
       );
     }
     if (header.sizeBytes > config.segmentBytes) {
-      return refused("RECORD_LIST_TOO_LARGE", "the batch is larger than a segment");
+      return refused(
+        "RECORD_LIST_TOO_LARGE",
+        `the batch has ${header.sizeBytes} bytes; a segment takes ${config.segmentBytes} (segment.bytes)`,
+      );
     }
     const isTimely =
       config.messageTimestampType === "LogAppendTime" ||
