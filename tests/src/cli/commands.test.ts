@@ -134,6 +134,9 @@ describe("millrace cluster, brokers and partitions", () => {
     expect(grow.stderr).toContain("the cluster has 1 for 3");
     const away = await run(["partitions", "reassign", "alone", "--to", "7"]);
     expect(away.stderr).toContain("broker 7 is not registered");
+    const spread = await run(["partitions", "reassign", "alone", "--spread", "--json"]);
+    expect(JSON.parse(spread.stdout)).toEqual({ topic: "alone", partitions: [] });
+    expect((await run(["partitions", "reassign", "alone", "--spread", "--to", "0"])).code).toBe(64);
   });
 });
 

@@ -86,6 +86,24 @@ describe("--nodes", () => {
     expect((await again.producer().send({ topic: "old", value: "next" })).offset).toBe(1);
   });
 
+  it("spreads a topic of the single broker over the nodes", async () => {
+    const { free, port } = await occupy(2);
+    await free();
+    const topics = [{ name: "old", partitions: 4, replicationFactor: 1, config: {} }];
+    const records = [0, 1, 2, 3].map((partition) => ({ topic: "old", partition, value: "a" }));
+    const single = await start({ port, topics });
+    await clientOf(single).producer().send(records);
+    await single.stop();
+
+    const client = clientOf(await start({ port, nodes: 2 }));
+    await millrace(["partitions", "reassign", "old", "--spread", "-b", `127.0.0.1:${port}`]);
+    const replicas = async () =>
+      (await client.admin().describeTopic("old")).partitions.map((each) => each.replicas).sort();
+    await expect.poll(replicas, { timeout: 30_000 }).toEqual([[0], [0], [1], [1]]);
+    const sent = await client.producer().send(records);
+    expect(sent.toArray().map(({ offset }) => offset)).toEqual([1, 1, 1, 1]);
+  });
+
   it("shrinks two nodes to one by the steps that the refusal names", async () => {
     const { free, port } = await occupy(2);
     await free();

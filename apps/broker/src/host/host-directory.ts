@@ -35,11 +35,11 @@ export async function refuseFewerNodes(dataDirectory: string, count: number): Pr
     // The only voter of two brokers does not start until the other one responds.
     const recovery =
       last === 1
-        ? `. If the cluster has only these two nodes, run \`millrace cluster recover ${dataDirectory} --apply\` before that start`
+        ? `, run \`millrace cluster recover ${dataDirectory} --apply\` if the cluster has only these two nodes`
         : "";
     throw new MillraceError(
       "INVALID_CONFIG_VALUE",
-      `${dataDirectory} holds the data of ${last + 1} nodes: start with --nodes ${last + 1}. To run fewer, empty the last node with \`millrace brokers drain\`, stop, delete ${nodeDirectory(dataDirectory, last)}, start with one node less${secret}, and run \`millrace brokers remove\`${recovery}`,
+      `${dataDirectory} holds the data of ${last + 1} nodes: start with --nodes ${last + 1}. To run fewer, empty the last node with \`millrace brokers drain\`, stop, delete ${nodeDirectory(dataDirectory, last)}${recovery}, start with one node less${secret}, and run \`millrace brokers remove\``,
     );
   }
 }

@@ -92,7 +92,7 @@ it("does not warn when another controller takes over before the broker is fenced
   };
   const decided = async (refusal: Error) =>
     await decisionsAfter(["answered", "REFUSED"], { logger, refusal });
-  const ended = "a broker's process has ended: others lead";
+  const ended = "a broker's process has ended: other replicas take over";
   expect(await decided(new MillraceError("NETWORK_EXCEPTION"))).toEqual(fenced);
   expect(warnings).toEqual([ended]);
   await decided(new Error("a fault"));

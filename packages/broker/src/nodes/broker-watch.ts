@@ -96,7 +96,7 @@ export class BrokerWatch {
       if (isShuttingDown) {
         this.#logger.info({ nodeId }, "a broker has stopped");
       } else {
-        this.#logger.warn({ nodeId }, "a broker's process has ended: others lead");
+        this.#logger.warn({ nodeId }, "a broker's process has ended: other replicas take over");
       }
       await controller.submit("fenceBroker", broker);
     }

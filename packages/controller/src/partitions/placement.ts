@@ -47,7 +47,7 @@ export function replicasProblem(
     return `broker ${unavailable} is not registered, or is being drained`;
   }
   return hostCount(replicas.flatMap((node) => image.brokers.get(node) ?? [])) < replicas.length
-    ? `two of the brokers ${replicas.join(", ")} share a host: choose one broker of each host`
+    ? `two of the brokers ${replicas.join(", ")} share a host, which holds at most one replica of a partition: choose one broker of each host`
     : undefined;
 }
 

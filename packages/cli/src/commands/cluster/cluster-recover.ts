@@ -11,6 +11,7 @@ import type { CommandContext } from "../../context.js";
 import { addExamples, addJsonOption, type OutputOptions } from "../../options.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
+import { counted } from "../../terminal/numbers.js";
 
 interface RecoverOptions extends OutputOptions {
   readonly apply?: boolean;
@@ -23,7 +24,7 @@ function describe(context: CommandContext, quorum: RecoveredQuorum): void {
   const since =
     lastChangeMs < 0 ? "" : ` The last change is of ${new Date(lastChangeMs).toISOString()}.`;
   terminal.out(
-    `Broker ${nodeId} of cluster ${clusterId} knows ${topicCount} topics, up to epoch ${epoch}, offset ${endOffset}.${since}`,
+    `Broker ${nodeId} of cluster ${clusterId} knows ${counted(topicCount, "topic")}, up to epoch ${epoch}, offset ${endOffset}.${since}`,
   );
   terminal.out(
     voters.length === 0

@@ -1,6 +1,11 @@
-// `millrace partitions reassign TOPIC --to NODES`: replicas go to the brokers that are named.
+// `millrace partitions reassign TOPIC --to NODES`: replicas go to the brokers that are named, or
+// with `--spread` evenly to all.
 
-import { Admin, type PartitionReassignment } from "@millrace/client-admin";
+import {
+  Admin,
+  type PartitionDescription,
+  type PartitionReassignment,
+} from "@millrace/client-admin";
 import { Argument, Command, InvalidArgumentError } from "commander";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
@@ -14,9 +19,11 @@ import {
 import { jsonText } from "../../terminal/json.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
+import { spreadPlan } from "./spread-plan.js";
 
 interface ReassignOptions extends ClientOptions, OutputOptions, PartitionOptions {
   readonly to?: readonly number[];
+  readonly spread?: boolean;
   readonly cancel?: boolean;
 }
 
@@ -33,34 +40,69 @@ const partitionsText = (count: number): string => `${count} partition${count ===
 const rotated = (nodes: readonly number[], by: number): readonly number[] =>
   nodes.map((_, index) => nodes[(index + by) % nodes.length] ?? -1);
 
+const isMoving = (partition: PartitionDescription): boolean =>
+  partition.addingReplicas.length + partition.removingReplicas.length > 0;
+
+/** Returns the changes for `--to`, or for `--cancel`. */
+function namedChanges(
+  partitions: readonly PartitionDescription[],
+  { to, partition: chosen }: ReassignOptions,
+): PartitionReassignment[] {
+  const all = to === undefined ? partitions.filter(isMoving) : partitions;
+  return (chosen ?? all.map(({ partition }) => partition)).map((partition, index) => ({
+    partition,
+    replicas: to === undefined ? null : rotated(to, index),
+  }));
+}
+
+async function spreadChanges(
+  admin: Admin,
+  partitions: readonly PartitionDescription[],
+  { signal }: CommandContext,
+): Promise<PartitionReassignment[]> {
+  const { brokers } = await admin.describeCluster({ signal });
+  const available = brokers.filter(({ isDraining, state }) => state === "running" && !isDraining);
+  const goals = partitions.map(({ removingReplicas, replicas }) =>
+    replicas.filter((nodeId) => !removingReplicas.includes(nodeId)),
+  );
+  const plan = spreadPlan(goals, available);
+  return partitions
+    .map(({ partition }, index) => ({ partition, replicas: plan[index] ?? [] }))
+    .filter(({ replicas }, index) => replicas.join() !== goals[index]?.join());
+}
+
+function outcomeText(topic: string, count: number, { cancel, spread }: ReassignOptions): string {
+  if (cancel === true) {
+    return `Replicas stay where they were: ${partitionsText(count)} of ${topic}.`;
+  }
+  return spread === true && count === 0
+    ? `No replica of ${topic} was moved.`
+    : `Reassignment started: ${partitionsText(count)} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
+}
+
 async function reassignPartitions(
   context: CommandContext,
   topic: string,
   options: ReassignOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  const { to, cancel = false, partition: chosen } = options;
-  if ((to === undefined) !== cancel) {
-    throw usageError("Say where the replicas shall go.", "Add --to 1,2,3, or --cancel.");
+  const { cancel = false, spread = false, to } = options;
+  if ([to !== undefined, spread, cancel].filter(Boolean).length !== 1) {
+    const hint = "Add one of --to 1,2,3, --spread and --cancel.";
+    throw usageError("Say where the replicas shall go.", hint);
+  }
+  if (spread && options.partition !== undefined) {
+    throw usageError("--spread works on the whole topic.", "Leave out --partition, or use --to.");
   }
   await withClient(context, options, async (client) => {
     const admin = new Admin({ client });
     const { partitions } = await admin.describeTopic(topic, { signal });
-    const isMoving = new Set(
-      partitions
-        .filter((one) => one.addingReplicas.length + one.removingReplicas.length > 0)
-        .map(({ partition }) => partition),
-    );
-    const all = partitions.map(({ partition }) => partition);
-    const wanted = chosen ?? (cancel ? all.filter((one) => isMoving.has(one)) : all);
-    const changes = wanted.map((partition, index): PartitionReassignment => {
-      return { partition, replicas: to === undefined ? null : rotated(to, index) };
-    });
+    const changes = spread
+      ? await spreadChanges(admin, partitions, context)
+      : namedChanges(partitions, options);
     const results = await admin.alterPartitionReassignments(topic, changes, { signal });
     const done = results.flatMap((item) => (item.ok ? [item.partition] : []));
-    const text = cancel
-      ? `Replicas stay where they were: ${partitionsText(done.length)} of ${topic}.`
-      : `Reassignment started: ${partitionsText(done.length)} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
+    const text = outcomeText(topic, done.length, options);
     terminal.out(options.json ? jsonText({ topic, partitions: done }) : text);
     await throwFirstFailure(context, client, results);
   });
@@ -68,9 +110,14 @@ async function reassignPartitions(
 
 export function partitionsReassignCommand(context: CommandContext): Command {
   const command = new Command("reassign")
-    .description("move replicas to the brokers that you name")
+    .description("move replicas to the brokers that you name, or spread them over all")
     .addArgument(new Argument("<topic>", "an existing topic"))
-    .option("--to <nodes>", "brokers, the preferred leader first: 1,2,3", parseNodes)
+    .option(
+      "--to <nodes>",
+      "the replicas of each partition, preferred leader first: 1,2,3",
+      parseNodes,
+    )
+    .option("--spread", "even out the topic's replicas and leaders over the running brokers")
     .option("--cancel", "leave the replicas where they were")
     .action((topic: string, options: ReassignOptions) =>
       reassignPartitions(context, topic, options),
@@ -80,6 +127,7 @@ export function partitionsReassignCommand(context: CommandContext): Command {
   return addExamples(command, [
     "millrace partitions reassign orders --to 1,2,3",
     "millrace partitions reassign orders --partition 0 --to 2,3",
+    "millrace partitions reassign orders --spread",
     "millrace partitions reassign orders --cancel",
   ]);
 }
