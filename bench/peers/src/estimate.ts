@@ -21,6 +21,8 @@ const perWorkload: Readonly<Record<string, number>> = {
   "kafka/partitions-1000": 12,
   "connections-1000": 6,
 };
+/** Loads in batches warm up longer, and read all of it back twice. */
+const BATCHED = 11;
 const SERVER = 6;
 
 const known = (results: Results, step: Step, session: Session): number | undefined => {
@@ -37,7 +39,9 @@ export function stepSeconds(results: Results, session: Session, step: Step): num
   const { client, workload } = step;
   const longer =
     perWorkload[`${client.server}/${workload.name}`] ?? perWorkload[workload.name] ?? 0;
-  return known(results, step, session) ?? (perClient[client.name] ?? OTHER_CLIENT) + longer;
+  const usual =
+    (perClient[client.name] ?? OTHER_CLIENT) + (workload.kind === "produce" ? BATCHED : 0);
+  return known(results, step, session) ?? usual + longer;
 }
 
 /** With the start and the end of the server. */

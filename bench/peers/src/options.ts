@@ -117,7 +117,6 @@ function chooseWorkloads(names: readonly string[]): readonly Workload[] {
     : workloads.filter(({ name, group }) => names.includes(name) || names.includes(group));
 }
 
-const CLIENTS_WARM_UP_SECONDS = 5;
 const kafkaWorkloads = "produce-100b,produce-1kib";
 const COUNT_MAX = 1_000;
 
@@ -149,8 +148,7 @@ export function parseOptions(parameters: readonly string[], defaultFile: string)
     wideRuns: count(values["wide-runs"], wideFallback, "--wide-runs"),
     minutes: values.minutes === undefined ? undefined : count(values.minutes, 0, "--minutes"),
     isPlanOnly: values.plan,
-    // What is compared here is brokers: a JVM that still compiles its client would be slower than either of them.
-    profile: kafka ? { ...profile, warmUp: CLIENTS_WARM_UP_SECONDS } : profile,
+    profile,
     profileName,
     file: values.json ?? defaultFile,
     again: values.again,

@@ -140,7 +140,7 @@ const methodText = `- Every server is the real one, in a process of its own on l
   others the server is asked for its count (RabbitMQ: read back too). A measurement whose records are not all there is a failure and has no figure.
 - CPU seconds are user and system of all threads, client and server apart. Memory is the highest resident size of the server during a
   measurement; Kafka's has a heap of 1 GB from the start, as its scripts set it.
-- A warm-up precedes each measurement (2.5 s where single records or latencies are measured, 0.6 s elsewhere), and one short job each
+- A warm-up precedes each measurement (2.5 s where single records or latencies are measured, 5 s or 600 MB elsewhere), and one short job each
   server; an idle topic is warmed up with 1,000 records/s. Stretches are short (about a second): what grows over hours is not in here.
 `;
 
