@@ -5,7 +5,7 @@ import type { CatalogueEntry } from "../../catalogue-entry.js";
 export const partitionsEntries: readonly CatalogueEntry[] = [
   {
     path: ["partitions", "reassign"],
-    summary: "move replicas to the brokers that you name",
+    summary: "move replicas to the brokers that you name, or spread them over all",
     load: async () => (await import("./partitions-reassign.js")).partitionsReassignCommand,
   },
   {
