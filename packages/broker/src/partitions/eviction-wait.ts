@@ -1,4 +1,4 @@
-// What keeps a tiered partition's oldest segment on disk.
+// The reason why a tiered partition's oldest segment is still on disk.
 
 import type { Partition } from "./partition.js";
 

@@ -8,7 +8,7 @@ import { clear, copy, xor16 } from "./memory.js";
 
 const WORD_BYTES = 4;
 const STRIDE_BYTES = 16;
-/** What remains of a message: 209 words, rounded up to whole strides. */
+/** The remainder of a message: 209 words, rounded up to whole strides. */
 export const FOLDED_BYTES = 848;
 
 /** Adds to the stride at `to` what the earlier words pass on to the stride at `at`. */

@@ -1,4 +1,4 @@
-// What the kernels and their callers agree on: fixed addresses, margins and failures.
+// The contract between the kernels and their callers: fixed addresses, margins and failures.
 
 /** The hash table of the match search: a position of 16 bits in each slot. */
 export const TABLE_AT = 0;

@@ -17,7 +17,7 @@ export interface ZlibCall {
 }
 
 const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
-/** What gzip and zstd add to a small input that does not shrink. */
+/** The bytes that gzip and zstd add to a small input that does not shrink. */
 const HEADER_BYTES_MAX = 32;
 /** Up to this much output, decompressing takes about as long as the trip through the pool. */
 const IN_PLACE_BYTES_MAX = 64 * 1024;
@@ -36,7 +36,7 @@ export const compressedChunkSize = ({ length }: Uint8Array): number =>
   );
 
 export interface OutputSize {
-  /** What the input declares, or an estimate. It may be wrong. */
+  /** The size that the input declares, or an estimate. It may be wrong. */
   readonly expectedBytes: number;
   readonly maxBytes: number;
 }
