@@ -7,7 +7,7 @@ import type { AbortSignalLike, ServerRuntime } from "@millrace/runtime";
 import type { SnapshotId } from "@millrace/storage";
 import type { CommandName, CommandRequest, CommandResponse } from "./commands/index.js";
 import type { MetadataImage } from "./image/metadata-image.js";
-import type { MetadataListener, PartitionChanges } from "./image/metadata-view.js";
+import type { MetadataListener, PartitionChanges, RemovalHistory } from "./image/metadata-view.js";
 
 export type ControllerRuntime = Pick<
   ServerRuntime,
@@ -22,6 +22,8 @@ export interface ClusterMetadata {
   readonly image: MetadataImage;
   /** Ids of topics that were deleted: what is left of their logs may go. */
   readonly replayedRemovals: ReadonlySet<string>;
+  /** @internal Describes `replayedRemovals`. */
+  readonly removalHistory?: Readonly<RemovalHistory>;
   readonly quorum: QuorumStatus;
   /** How far this node's own disk has what is committed of the metadata log. */
   readonly storedOffset: Offset;

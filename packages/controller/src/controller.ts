@@ -22,7 +22,7 @@ import { readBarrier } from "./commands/read-barrier.js";
 import type { RegisterBrokerResponse } from "./commands/register-broker.js";
 import type { MetadataImage } from "./image/metadata-image.js";
 import { NEWEST_KNOWN } from "./image/metadata-version.js";
-import type { MetadataListener, PartitionChanges } from "./image/metadata-view.js";
+import type { MetadataListener, PartitionChanges, RemovalHistory } from "./image/metadata-view.js";
 import { MetadataStore } from "./log/metadata-store.js";
 import { Quorum } from "./quorum/quorum.js";
 import { quorumStatus } from "./quorum/quorum-status.js";
@@ -190,6 +190,11 @@ export class Controller implements ClusterMetadata {
 
   get replayedRemovals(): ReadonlySet<string> {
     return this.#store.view.removals;
+  }
+
+  /** @internal */
+  get removalHistory(): Readonly<RemovalHistory> {
+    return this.#store.view.removalHistory;
   }
 
   get storedOffset(): Offset {

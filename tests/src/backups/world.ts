@@ -3,6 +3,7 @@
 import { type Backup, loadBackups, type RestoreReport } from "@millrace/broker/internal";
 import { SimObjectStore } from "@millrace/runtime/sim";
 import { Simulation } from "@millrace/simulation";
+import type { Planted } from "../sim/cluster/planted-bugs.js";
 import { Site } from "../sim/mirrors/site.js";
 
 const backups = await loadBackups();
@@ -10,6 +11,7 @@ const backups = await loadBackups();
 export interface WorldOptions {
   readonly seed?: number;
   readonly nodes?: number;
+  readonly planted?: Planted;
   readonly broker?: Readonly<Record<string, string>>;
 }
 
@@ -34,12 +36,12 @@ export class World {
 
   /** Runs a test's body in virtual time. */
   static run(body: (world: World) => Promise<void>, options: WorldOptions = {}): Promise<void> {
-    const { nodes = 1, seed = 1 } = options;
+    const { nodes = 1, planted = {}, seed = 1 } = options;
     const simulation = new Simulation({ seed, maxVirtualMs: 36_000_000 });
     return simulation.run(async () => {
       const objectStore = new SimObjectStore(simulation.node("bucket").runtime());
       const broker = { "remote.storage.url": "s3://bucket/prod", ...options.broker };
-      const prod = await Site.start(simulation, "prod", { nodes, broker, objectStore });
+      const prod = await Site.start(simulation, "prod", { nodes, broker, objectStore, planted });
       await body(new World(simulation, objectStore, prod));
     });
   }

@@ -8,11 +8,19 @@ import type { Partition } from "../partitions/partition.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
 import { fault } from "./problems.js";
 
+export const TIERING_KEY = "remote.storage.enable";
+export const tieringKeys: readonly string[] = [
+  TIERING_KEY,
+  "local.retention.bytes",
+  "local.retention.ms",
+];
+
 /** The settings that describe the records. Replication and flushing are each cluster's own. */
 export const copiedKeys: readonly string[] = [
   "cleanup.policy",
   "delete.retention.ms",
   "max.compaction.lag.ms",
+  "max.decompressed.message.bytes",
   "max.message.bytes",
   "message.timestamp.after.max.ms",
   "message.timestamp.before.max.ms",
@@ -23,6 +31,7 @@ export const copiedKeys: readonly string[] = [
   "retention.ms",
   "segment.bytes",
   "segment.ms",
+  ...tieringKeys,
 ];
 
 /** Returns the effective values of the copied settings; for a missing topic, the defaults. */

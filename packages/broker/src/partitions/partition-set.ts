@@ -22,6 +22,7 @@ import {
 import type { Replication } from "../replication/replication.js";
 import { CompressedContents } from "./compressed-contents.js";
 import { ConfirmedLogs } from "./confirmed-logs.js";
+import { mayBeOfEarlierLife } from "./earlier-life.js";
 import { inParallel } from "./in-parallel.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
 import { type BatchChecks, Partition } from "./partition.js";
@@ -423,6 +424,10 @@ export class PartitionSet {
       const topic = log.isTopicIdLost ? topicsByName.get(log.topic) : topicsById.get(log.topicId);
       const partition = topic?.name === log.topic ? topic.partitions[log.partition] : undefined;
       const isReplica = partition?.replicas.includes(controller.nodeId) === true;
+      if (isReplica && log.logEndOffset > 0 && mayBeOfEarlierLife(controller, partition)) {
+        await logs.setAside(log, "it may belong to a deleted topic with the same id");
+        continue;
+      }
       if (log.topic === METADATA_TOPIC || isReplica) {
         continue;
       }

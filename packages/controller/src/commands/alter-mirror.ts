@@ -5,6 +5,8 @@ import type { TopicId } from "@millrace/protocol";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import {
+  DELETED_ENTRIES_MAX,
+  deletedMirroredTopics,
   type Mirror,
   type MirroredTopic,
   mirroredTopicRecord,
@@ -26,13 +28,16 @@ export interface AlterMirrorRequest {
   /** A topic that is read-only from its first moment. */
   readonly newTopic: {
     readonly name: string;
-    /** null: a random id. */
+    /** An id that the cluster has never had; null: a random id. */
     readonly topicId: TopicId | null;
     readonly partitions: number;
     readonly config: Readonly<Record<string, string>>;
     readonly entry: MirroredTopic;
   } | null;
 }
+
+/** The entries that one command removes, so that its batch stays small. */
+const FORGOTTEN_MAX = 100;
 
 /** Responds with the new revision. */
 export function alterMirror(
@@ -67,6 +72,8 @@ export function alterMirror(
       return refusal(result.error, `cannot create the topic ${topic.name}: ${result.message}`);
     }
     records.push(mirroredTopicRecord(topicId, entry), ...created.records);
+    const forgotten = deletedMirroredTopics(image).slice(0, -DELETED_ENTRIES_MAX);
+    records.push(...forgotten.slice(0, FORGOTTEN_MAX).map((id) => mirroredTopicRecord(id, null)));
   }
   return { ok: true, records, response: context.offset };
 }

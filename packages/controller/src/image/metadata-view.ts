@@ -29,6 +29,14 @@ export interface PartitionChanges {
   isrExpansions: number;
 }
 
+/** What a node knows about its list of deleted topics. */
+export interface RemovalHistory {
+  /** The list names every topic that the cluster has ever deleted. */
+  isComplete: boolean;
+  /** The listed topics whose deletion was not in this node's log at its start. */
+  readonly sinceStart: Set<string>;
+}
+
 export interface WaitOptions {
   readonly clock: Pick<Clock, "setTimer">;
   /** Ends the wait, as `close` does. */
@@ -45,6 +53,7 @@ export class MetadataView {
   readonly #removals = new Set<string>();
   readonly #waiting = new Set<() => void>();
   readonly changes: PartitionChanges = { elections: 0, isrShrinks: 0, isrExpansions: 0 };
+  readonly removalHistory: RemovalHistory = { isComplete: true, sinceStart: new Set() };
   /** Changes before it are history. */
   countChangesFrom: Offset = 0;
   #endOffset: Offset = 0;
@@ -106,6 +115,9 @@ export class MetadataView {
     const removed = records.flatMap((record) => {
       if (isNews) {
         this.#count(record);
+        if (record.kind === "removeTopic") {
+          this.removalHistory.sinceStart.add(record.body.topicId);
+        }
       }
       return this.#apply(record) ?? [];
     });
@@ -124,6 +136,8 @@ export class MetadataView {
       const [oldest] = this.#removals;
       if (this.#removals.size > REMOVALS_MAX && oldest !== undefined) {
         this.#removals.delete(oldest);
+        this.removalHistory.sinceStart.delete(oldest);
+        this.removalHistory.isComplete = false;
       }
     }
   }

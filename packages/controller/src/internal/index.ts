@@ -27,6 +27,8 @@ export {
 } from "../image/group-config.js";
 export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 export {
+  DELETED_ENTRIES_MAX,
+  deletedMirroredTopics,
   type Mirror,
   type MirroredTopic,
   mirroredTopics,

@@ -308,7 +308,11 @@ export class MetadataStore {
   async #loadSnapshot(view: MetadataView): Promise<Offset> {
     const { clock, compute } = this.#runtime;
     const onRecord = (record: StoredRecord): void => view.replay(record);
-    return await this.snapshots.load((batches) => replay({ batches, clock, compute, onRecord }));
+    return await this.snapshots.load((batches) => {
+      // A snapshot names only the recent deletions.
+      this.view.removalHistory.isComplete = false;
+      return replay({ batches, clock, compute, onRecord });
+    });
   }
 
   /** All that the image holds is committed, and ends at `endOffset`. */

@@ -122,6 +122,13 @@ export const mirrorsOf: (image: MetadataImage) => ReadonlyMap<string, Mirror> = 
 export const mirroredTopics: (image: MetadataImage) => ReadonlyMap<TopicId, MirroredTopic> =
   entriesOf(TOPICS_KEY, topicSchema, "a mirrored topic");
 
+/** The metadata keeps the entries of this many deleted topics. */
+export const DELETED_ENTRIES_MAX = 10_000;
+
+/** Returns the ids of the deleted topics that still have an entry, oldest first. */
+export const deletedMirroredTopics = (image: MetadataImage): TopicId[] =>
+  [...mirroredTopics(image).keys()].filter((topicId) => !image.topicsById.has(topicId));
+
 /** Returns why clients cannot change the topic's records; undefined if they can. */
 export function readOnlyReason(image: MetadataImage, topicId: TopicId): string | undefined {
   const entry = mirroredTopics(image).get(topicId);
@@ -148,8 +155,10 @@ const entryRecord = (resourceName: string, key: string, entry: object | null): M
 export const mirrorRecord = (name: string, mirror: Mirror | null): MetadataRecord =>
   entryRecord(MIRRORS, name, mirror);
 
-export const mirroredTopicRecord = (topicId: TopicId, entry: MirroredTopic): MetadataRecord =>
-  entryRecord(TOPICS, topicId, entry);
+export const mirroredTopicRecord = (
+  topicId: TopicId,
+  entry: MirroredTopic | null,
+): MetadataRecord => entryRecord(TOPICS, topicId, entry);
 
 export const isMirrorRecord = ({ kind, body }: MetadataRecord): boolean =>
   kind === "config" && body.resourceType === "cluster" && body.resourceName === MIRRORS;

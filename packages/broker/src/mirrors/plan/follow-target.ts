@@ -1,15 +1,30 @@
 // Creates an outbound mirror's topics in Kafka, and adds their partitions.
 
+import type { BrokerServices } from "../../broker-services.js";
 import { demandSuccess } from "../own-cluster.js";
 import type { KafkaCluster } from "../remote/kafka-cluster.js";
 import { REQUEST_TIMEOUT_MS } from "../remote/source.js";
 import { copiedConfig, matchingTopics } from "../topics.js";
 import type { Round } from "./round.js";
+import { keepingAll } from "./topic-settings.js";
 
 /** Room for the header with the offset. */
 const HEADROOM_BYTES = 1024;
 /** The settings that every release of Kafka knows, and that decide which records stay. */
 const sentKeys = /^(cleanup\.policy|(delete\.)?retention\.\w+|min\.compaction\.lag\.ms)$/;
+
+function kafkaSettings(broker: BrokerServices, topic: string): Record<string, string> {
+  const config = copiedConfig(broker, topic);
+  const maxBytes = broker.partitions.maxMessageBytes(topic) + HEADROOM_BYTES;
+  return {
+    ...Object.fromEntries(Object.entries(config).filter(([key]) => sentKeys.test(key))),
+    // Kafka defines the empty policy only from release 4.2 on.
+    ...(config["cleanup.policy"] === "" && keepingAll),
+    "max.message.bytes": String(Math.min(maxBytes, 2 ** 31 - 1)),
+    // The records keep their timestamps, whatever Kafka's default is.
+    "message.timestamp.type": "CreateTime",
+  };
+}
 
 export async function followTarget(round: Round, target: KafkaCluster): Promise<void> {
   const { broker, image, mirror, problems } = round;
@@ -23,11 +38,10 @@ export async function followTarget(round: Round, target: KafkaCluster): Promise<
     const count = counts.get(name);
     await problems.attempt(name, async () => {
       if (count === undefined) {
-        const maxBytes = broker.partitions.maxMessageBytes(name) + HEADROOM_BYTES;
-        const configs = Object.entries(copiedConfig(broker, name))
-          .filter(([key]) => sentKeys.test(key))
-          .concat([["max.message.bytes", String(maxBytes)]])
-          .map(([key, value]) => ({ name: key, value }));
+        const configs = Object.entries(kafkaSettings(broker, name)).map(([key, value]) => ({
+          name: key,
+          value,
+        }));
         const shape = { numPartitions: partitions.length, replicationFactor: -1, assignments: [] };
         const request = { topics: [{ name, ...shape, configs }], timeoutMs };
         demandSuccess((await target.request(controllerId, "createTopics", request)).topics);

@@ -1,15 +1,15 @@
 // Keeps the mirror's topics, partitions and settings equal to the source's.
 
 import { mirroredTopics } from "@millrace/controller/internal";
-import { NO_UUID } from "@millrace/kafka-protocol";
 import { MillraceError } from "@millrace/protocol";
-import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import { checkSourceTopic } from "../copy/partition-copy.js";
 import { fault } from "../problems.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../remote/source.js";
-import { blankEntry, copiedConfig, type OwnTopic } from "../topics.js";
+import { blankEntry, type OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
+import { isUnusedId } from "./topic-id.js";
+import { configChanges } from "./topic-settings.js";
 
 /** Returns whether all topics follow. */
 export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
@@ -60,14 +60,6 @@ export const allPartitions = ({ name, partitions }: SourceTopic): SourcePartitio
     return found;
   });
 
-/** Returns the source's settings that differ from the effective ones here. */
-function configChanges(broker: BrokerServices, { config, name }: SourceTopic): [string, string][] {
-  return Object.entries(copiedConfig(broker, name)).flatMap(([key, own]): [string, string][] => {
-    const value = canonicalTopicConfigValue(key, config[key] ?? own);
-    return value === canonicalTopicConfigValue(key, own) ? [] : [[key, value]];
-  });
-}
-
 async function createTopic(round: Round, source: SourceTopic, clusterId: string): Promise<void> {
   const { broker, mirror } = round;
   checkNewTopic(broker, source);
@@ -83,8 +75,7 @@ async function createTopic(round: Round, source: SourceTopic, clusterId: string)
     starts: partitions.map(({ endOffset, startOffset }) => Math.max(startOffset, endOffset - last)),
     stops: mirror.isOnce ? partitions.map(({ endOffset }) => endOffset) : [],
   };
-  // A topic that came from this cluster had its id here before.
-  const keepsId = topicId !== NO_UUID && !lineage.includes(broker.clusterId);
+  const keepsId = isUnusedId(broker.controller, mirror, source);
   const config = Object.fromEntries(configChanges(broker, source));
   const newTopic = { name, topicId: keepsId ? topicId : null, config, entry };
   await round.store({}, { newTopic: { ...newTopic, partitions: partitions.length } });

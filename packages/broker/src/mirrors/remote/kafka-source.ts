@@ -17,9 +17,28 @@ import {
 } from "./source.js";
 
 const TOPIC_RESOURCE = 2;
+/** Before Kafka 3.6 this one key bounds a timestamp in both directions. */
+const TIMESTAMP_BOUND = "message.timestamp.difference.max.ms";
 const noRecords = new Uint8Array(0);
 
 type Led = KafkaTopic["partitions"][number] & { readonly topic: string };
+
+/** An empty value counts: an empty `cleanup.policy` keeps every record. */
+function settingsOf(
+  configs: readonly { readonly name: string; readonly value: string | null }[],
+): Record<string, string> {
+  const given = configs.flatMap(({ name, value }): [string, string][] =>
+    value === null ? [] : [[name, value]],
+  );
+  const { [TIMESTAMP_BOUND]: bound, ...settings } = Object.fromEntries(given);
+  return bound === undefined
+    ? settings
+    : {
+        "message.timestamp.after.max.ms": bound,
+        "message.timestamp.before.max.ms": bound,
+        ...settings,
+      };
+}
 
 export class KafkaSource implements Source {
   readonly #cluster: KafkaCluster;
@@ -140,7 +159,7 @@ export class KafkaSource implements Source {
     const resources = topics.map(({ name }) => ({
       resourceType: TOPIC_RESOURCE,
       resourceName: name,
-      configurationKeys: copiedKeys,
+      configurationKeys: [...copiedKeys, TIMESTAMP_BOUND],
     }));
     const { results } = await this.#cluster.request(nodeId, "describeConfigs", { resources });
     demandSuccess(
@@ -149,12 +168,7 @@ export class KafkaSource implements Source {
         errorMessage: `DescribeConfigs of topic ${resourceName} failed: ${errorMessage}`,
       })),
     );
-    return new Map(
-      results.map(({ configs, resourceName }) => [
-        resourceName,
-        Object.fromEntries(configs.flatMap(({ name, value }) => (value ? [[name, value]] : []))),
-      ]),
-    );
+    return new Map(results.map(({ configs, resourceName }) => [resourceName, settingsOf(configs)]));
   }
 
   /** Returns one leader's partitions by name, without those that it does not lead any more. */
