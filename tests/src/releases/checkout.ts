@@ -33,6 +33,9 @@ interface Modules {
   "packages/cli": typeof import("@millrace/cli");
   "packages/client-core": typeof import("@millrace/client-core");
   "packages/protocol": typeof import("@millrace/protocol");
+  "packages/schema-registry": {
+    answerWithoutLog(request: object, runtime: object): Promise<unknown>;
+  };
   "packages/simulation": typeof import("@millrace/simulation");
   "packages/storage": typeof import("@millrace/storage");
 }

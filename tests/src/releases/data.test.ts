@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { verifyDirectory } from "@millrace/storage";
 import { expect, it } from "vitest";
 import { ownRoot, recordedFiles, recordsFolder } from "./checkout.js";
-import { ADMIN, DATA_DIRECTORY, loadCode, SampleCluster } from "./sample-cluster.js";
+import { DATA_DIRECTORY, loadCode, SampleCluster } from "./sample-cluster.js";
 import { sendIdempotentBatch } from "./sample-content.js";
-import { readFacts } from "./sample-facts.js";
+import { loginOf, readFacts } from "./sample-facts.js";
 import { loadSample } from "./samples.js";
 
 const code = await loadCode(ownRoot);
@@ -45,7 +45,7 @@ it.each(recordedFiles(".json"))("%s opens whole, and takes new records", (path) 
     expect(await readFacts(cluster, sample.scope)).toEqual(sample.facts);
     expect((await sendIdempotentBatch(cluster, sample.scope, sample.producerId)).offset).toBe(0);
 
-    const client = cluster.client(sample.scope === "everything" ? ADMIN : undefined);
+    const client = cluster.client(loginOf(sample.scope));
     const sent = await client.producer().send({ topic: "trimmed", value: "new" });
     expect(sent.offset).toBe(20);
     await client.close();

@@ -6,10 +6,30 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { createNodeRuntime } from "@millrace/runtime/node";
 import { apiOf, formatReport } from "./api-report.js";
-import { ownRoot, recordsFolder } from "./checkout.js";
+import { load, ownRoot, recordsFolder } from "./checkout.js";
 import { loadCode } from "./sample-cluster.js";
+import type { Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
+
+function scopeOf(): Scope {
+  if ("describeQueue" in code.sdk.Admin.prototype) {
+    return "queues";
+  }
+  if ("transaction" in code.sdk.Millrace.prototype) {
+    return "everything";
+  }
+  return hasCluster ? "groups" : "topics";
+}
+
+/** The registry imports a format at its first use, and a simulation cannot wait for an import. */
+async function loadAvro(): Promise<void> {
+  const { answerWithoutLog } = await load(root, "packages/schema-registry");
+  const body = JSON.stringify({ schema: '"string"' });
+  const request = { operation: "register", subject: "any", body, parameters: new Map() };
+  await answerWithoutLog({ ...request, may: () => true }, createNodeRuntime());
+}
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
@@ -24,8 +44,10 @@ if (name === undefined || existsSync(join(recordsFolder, name))) {
 const root = resolve(checkout);
 const code = await loadCode(root);
 const hasCluster = code.server.serverOptions.some((option) => option.name === "join");
-const scope =
-  "transaction" in code.sdk.Millrace.prototype ? "everything" : hasCluster ? "groups" : "topics";
+const scope = scopeOf();
+if (scope === "queues") {
+  await loadAvro();
+}
 const samples = [];
 for (const brokers of hasCluster ? [1, 3] : [1]) {
   for (const ending of ["stopped", "killed"] as const) {

@@ -4,7 +4,7 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { BuildOptions } from "@millrace/protocol";
 import type { Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
-import { DEAD_LETTERS, type Scope } from "./sample-facts.js";
+import { DEAD_LETTERS, hasUsers, loginOf, QUEUE, type Scope } from "./sample-facts.js";
 
 const NEW_PRODUCER = {
   transactionalId: null,
@@ -111,6 +111,28 @@ async function writeGroups(cluster: SampleCluster, client: Millrace): Promise<vo
   await running;
 }
 
+async function writeQueues(cluster: SampleCluster, client: Millrace): Promise<void> {
+  const topic = "parcels";
+  const delayMs = 86_400_000;
+  await client.admin().createTopic(topic);
+  await client.schemas.register(`${topic}-value`, { schemaType: "AVRO", schema: '"string"' });
+  await client.producer().send([
+    { topic, value: "postponed" },
+    { topic, value: "packed" },
+    { topic, value: "delivered", delayMs: 100 },
+    { topic, value: "waiting", delayMs },
+  ]);
+  const stop = new AbortController();
+  const running = client
+    .consumer({ group: QUEUE, topics: topic, mode: "queue" })
+    .run((record) => (record.text() === "postponed" ? record.release({ delayMs }) : undefined), {
+      signal: stop.signal,
+    });
+  await cluster.clientRuntime.clock.sleep(15_000);
+  stop.abort();
+  await running;
+}
+
 /** Sends the first batch of a producer to partition 0, and returns its offset. */
 async function produceBatch(
   { clientRuntime: { clock, compute }, code }: SampleCluster,
@@ -181,7 +203,7 @@ async function writeAccess(cluster: SampleCluster, client: Millrace): Promise<vo
  * @param knownId the producer id of the first call
  */
 export async function sendIdempotentBatch(cluster: SampleCluster, scope: Scope, knownId?: number) {
-  const core = cluster.protocolClient(scope === "everything" ? ADMIN : undefined);
+  const core = cluster.protocolClient(loginOf(scope));
   const producerId =
     knownId ?? (await core.request("any", "initProducerId", NEW_PRODUCER)).body.producerId;
   const offset = await produceBatch(cluster, core, "idempotent", { producerId, producerEpoch: 0 });
@@ -191,7 +213,7 @@ export async function sendIdempotentBatch(cluster: SampleCluster, scope: Scope, 
 
 /** Writes to several logs at once, so that the commit journal holds the newest batches. */
 export async function writeThroughJournal(cluster: SampleCluster, scope: Scope): Promise<void> {
-  const client = cluster.client(scope === "everything" ? ADMIN : undefined);
+  const client = cluster.client(loginOf(scope));
   const producer = client.producer();
   for (const round of numbers(5)) {
     await producer.send(
@@ -207,7 +229,10 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   if (scope !== "topics") {
     await writeGroups(cluster, client);
   }
-  if (scope === "everything") {
+  if (scope === "queues") {
+    await writeQueues(cluster, client);
+  }
+  if (hasUsers(scope)) {
     await writeTransactions(cluster, client);
     await writeAccess(cluster, client);
   }

@@ -5,10 +5,18 @@ import { createHash } from "node:crypto";
 import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 
-/** The first release has topics only. The later ones also have groups, transactions and users. */
-export type Scope = "topics" | "groups" | "everything";
+/**
+ * Each scope includes the earlier ones. `everything` adds transactions and users, and `queues` adds
+ * queues, delayed records and schemas.
+ */
+export type Scope = "topics" | "groups" | "everything" | "queues";
+
+export const hasUsers = (scope: Scope): boolean => scope === "everything" || scope === "queues";
+export const loginOf = (scope: Scope): typeof ADMIN | undefined =>
+  hasUsers(scope) ? ADMIN : undefined;
 
 export const GROUPS = ["billing", "workers"] as const;
+export const QUEUE = "packers";
 export const DEAD_LETTERS = "jobs-dead";
 
 /** Each sample partition ends with a plain record, so a consumer reaches the end offset. */
@@ -61,10 +69,10 @@ async function topicFacts(client: Millrace, admin: Admin, name: string) {
   };
 }
 
-async function groupFacts(cluster: SampleCluster, admin: Admin, auth: typeof ADMIN | undefined) {
-  const core = cluster.protocolClient(auth);
+async function groupFacts(cluster: SampleCluster, admin: Admin, scope: Scope) {
+  const core = cluster.protocolClient(loginOf(scope));
   const groups: Record<string, unknown> = {};
-  for (const groupId of GROUPS) {
+  for (const groupId of scope === "queues" ? [...GROUPS, QUEUE] : GROUPS) {
     const offsets = await admin.listGroupOffsets(groupId);
     // The retry state is the `progress` of an offset, which only members ask for.
     const found = await core.request("any", "findCoordinator", { groupIds: [groupId] });
@@ -88,7 +96,7 @@ async function groupFacts(cluster: SampleCluster, admin: Admin, auth: typeof ADM
 }
 
 export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<object> {
-  const auth = scope === "everything" ? ADMIN : undefined;
+  const auth = loginOf(scope);
   const client = cluster.client(auth);
   const admin = client.admin();
   const topics: Record<string, unknown> = {};
@@ -102,9 +110,9 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
     topics,
   };
   if (scope !== "topics") {
-    facts["groups"] = await groupFacts(cluster, admin, auth);
+    facts["groups"] = await groupFacts(cluster, admin, scope);
   }
-  if (scope === "everything") {
+  if (hasUsers(scope)) {
     const { open } = await client.deadLetters(DEAD_LETTERS);
     const { isEnforced, rules } = await admin.acls.list();
     facts["openDeadLetters"] = open.map(({ record }) => record.text());
@@ -122,6 +130,14 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
       owner,
       expiresAtMs,
     ]);
+  }
+  if (scope === "queues") {
+    const { records } = await admin.scheduled.list();
+    facts["delayedRecords"] = records.map(
+      ({ deliverAt, topic, value }) => `${topic} at ${deliverAt}: ${Buffer.from(value ?? [])}`,
+    );
+    const { id, schema, version } = await client.schemas.get("parcels-value");
+    facts["schema"] = { id, schema, version };
   }
   await client.close();
   return facts;
