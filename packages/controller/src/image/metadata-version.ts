@@ -20,10 +20,11 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * 6: mirrors, whose topics are read-only.
  * 7: share groups, group configurations, delayed records and the assignor `copartitioned`.
  * 8: backups in object storage. 9: tiered topics.
+ * 10: one history through restores and switch-overs.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 9;
+export const NEWEST_KNOWN = 10;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.
