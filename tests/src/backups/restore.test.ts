@@ -131,11 +131,12 @@ describe("a partition's copy", () => {
     World.run(async (world) => {
       const { prod, store } = world;
       await withOrders(world, ["v0"]);
+      const nextBackup = () => world.simulation.sleep(310_000);
       store.requests.length = 0;
-      await prod.admin.backups.create();
+      await nextBackup();
       expect(store.requests.filter((request) => request.includes(" logs/"))).toEqual([]);
       await prod.write("orders", ["v1"]);
-      await prod.admin.backups.create();
+      await nextBackup();
       const verbs = store.requests
         .filter((it) => it.includes(" logs/"))
         .map((it) => it.slice(0, 3));

@@ -186,6 +186,16 @@ export class Archive {
     }
   }
 
+  /** Returns the size of each object in a partition's folder, by name. */
+  async sizesIn(place: Place): Promise<Map<string, number>> {
+    const prefix = this.keyOf(place, "");
+    const sizes = new Map<string, number>();
+    for await (const { key, sizeBytes } of this.store.list(prefix)) {
+      sizes.set(key.slice(prefix.length), sizeBytes);
+    }
+    return sizes;
+  }
+
   keyOf({ generation, partition, topicId }: Place, name: string): string {
     return `logs/${this.#cluster}/${generation}/${topicId}/${partition}/${name}`;
   }

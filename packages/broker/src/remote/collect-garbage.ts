@@ -1,33 +1,50 @@
-// Deletes expired snapshots, and the objects that no snapshot needs. The decision never uses an
-// object's age, and a former controller deletes less than the current one, never more.
+// Deletes expired snapshots, and the garbage: objects that no kept snapshot and no live partition
+// reaches. Manifests decide that, never an object's age or its commit number alone, because a store
+// may hold two topics under one id. A former controller deletes less than the current one.
 
-import type { ClusterMetadata } from "@millrace/controller";
-import { readBarrier, roundsOf } from "@millrace/controller/internal";
+import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
+import { copyOf, type PartitionCopy, readBarrier, roundsOf } from "@millrace/controller/internal";
+import { assertInvariant } from "@millrace/storage/internal";
 import { inParallel } from "../partitions/in-parallel.js";
-import { type Archive, isDamage, type ListedObject, type SnapshotName } from "./archive.js";
-import { chunksOf } from "./chunk-list.js";
-import type { Snapshot, SnapshotPartition } from "./formats.js";
+import { type Archive, isDamage, type ListedObject, type Place } from "./archive.js";
+import { readManifest } from "./chunk-list.js";
+import type { ObjectRef, Snapshot } from "./formats.js";
 import { tiersOf } from "./tiers.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 const SNAPSHOTS_MIN = 2;
 
-const topicFolder = (generation: string, topicId: string): string => `${generation}/${topicId}`;
+type PlacedCopy = PartitionCopy & Place;
 
-/** Lists the objects by topic folder, then by partition. */
-async function listFolders(archive: Archive): Promise<Map<string, Map<number, ListedObject[]>>> {
-  const folders = new Map<string, Map<number, ListedObject[]>>();
-  for await (const object of archive.objects()) {
-    const name = topicFolder(object.generation, object.topicId);
-    const partitions = folders.get(name) ?? new Map<number, ListedObject[]>();
-    const objects = partitions.get(object.partition) ?? [];
-    objects.push(object);
-    folders.set(name, partitions.set(object.partition, objects));
-  }
-  return folders;
+/** One partition's folder in the store. */
+interface Folder {
+  /** The objects that are garbage unless a manifest reaches them, by name. */
+  readonly suspects: Map<string, ListedObject>;
+  /** The manifests and pages that were followed. Copies share them, and each is read once. */
+  readonly followed: Set<string>;
 }
 
-/** Does nothing unless a snapshot from before `expiredBeforeMs` can go. */
+const folderName = ({ generation, partition, topicId }: Place): string =>
+  `${generation}/${topicId}/${partition}`;
+
+const copiesIn = ({ partitions }: Snapshot): PlacedCopy[] =>
+  partitions.flatMap(({ copy, partition, topicId }) =>
+    copy === null ? [] : [{ ...copy, topicId, partition }],
+  );
+
+const livePartitions = ({ topicsById }: MetadataImage) =>
+  [...topicsById.values()].flatMap(({ partitions }) => partitions);
+
+const liveCopies = (image: MetadataImage): PlacedCopy[] =>
+  livePartitions(image).flatMap(({ partition, topicId }) => {
+    const copy = copyOf(image, { topicId, partition });
+    return copy === undefined ? [] : [{ ...copy, topicId, partition }];
+  });
+
+/**
+ * Does nothing unless a snapshot from before `expiredBeforeMs` can go.
+ * @throws MillraceError `CORRUPT_MESSAGE` for a damaged snapshot, which may reach any object
+ */
 export async function collectGarbage(
   archive: Archive,
   { controller, expiredBeforeMs }: { controller: ClusterMetadata; expiredBeforeMs: number },
@@ -41,77 +58,105 @@ export async function collectGarbage(
   for (const { key } of expired) {
     await archive.store.delete(key);
   }
-  // The order matters: whatever is read after the listing knows every listed topic that is in use.
+  // The order matters: whatever is read after the listing knows every listed object that is in use.
   const folders = await listFolders(archive);
   await readBarrier(controller);
   const generation = await archive.generation();
-  const live = Array.from(controller.image.topicsById.keys());
+  const live = liveCopies(controller.image);
+  const partitions = livePartitions(controller.image);
   const tiers = tiersOf(controller.image);
   const kept = await archive.snapshots();
+  const last = kept.pop();
   // These states stop the rounds, and the snapshots may then not lead to the live tiers.
   const isForeign =
     tiers.some((tier) => tier.generation !== generation) ||
-    (tiers.length > 0 && (kept.at(-1)?.number ?? 0) > roundsOf(controller.image).claimed);
-  if (generation === undefined || kept[0] === undefined || isForeign) {
+    (tiers.length > 0 && (last?.number ?? 0) > roundsOf(controller.image).claimed);
+  if (generation === undefined || last === undefined || isForeign) {
     return;
   }
-  const oldest = await archive.readSnapshot(kept[0]);
-  const garbage: ListedObject[][] = [];
-  for (const entry of oldest.partitions) {
-    const folder = folders.get(topicFolder(oldest.generation, entry.topicId));
-    garbage.push(await superseded(archive, entry, folder?.get(entry.partition) ?? []));
+  const newest = copiesIn(await archive.readSnapshot(last));
+  const oldest = copiesIn(await archive.readSnapshot(kept.shift() ?? last));
+  const places = partitions.map(({ partition, topicId }) => ({ generation, topicId, partition }));
+  sparePending(folders, places, { live, oldest, newest });
+  await spareReached(archive, folders, [...live, ...oldest, ...newest]);
+  for (const name of kept) {
+    await spareReached(archive, folders, copiesIn(await archive.readSnapshot(name)));
   }
-  for (const topicId of live) {
-    folders.delete(topicFolder(generation, topicId));
+  for (const copy of [...live, ...oldest, ...newest]) {
+    const isDoomed = folders.get(folderName(copy))?.suspects.has(copy.manifest?.name ?? "");
+    assertInvariant(!isDoomed, "a manifest that is in use is no garbage", copy);
   }
-  await keepNamedTopics(archive, folders, kept);
-  const unnamed = [...folders.values()].flatMap((partitions) => [...partitions.values()]);
-  const objects = [...garbage, ...unnamed].flat();
-  await inParallel(objects, ({ key }) => archive.store.delete(key), PARALLEL_TRANSFERS);
+  const garbage = [...folders.values()].flatMap(({ suspects }) => [...suspects.values()]);
+  await inParallel(garbage, ({ key }) => archive.store.delete(key), PARALLEL_TRANSFERS);
+}
+
+async function listFolders(archive: Archive): Promise<Map<string, Folder>> {
+  const folders = new Map<string, Folder>();
+  for await (const object of archive.objects()) {
+    const name = folderName(object);
+    const folder: Folder = folders.get(name) ?? { suspects: new Map(), followed: new Set() };
+    folder.suspects.set(object.name, object);
+    folders.set(name, folder);
+  }
+  return folders;
 }
 
 /**
- * Returns the objects up to the oldest snapshot's commit that this snapshot does not reach. Each
- * commit derives from the one before, so no later snapshot reaches them either.
+ * Spares the objects of live partitions that a manifest may reach later: those of an upload that is
+ * not committed yet, and those of a copy whose snapshot has not arrived in the store yet.
  */
-async function superseded(
-  archive: Archive,
-  { copy, partition, topicId }: SnapshotPartition,
-  listed: readonly ListedObject[],
-): Promise<ListedObject[]> {
-  const candidates = listed.filter(({ commit }) => commit <= (copy?.commit ?? 0));
-  if (copy === null || candidates.length <= copy.objectCount) {
-    return [];
-  }
-  const reached = new Set<string>();
-  const place = { ...copy, topicId, partition };
-  try {
-    for await (const { name } of chunksOf(archive, place, (ref) => reached.add(ref.name))) {
-      reached.add(name);
+function sparePending(
+  folders: ReadonlyMap<string, Folder>,
+  places: readonly Place[],
+  copies: Readonly<Record<"live" | "oldest" | "newest", readonly PlacedCopy[]>>,
+): void {
+  const byFolder = (list: readonly PlacedCopy[]) => new Map(list.map((it) => [folderName(it), it]));
+  const live = byFolder(copies.live);
+  const [oldest, newest] = [byFolder(copies.oldest), byFolder(copies.newest)];
+  for (const name of places.map(folderName)) {
+    const suspects = folders.get(name)?.suspects;
+    const [committed, saved] = [live.get(name)?.commit ?? 0, newest.get(name)?.commit ?? 0];
+    // Commit numbers that began again say nothing until a snapshot has one of them.
+    const settled = saved <= committed ? Math.min(saved, oldest.get(name)?.commit ?? 0) : 0;
+    // A folder that is no larger than its live copy has no garbage, so it costs no request.
+    const isLean = (suspects?.size ?? 0) <= (live.get(name)?.objectCount ?? 0);
+    for (const object of suspects?.values() ?? []) {
+      if (isLean || object.commit > settled) {
+        suspects?.delete(object.name);
+      }
     }
-  } catch (error) {
-    // The objects of a damaged manifest stay until a later snapshot is the oldest.
-    if (isDamage(error)) {
-      return [];
-    }
-    throw error;
   }
-  return candidates.filter(({ name }) => !reached.has(name));
 }
 
-/** Removes the folders that a snapshot names from `folders`. */
-async function keepNamedTopics(
+/** Spares the objects that the copies reach. A manifest that cannot be read spares its folder. */
+async function spareReached(
   archive: Archive,
-  folders: Map<string, unknown>,
-  snapshots: readonly SnapshotName[],
+  folders: ReadonlyMap<string, Folder>,
+  copies: readonly PlacedCopy[],
 ): Promise<void> {
-  for (const name of snapshots) {
-    if (folders.size === 0) {
+  const follow = async (folder: Folder, place: Place, ref: ObjectRef): Promise<void> => {
+    if (folder.suspects.size === 0 || folder.followed.has(ref.name)) {
       return;
     }
-    const { generation, partitions }: Snapshot = await archive.readSnapshot(name);
-    for (const { topicId } of partitions) {
-      folders.delete(topicFolder(generation, topicId));
+    folder.followed.add(ref.name);
+    const { chunks, pages } = await readManifest(archive, place, ref);
+    for (const { name } of [ref, ...chunks]) {
+      folder.suspects.delete(name);
     }
-  }
+    for (const page of pages) {
+      await follow(folder, place, page);
+    }
+  };
+  const spare = async (copy: PlacedCopy): Promise<void> => {
+    const folder = folders.get(folderName(copy));
+    try {
+      await (folder && copy.manifest && follow(folder, copy, copy.manifest));
+    } catch (error) {
+      if (!isDamage(error)) {
+        throw error;
+      }
+      folder?.suspects.clear();
+    }
+  };
+  await inParallel(copies, spare, PARALLEL_TRANSFERS);
 }

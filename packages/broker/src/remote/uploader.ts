@@ -10,6 +10,7 @@ import type { Partition } from "../partitions/partition.js";
 import type { WholeLog } from "../partitions/whole-log.js";
 import { within } from "../within.js";
 import type { Archive } from "./archive.js";
+import { CopyChecks } from "./check-copy.js";
 import type { UploadContext } from "./upload.js";
 import { uploadPartition } from "./upload-partition.js";
 
@@ -42,6 +43,7 @@ export class Uploader {
   readonly #context: BackupContext;
   readonly #faults: KnownDamage;
   readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
+  readonly #checks = new CopyChecks();
   /** Jobs run one after the other. The promise never rejects. */
   #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
   /** The end of the work on each log's copy. The promises never reject. */
@@ -89,7 +91,8 @@ export class Uploader {
       if (!isLeading) {
         throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
       }
-      await uploadPartition(partition, { ...job, broker, signal, buffers: this.#buffers });
+      const context = { ...job, broker, signal, buffers: this.#buffers };
+      await this.#checks.upload(partition, context, (it) => uploadPartition(partition, it));
       return highWatermark;
     });
   }

@@ -2,6 +2,7 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { assertInvariant } from "../files/invariant.js";
 export { canonicalTopicConfigValue } from "../log-config.js";
 export { visibleSlice } from "../read/visible-slice.js";
 export { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.js";

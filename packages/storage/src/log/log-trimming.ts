@@ -4,6 +4,7 @@
 
 import { leaveJournal, roll } from "../append/commit-round.js";
 import { removeIfPresent } from "../files/files.js";
+import { assertInvariant } from "../files/invariant.js";
 import { removeQuarantine } from "../files/quarantine-marker.js";
 import { LOG_SUFFIX, segmentFileName } from "../files/segment-name.js";
 import { isCompacted } from "../log-config.js";
@@ -45,6 +46,13 @@ export async function trimByRetention(
   if (count === 0) {
     return 0;
   }
+  // An evicted record has no other copy than its upload.
+  const evictedEnd = log.segments.all[count]?.baseOffset ?? marks.end;
+  assertInvariant(
+    evictedEnd <= Math.max(marks.start, uploadedOffset ?? evictedEnd),
+    "a tiered log evicts only uploaded records",
+    { evictedEnd, uploadedOffset },
+  );
   if (count === log.segments.all.length) {
     await roll(log);
   }

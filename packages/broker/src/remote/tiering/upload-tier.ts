@@ -8,6 +8,7 @@ import { placeholderBatches } from "@millrace/storage/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { encodeBlocks, hasBlocks } from "../blocks.js";
 import type { ChunkList } from "../chunk-list.js";
+import type { Chunk } from "../formats.js";
 import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "../upload.js";
 
 /** Whether the stable records from the offset on fill a chunk, or keep a sealed segment on disk. */
@@ -54,8 +55,10 @@ export async function uploadTier(
     await upload.continueFrom(previous, async () => {
       await list.dropLastWhile((chunk) => !hasBlocks(chunk));
       if (lastStableOffset >= tier.endOffset) {
+        const isOnDisk = ({ startOffset }: Chunk): boolean =>
+          Math.max(startOffset, previous.startOffset) >= log.logStartOffset;
         await (scope === "full"
-          ? list.dropLastWhile(({ startOffset }) => startOffset >= log.logStartOffset)
+          ? list.dropLastWhile(isOnDisk)
           : upload.dropSmallChunks(log.logStartOffset));
       }
     });

@@ -1,0 +1,102 @@
+// The deletion of expired backups, and stores that have lost objects.
+
+import { describe, expect, it } from "vitest";
+import { quick, TOPIC, tiered, values, withHistory } from "../tiering/fixtures.js";
+import { numbered, valuesOf, World } from "./world.js";
+
+const KEEP_MS = 100_000;
+const options = { broker: { "remote.storage.backup.retention.ms": String(KEEP_MS) } };
+
+async function save({ prod }: World, value: string): Promise<void> {
+  await prod.write("orders", [value]);
+  await prod.admin.backups.create();
+}
+
+/** Makes five backups, of which the next collection deletes the first. */
+async function withBackups(world: World, change: () => Promise<void> | void): Promise<void> {
+  const { prod, simulation } = world;
+  await prod.admin.createTopic("orders", { partitions: 1 });
+  await save(world, "v0");
+  await simulation.sleep(KEEP_MS / 2);
+  for (const value of numbered(3, 1)) {
+    await save(world, value);
+  }
+  await change();
+  await simulation.sleep(KEEP_MS / 2 + 1_000);
+  await save(world, "v4");
+  await simulation.sleep(5_000);
+}
+
+describe("the garbage collection", () => {
+  it("keeps the objects of a topic whose id an earlier topic had, with higher commit numbers", () =>
+    World.run(async (world) => {
+      await withBackups(world, async () => {
+        const { archive, name, snapshot } = (await world.all()).at(-3);
+        const partitions = snapshot.partitions.map((it) => ({
+          ...it,
+          copy: it.copy && { ...it.copy, commit: 100 },
+        }));
+        await archive.writeSnapshot(name, { ...snapshot, partitions });
+      });
+      expect(await world.damage()).toEqual([]);
+      expect(await world.keysOf("orders", "manifest")).toHaveLength(4);
+      expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(5));
+    }, options));
+
+  it("keeps a partition's objects while one of its manifests cannot be read", () =>
+    World.run(async (world) => {
+      await withBackups(world, async () => {
+        const [, , third] = await world.keysOf("orders", "manifest");
+        world.store.objects.get(third).fill(0);
+      });
+      expect(await world.keysOf("orders", "manifest")).toHaveLength(5);
+    }, options));
+
+  it("keeps everything while a snapshot cannot be read, and says so", () =>
+    World.run(async (world) => {
+      await withBackups(world, () => {
+        world.store.objects.get(world.keys(/^snapshots/).at(-2)).fill(0);
+      });
+      expect(await world.keysOf("orders", "manifest")).toHaveLength(5);
+      expect(world.stalls).toContain("the deletion of expired backups");
+    }, options));
+});
+
+describe("a copy that has lost an object", () => {
+  it.each([
+    ["log", {}],
+    ["manifest", {}],
+    ["log", { ...tiered, "local.retention.bytes": "-2" }],
+  ])("is uploaded again by the next backup of the idle partition: %s %j", (extension, config) =>
+    World.run(async (world) => {
+      await world.prod.admin.createTopic("orders", { partitions: 1, config });
+      await save(world, "v0");
+      await save(world, "v1");
+      world.store.objects.delete((await world.keysOf("orders", extension)).at(-1));
+      await world.prod.admin.backups.create();
+      expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(numbered(2));
+    }),
+  );
+
+  it("is uploaded again within an hour, without a request", () =>
+    World.run(async (world) => {
+      await world.prod.admin.createTopic("orders", { partitions: 1 });
+      await save(world, "v0");
+      world.store.objects.delete((await world.keysOf("orders", "log"))[0]);
+      await world.simulation.sleep(4_000_000);
+      expect(valuesOf(await (await world.restore()).site.read("orders"))).toEqual(["v0"]);
+    }));
+
+  it("makes the backup incomplete if its records have left the disk", () =>
+    World.run(async (world) => {
+      await withHistory(world);
+      await world.prod.admin.backups.create();
+      const [key] = await world.keysOf(TOPIC, "log");
+      const bytes = world.store.objects.get(key);
+      world.store.objects.delete(key);
+      await expect(world.prod.admin.backups.create()).rejects.toThrow(key);
+      world.store.objects.set(key, bytes);
+      await world.prod.admin.backups.create();
+      expect(valuesOf(await (await world.restore()).site.read(TOPIC))).toEqual(values(60));
+    }, quick()));
+});
