@@ -1,6 +1,6 @@
 import { QueueConsumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
-import { encodeCbor } from "@millrace/protocol";
+import { decodeOffsetProgress, encodeCbor } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
 import { cutLink, type Site } from "../sim/mirrors/site.js";
@@ -187,5 +187,6 @@ it("rewinds a group that has finished lost records beyond its offset", () =>
     await eu.admin.mirrors.reverse("orders", { from: us.address });
     const request = { groupId: "billing", partitions: null, withProgress: true };
     const { body } = await eu.client.request("any", "offsetFetch", request);
-    expect(body.partitions).toMatchObject([{ offset: 1, progress: null }]);
+    expect(body.partitions).toMatchObject([{ offset: 1 }]);
+    expect(decodeOffsetProgress(body.partitions[0].progress).done).toEqual([{ open: 1, done: 1 }]);
   }));

@@ -97,15 +97,15 @@ export class OwnCluster {
   /** @throws MillraceError `NON_EMPTY_GROUP` while the group has members */
   async commit(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
     const nodeId = await this.#broker.groups.locate(groupId);
-    // Leader epochs differ between clusters, and progress may lie beyond the copied records.
-    const partitions = offsets.map(({ metadata, offset, partition, topicId }) => ({
+    // Leader epochs differ between clusters.
+    const partitions = offsets.map(({ metadata, offset, partition, progress, topicId }) => ({
       topicId,
       partition,
       offset,
       metadata,
       epoch: -1,
       leaderEpoch: -1,
-      progress: null,
+      progress,
     }));
     const request = { groupId, memberId: null, partitions };
     demandSuccess((await this.request(nodeId, "offsetCommit", request)).body.partitions);

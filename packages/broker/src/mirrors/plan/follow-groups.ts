@@ -2,8 +2,8 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import { inParallel } from "../../partitions/in-parallel.js";
+import { cutProgress } from "../../queues/cut-progress.js";
 import type { GroupOffset } from "../own-cluster.js";
-import { progressEnd } from "../progress-end.js";
 import type { Source, SourceGroup, SourceView } from "../remote/source.js";
 import type { Round } from "./round.js";
 
@@ -53,13 +53,10 @@ export class GroupFollower {
         return here === undefined || offset < 0
           ? []
           : [
-              {
-                topicId: here.topicId,
-                partition,
-                metadata,
-                offset: Math.min(offset, here.endOffset),
-                progress: progressEnd({ offset, progress }) <= here.endOffset ? progress : null,
-              },
+              cutProgress(
+                { topicId: here.topicId, partition, metadata, offset, progress },
+                here.endOffset,
+              ),
             ];
       })
       .filter((entry) => this.#copied.get(keyOf(entry)) !== positionOf(entry));

@@ -3,9 +3,9 @@
 import { mirroredTopics } from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { isCompacted } from "@millrace/storage";
+import { cutProgress } from "../../queues/cut-progress.js";
 import { LostRecords } from "../copy/lost-records.js";
 import type { PartitionProgress } from "../own-cluster.js";
-import { progressEnd } from "../progress-end.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
 
@@ -132,14 +132,18 @@ async function finishCut(round: Round, own: OwnTopic): Promise<void> {
 /** A group that has read lost records would skip the records that replace them. */
 async function rewindGroups({ own }: Round, { entry, topic }: OwnTopic): Promise<void> {
   for (const nodeId of own.liveBrokers) {
-    for (const { groupId } of (await own.request(nodeId, "listGroups", {})).body.groups) {
+    for (const { groupId, type } of (await own.request(nodeId, "listGroups", {})).body.groups) {
       const rewound = (await own.offsets(groupId)).flatMap((each) => {
-        const cut = entry.cuts[each.partition] ?? 0;
-        const hasReadLost = each.topicId === topic.topicId && progressEnd(each) > cut;
-        return hasReadLost ? [{ ...each, offset: Math.min(each.offset, cut) }] : [];
+        const cut =
+          each.topicId === topic.topicId
+            ? cutProgress(each, entry.cuts[each.partition] ?? 0)
+            : each;
+        return cut === each ? [] : [cut];
       });
       if (rewound.length > 0) {
-        await own.commit(groupId, rewound).catch((error: unknown) => {
+        const stored =
+          type === "share" ? own.replaceQueue(groupId, rewound) : own.commit(groupId, rewound);
+        await stored.catch((error: unknown) => {
           throw isMillraceError(error) && error.code === "NON_EMPTY_GROUP"
             ? new Error(
                 `group ${groupId} has read lost records: stop it, so that it can be rewound`,

@@ -2,7 +2,13 @@
 
 import { ClusterClient } from "@millrace/client-core";
 import type { Mirror } from "@millrace/controller/internal";
-import { isMillraceError, MillraceError, type NodeId, type ResponseOf } from "@millrace/protocol";
+import {
+  errorCode,
+  isMillraceError,
+  MillraceError,
+  type NodeId,
+  type ResponseOf,
+} from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { STORED } from "../../partitions/partition.js";
 import { demandSuccess } from "../own-cluster.js";
@@ -24,6 +30,11 @@ import {
 } from "./source.js";
 
 type Description = ResponseOf<"describeMirrorSource"> & { readonly nodeId: NodeId };
+
+type Places = readonly { readonly topicId: string; readonly partition: number }[];
+
+const isPending = (entry: { readonly errorCode: number }): boolean =>
+  entry.errorCode === errorCode("UNSTABLE_OFFSET_COMMIT");
 
 export class MillraceSource implements Source {
   readonly #broker: BrokerServices;
@@ -105,8 +116,18 @@ export class MillraceSource implements Source {
       groupId,
       isQueue,
       async offsets(view) {
-        const request = { groupId, partitions: null, withProgress: isQueue };
-        const { partitions } = (await client.request({ nodeId }, "offsetFetch", request)).body;
+        const fetch = async (withProgress: boolean, wanted: Places | null) => {
+          const request = { groupId, partitions: wanted, withProgress };
+          return (await client.request({ nodeId }, "offsetFetch", request)).body.partitions;
+        };
+        const all = await fetch(true, null);
+        // An open transaction hides the progress, but the last committed offset still counts.
+        const pending = all
+          .filter(isPending)
+          .map(({ partition, topicId }) => ({ topicId, partition }));
+        const partitions = all
+          .filter((entry) => !isPending(entry))
+          .concat(pending.length > 0 ? await fetch(false, pending) : []);
         demandSuccess(partitions);
         const names = new Map([...view.topics].map(([name, { topicId }]) => [topicId, name]));
         return partitions.flatMap((entry) => {

@@ -1,0 +1,75 @@
+// Fits the stored position of a group or a queue to a log that ends earlier: a mirror's copy, a
+// restored log, or one that a reversal has cut.
+
+import {
+  checkedItem,
+  decodeOffsetProgress,
+  encodeOffsetProgress,
+  isMillraceError,
+  type Offset,
+} from "@millrace/protocol";
+import { queueProgress } from "@millrace/protocol/internal";
+import { positionOf, type QueuePosition, windowOf } from "./queue-progress.js";
+
+/**
+ * Returns a position that says nothing about offsets from `endOffset` on, because other records
+ * will get them. It keeps what is known about earlier offsets: finished records, attempts and due
+ * times. Progress in an unknown format is dropped. A position that fits is returned itself.
+ */
+export function cutProgress<Position extends QueuePosition>(
+  position: Position,
+  endOffset: Offset,
+): Position {
+  const { offset, progress } = position;
+  if (progress === null || offset >= endOffset) {
+    const fits = progress === null && offset <= endOffset;
+    return fits ? position : { ...position, offset: endOffset, progress: null };
+  }
+  try {
+    const { atMs, tried } = checkedItem(progress).as(queueProgress, "the group's progress");
+    const cut =
+      tried.length > 0
+        ? cutQueue(position, atMs, endOffset)
+        : cutGroup(progress, endOffset - offset);
+    return cut === undefined ? position : { ...position, progress: cut };
+  } catch (error) {
+    if (!isMillraceError(error)) {
+      throw error;
+    }
+    return { ...position, progress: null };
+  }
+}
+
+/** The new progress; undefined if the old one fits. */
+type Cut = Uint8Array | null | undefined;
+
+function cutQueue(position: QueuePosition, atMs: number, endOffset: Offset): Cut {
+  // The clock stands at the time of the stored state, so that all due times stay.
+  const clock = { monotonicMs: () => 0, nowMs: () => atMs };
+  const window = windowOf(position, clock);
+  if (window.next <= endOffset) {
+    return undefined;
+  }
+  window.truncateTo(endOffset);
+  return positionOf(window, clock).progress;
+}
+
+/** @param length the number of offsets that remain behind the committed one */
+function cutGroup(progress: Uint8Array, length: number): Cut {
+  const stored = decodeOffsetProgress(progress);
+  const attempts = stored.attempts.filter(({ distance }) => distance < length);
+  const done: { open: number; done: number }[] = [];
+  let left = length;
+  for (const pair of stored.done) {
+    if (left > pair.open) {
+      done.push({ open: pair.open, done: Math.min(pair.done, left - pair.open) });
+    }
+    left -= pair.open + pair.done;
+  }
+  if (left >= 0 && attempts.length === stored.attempts.length) {
+    return undefined;
+  }
+  return done.length + attempts.length === 0
+    ? null
+    : encodeOffsetProgress({ ...stored, done, attempts });
+}
