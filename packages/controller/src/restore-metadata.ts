@@ -1,6 +1,6 @@
 // The metadata of a backup: its export from an image, and its import as a new cluster of one node.
 
-import { MillraceError, type NodeId, RecordBatchBuilder } from "@millrace/protocol";
+import { MillraceError, type NodeId, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import type { Compute, Random, ServerRuntime } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
@@ -15,7 +15,12 @@ import {
 } from "./image/metadata-record.js";
 import { foundingRecords } from "./image/metadata-version.js";
 import { openMetadataLog } from "./log/metadata-log.js";
-import { isMirroredTopicRecord, isMirrorRecord } from "./mirrors/mirror-entries.js";
+import {
+  isMirroredTopicRecord,
+  isMirrorRecord,
+  type MirroredTopic,
+  mirroredTopicRecord,
+} from "./mirrors/mirror-entries.js";
 import { isTokenRecord } from "./security/tokens.js";
 
 /** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
@@ -122,8 +127,12 @@ export async function restoreMetadata(
   logs: LogManager,
   image: MetadataImage,
   { clock, compute, random }: Pick<ServerRuntime, "clock" | "compute" | "random">,
+  histories: ReadonlyMap<TopicId, MirroredTopic> = new Map(),
 ): Promise<void> {
-  const records = restoredRecords(image, { nodeId: logs.nodeId, random });
+  const records = [
+    ...restoredRecords(image, { nodeId: logs.nodeId, random }),
+    ...Array.from(histories, ([topicId, entry]) => mirroredTopicRecord(topicId, entry)),
+  ];
   const log = await openMetadataLog(logs);
   const outcome = log.append(inBatches(records, clock.nowMs(), compute), { leaderEpoch: 0 });
   if (!outcome.ok) {

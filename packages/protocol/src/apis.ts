@@ -8,6 +8,7 @@ import * as configs from "./messages/configs.js";
 import * as fetchMessages from "./messages/fetch.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
+import * as history from "./messages/history.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
@@ -192,6 +193,7 @@ export const apis = {
     mirrors.blockMirrorSourceResponse,
   ),
   mirrorProgress: forNodes(1044, mirrors.mirrorProgressRequest, mirrors.mirrorProgressResponse),
+  checkPositions: forClients(1080, history.checkPositionsRequest, history.checkPositionsResponse),
   queueHeartbeat: forClients(1050, queues.queueHeartbeatRequest, queues.queueHeartbeatResponse),
   queueFetch: forClients(
     1051,

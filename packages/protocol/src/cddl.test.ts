@@ -24,6 +24,7 @@ import * as fields from "./messages/fields.js";
 import * as groupRecords from "./messages/group-records.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
+import * as history from "./messages/history.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
@@ -98,6 +99,7 @@ function modules(): MessageModule[] {
     replicas,
     stats,
     "schema-registry": schemaRegistry,
+    history,
     mirrors,
     backups,
     users,

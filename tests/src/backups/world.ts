@@ -20,6 +20,9 @@ interface RestoreOptions {
   readonly atMs?: number;
   readonly allowsDamage?: boolean;
   readonly nodes?: number;
+  readonly clusterId?: string;
+  /** The settings of the new brokers, which share the store. */
+  readonly broker?: Readonly<Record<string, string>>;
 }
 
 export class World {
@@ -85,7 +88,9 @@ export class World {
     const backup = await backups.findBackup(this.store, runtime, options);
     const target = { runtime, path: "/data", nodeId: 1 };
     const report = await backups.restoreBackup(backup, { ...options, ...target });
-    return { report, site: await Site.start(this.simulation, name, { nodes: options.nodes ?? 1 }) };
+    const { broker = {}, nodes = 1 } = options;
+    const site = { nodes, broker, objectStore: this.store };
+    return { report, site: await Site.start(this.simulation, name, site) };
   }
 
   async metrics(): Promise<string> {

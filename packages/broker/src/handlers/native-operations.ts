@@ -23,6 +23,7 @@ import * as schemaRegistry from "./cluster/schema-registry.js";
 import * as stalls from "./cluster/stalls.js";
 import * as groups from "./groups/groups.js";
 import * as queues from "./groups/queues.js";
+import * as checkPositions from "./records/check-positions.js";
 import * as deleteRecords from "./records/delete-records.js";
 import * as fetch from "./records/fetch.js";
 import * as forwardProduce from "./records/forward-produce.js";
@@ -43,6 +44,7 @@ const exported: Operations = {
   ...acls,
   ...alterConfigs,
   ...authenticate,
+  ...checkPositions,
   ...createPartitions,
   ...createTopics,
   ...deleteRecords,

@@ -3,6 +3,7 @@
 
 import {
   errorName,
+  isMillraceError,
   MillraceError,
   type NodeId,
   type RequestOf,
@@ -11,6 +12,7 @@ import {
 import { joined } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { FetchedPartition } from "../fetching/fetch-session.js";
+import { checkPositions } from "../handlers/records/check-positions.js";
 import { longPoll, releaseAll } from "../handlers/records/fetch.js";
 import { listOffsets } from "../handlers/records/list-offsets.js";
 import { COMMITTED } from "../partitions/partition.js";
@@ -99,6 +101,46 @@ export async function fetchAt(
     end += answer.recordsLength;
     return { answer, batches: records.subarray(end - answer.recordsLength, end) };
   });
+}
+
+/**
+ * Returns the positions at which to continue: a lower one for each that lies behind a fork. A leader
+ * of an earlier release leaves them as they are, and checks their epochs in each fetch.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function checkAt(
+  broker: BrokerServices,
+  { leader, positions, topicId }: Place,
+  stampOf: (partition: number) => string | null,
+): Promise<readonly Position[]> {
+  const request = {
+    topicId,
+    positions: positions.map(({ epoch: leaderEpoch, offset, partition }) => ({
+      partition,
+      offset,
+      leaderEpoch,
+      stamp: stampOf(partition),
+    })),
+  };
+  try {
+    const { body } =
+      leader === broker.nodeId
+        ? await checkPositions.handle(broker, request, nodeCall(broker))
+        : await broker.nodes.request(leader, "checkPositions", request, {
+            channel: "clients",
+            timeoutMs: TRAVEL_MS,
+          });
+    return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
+      partition,
+      offset,
+      epoch,
+    }));
+  } catch (error) {
+    if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+      return positions;
+    }
+    throw error;
+  }
 }
 
 /**

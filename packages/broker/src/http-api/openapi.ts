@@ -180,7 +180,7 @@ const read = (): Json => ({
       },
     },
     ...failures({
-      410: "The records at the cursor were removed, or the topic was created again.",
+      410: "The records at the cursor were removed or lost, or the topic was created again.",
       500: "The stored batch at the cursor is damaged.",
     }),
   },

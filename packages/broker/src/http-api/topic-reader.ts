@@ -8,6 +8,7 @@ import type { Caller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
 import { type Call, createCall, type Operation } from "../requests/operation.js";
 import { Cursor, PARTITIONS_MAX, type Position } from "./cursor.js";
+import { CursorHistory } from "./cursor-history.js";
 import { listAt, type Place } from "./leader-reads.js";
 import { invalid } from "./parameters.js";
 import type { ReadRequest } from "./read-request.js";
@@ -154,6 +155,7 @@ export class TopicReader {
     }
     try {
       this.#cursor ??= await this.#firstCursor(topic);
+      this.#cursor = await this.#fit(topic, this.#cursor);
       return await this.#readAll(topic, this.#cursor);
     } catch (error) {
       if (isMillraceError(error) && isPassing(error)) {
@@ -168,7 +170,6 @@ export class TopicReader {
   }
 
   async #readAll(topic: TopicImage, cursor: Cursor): Promise<Step> {
-    await this.#fit(topic, cursor);
     const read = (place: Place): Promise<PartitionRead[]> | PartitionRead[] =>
       place.leader >= 0
         ? this.#shared.read(place, this.#request)
@@ -214,7 +215,7 @@ export class TopicReader {
       "timestamp" in start
         ? await this.#list(topic, chosen, start.timestamp)
         : chosen.map((partition) => ({ partition, offset: start.offset, epoch: -1 }));
-    return new Cursor(topic.topicId, partitions === undefined, positions);
+    return await new CursorHistory(this.#broker, topic).begin(partitions === undefined, positions);
   }
 
   async #list(
@@ -240,9 +241,10 @@ export class TopicReader {
     return (await Promise.all(lists)).flat().sort((a, b) => a.partition - b.partition);
   }
 
-  /** Checks the cursor against the topic, and adds the topic's new partitions. */
-  async #fit(topic: TopicImage, cursor: Cursor): Promise<void> {
-    if (!belongsTo(topic, cursor)) {
+  /** Checks the cursor against the topic's history, and adds the topic's new partitions. */
+  async #fit(topic: TopicImage, given: Cursor): Promise<Cursor> {
+    const history = new CursorHistory(this.#broker, topic);
+    if (!history.includes(given)) {
       const earliest = await this.#list(
         topic,
         selection(topic, this.#request.partitions),
@@ -250,12 +252,30 @@ export class TopicReader {
       );
       throw new StaleCursorError(
         `the cursor is from another topic, or ${topic.name} was deleted and created again`,
-        new Cursor(topic.topicId, this.#request.partitions === undefined, earliest),
+        history.cursorAt(this.#request.partitions === undefined, earliest),
       );
+    }
+    const { cursor, forks } = await history.check(given, given !== this.#request.start);
+    const [fork] = forks;
+    if (fork !== undefined) {
+      const reason = `the records from offset ${fork.offset} on were lost or replaced`;
+      await this.#skipDeleted(topic, cursor);
+      throw new StaleCursorError(cannotRead(topic, forks, reason), cursor);
     }
     for (const partition of cursor.isWholeTopic ? selection(topic, undefined) : []) {
       if (!cursor.has(partition)) {
         cursor.move({ partition, offset: 0, epoch: -1 });
+      }
+    }
+    return cursor;
+  }
+
+  /** Moves the positions that lie before the start of their log. */
+  async #skipDeleted(topic: TopicImage, cursor: Cursor): Promise<void> {
+    const offsets = new Map(cursor.positions.map(({ offset, partition }) => [partition, offset]));
+    for (const start of await this.#list(topic, [...offsets.keys()], EARLIEST_TIMESTAMP)) {
+      if (start.offset > (offsets.get(start.partition) ?? 0)) {
+        cursor.move(start);
       }
     }
   }
@@ -271,24 +291,21 @@ export class TopicReader {
       stale.map(({ next }) => next.partition),
       EARLIEST_TIMESTAMP,
     );
-    const valid = new Cursor(cursor.topicId, cursor.isWholeTopic, cursor.positions);
+    const valid = new Cursor(cursor.topicId, cursor.isWholeTopic, cursor.positions, cursor.stamps);
     for (const position of earliest) {
       const { divergesAt = 0 } =
         stale.find(({ next }) => next.partition === position.partition) ?? {};
       valid.move({ ...position, offset: Math.max(position.offset, divergesAt) });
     }
-    const { error, next } = stale[0] as PartitionRead;
-    const others = stale.length > 1 ? ` and ${stale.length - 1} more partitions` : "";
-    return new StaleCursorError(
-      `cannot read ${topic.name}-${next.partition}${others} (${reasonOf(error)})`,
-      valid,
-    );
+    const lost = stale.map(({ next }) => next);
+    return new StaleCursorError(cannotRead(topic, lost, reasonOf(stale[0]?.error)), valid);
   }
 }
 
-const belongsTo = ({ partitions, topicId }: TopicImage, cursor: Cursor): boolean =>
-  cursor.topicId === topicId &&
-  cursor.positions.every(({ partition }) => partition < partitions.length);
+function cannotRead({ name }: TopicImage, lost: readonly Position[], reason: string): string {
+  const others = lost.length > 1 ? ` and ${lost.length - 1} more partitions` : "";
+  return `cannot read ${name}-${lost[0]?.partition}${others} (${reason})`;
+}
 
 const placesOf = (topic: TopicImage, all: readonly Position[]): Place[] =>
   Array.from(byLeader(topic, all), ([leader, positions]) => ({

@@ -9,6 +9,7 @@ import {
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import { historyOf } from "../history/topic-history.js";
 import type { Access } from "../security/access.js";
 import {
   blankEntry,
@@ -63,6 +64,7 @@ function describeTopic(
     topicId,
     lineage,
     generation,
+    history: historyOf({ clusterId: broker.clusterId, image }, topicId),
     partitionCount: topic.partitions.length,
     config: copiedConfig(broker, name),
     isMirror: phase !== "writable" && phase !== "blocked",

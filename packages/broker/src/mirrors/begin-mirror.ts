@@ -5,6 +5,7 @@ import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/int
 import { topicPatternProblem } from "@millrace/groups/internal";
 import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import { reversedHistory } from "./plan/follow-history.js";
 import { allPartitions, checkNewTopic } from "./plan/follow-topics.js";
 import { causeOf } from "./problems.js";
 import { KafkaCluster } from "./remote/kafka-cluster.js";
@@ -175,6 +176,11 @@ export async function reverseMirror(
       starts: allPartitions(source).map(({ startOffset }) => startOffset),
       cuts: promotion.cuts,
       aborted: promotion.aborted,
+      ...reversedHistory(
+        broker,
+        { topicId: topic.topicId, before },
+        { ...source, clusterId: view.clusterId },
+      ),
     };
     return lineage.at(-1) === broker.clusterId ? [{ topicId: topic.topicId, entry }] : [];
   });

@@ -4,6 +4,7 @@ import type { MetadataImage, TopicImage } from "@millrace/controller";
 import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
 import type { BrokerServices } from "../broker-services.js";
+import { NO_HISTORY } from "../history/topic-history.js";
 import type { Partition } from "../partitions/partition.js";
 import { topicConfigValues } from "../partitions/topic-config-values.js";
 import { fault } from "./problems.js";
@@ -99,6 +100,9 @@ export const blankEntry: MirroredTopic = {
   contactMs: 0,
   lostTopic: null,
   lostRecords: 0,
+  history: NO_HISTORY,
+  promotionKind: "unknown",
+  restoredFrom: [],
 };
 
 /** The fields of a mirror before anything is known. */

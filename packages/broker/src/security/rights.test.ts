@@ -105,6 +105,10 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     forgotten: [],
     rack: null,
   }),
+  checkPositions: ({ topicId }) => ({
+    topicId,
+    positions: [{ partition: 0, offset: 0, leaderEpoch: -1, stamp: null }],
+  }),
   listOffsets: ({ topicId }) => ({
     isolationLevel: 0,
     partitions: [{ topicId, partition: 0, timestamp: -1, currentLeaderEpoch: -1 }],

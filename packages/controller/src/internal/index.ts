@@ -26,6 +26,7 @@ export {
   resetDurationMs,
 } from "../image/group-config.js";
 export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";
+export { commonVersion } from "../image/metadata-version.js";
 export {
   DELETED_ENTRIES_MAX,
   deletedMirroredTopics,

@@ -13,7 +13,12 @@ import {
   type Schema,
   type TopicId,
 } from "@millrace/protocol";
-import { abortedAtPromotion, mirrorCredentials } from "@millrace/protocol/internal";
+import {
+  abortedAtPromotion,
+  branchKind,
+  mirrorCredentials,
+  topicHistory,
+} from "@millrace/protocol/internal";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import {
   decodeMetadataRecord,
@@ -81,6 +86,12 @@ const topicSchema = map({
   contactMs: integer(),
   lostTopic: nullable(anyText),
   lostRecords: integer(),
+  /** The history that the topic has from its source, or from a restore. */
+  history: optional(topicHistory, { topicIds: [], branches: [] }),
+  /** The kind of the branch that begins at `cuts`. */
+  promotionKind: optional(branchKind, "unknown"),
+  /** The ids of the logs that the topic was restored from, whose leader epochs it has. */
+  restoredFrom: optional(array(anyText), []),
 });
 
 /** A mirror as the metadata stores it. */

@@ -10,6 +10,7 @@ export { joined } from "../joined.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
 export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
+export { branchKind, topicHistory } from "../messages/history.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
 export { queueActions, queueProgress, queueStateSteps } from "../messages/queues.js";

@@ -3,6 +3,7 @@
 import { array, boolean, integer, map, nullable, oneOf, optional, text, tuple } from "../schema.js";
 import { textMap } from "../text-map.js";
 import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
+import { topicHistory } from "./history.js";
 
 const name = text(249);
 const clusterId = text(249);
@@ -123,6 +124,8 @@ export const describeMirrorSourceResponse = map({
       isMirror: boolean,
       /** The number of promotions in the topic's history. */
       generation: count,
+      /** null: the broker keeps no histories. */
+      history: optional(nullable(topicHistory), null),
       /** The cluster whose promotion has made the topic read-only. */
       blockedBy: nullable(clusterId),
       /** The topic's delayed records that wait on this broker. */

@@ -22,6 +22,7 @@ import {
   readManifest,
   topologyOf,
 } from "./manifest.js";
+import { checkPosition } from "./positions.js";
 import { TopicCatalog } from "./topic-catalog.js";
 
 const LIMIT = "max.message.bytes";
@@ -37,6 +38,8 @@ const SIZES = { "segment.bytes": 32 * 2 ** 20, [LIMIT]: INTERNAL_MESSAGE_BYTES }
 export interface Deployment {
   readonly layout: Layout;
   readonly topicIds: ReadonlyMap<string, string>;
+  /** The changelog's id, and its id at the first start, which differs in some copies. */
+  readonly changelogIds: readonly string[];
   /** The topics that the application is known to read or write. */
   readonly topics: readonly TopicDescription[];
   /** The time for which the changelog keeps its tombstones. */
@@ -81,7 +84,7 @@ export async function provision(
     }
   }
   await Promise.all(internal.map(({ name }) => ifExists(catalog.describe(name))));
-  const changes = differences(stored, current());
+  const changes = differences(await withOwnIds(client, stored, catalog, signal), current());
   if (changes.length > 0) {
     throw changeRefusal(application, changes);
   }
@@ -93,9 +96,31 @@ export async function provision(
   return {
     layout,
     topicIds: new Map([...catalog.found].map(([name, { topicId }]) => [name, topicId])),
+    changelogIds: [stored, current()].flatMap(({ topics }) =>
+      topics.flatMap(({ role, topicId }) => (role === "changelog" ? topicId : [])),
+    ),
     topics: [...catalog.found.values()],
     tombstoneMs: catalog.settings("delete.retention.ms").get(changelogOf(application)) as number,
   };
+}
+
+/** Returns the manifest with this cluster's ids for the topics that a mirror gave new ones. */
+async function withOwnIds(
+  client: ClusterClient,
+  manifest: Manifest,
+  { found }: TopicCatalog,
+  signal: AbortSignalLike,
+): Promise<Manifest> {
+  const topics = manifest.topics.map(async (topic) => {
+    const topicId = found.get(topic.name)?.topicId ?? topic.topicId;
+    if (topicId === topic.topicId) {
+      return topic;
+    }
+    const place = { topic: topic.name, partition: 0 };
+    const checked = await checkPosition(client, place, { offset: 0 }, signal);
+    return checked?.formerTopicIds.includes(topic.topicId) ? { ...topic, topicId } : topic;
+  });
+  return { ...manifest, topics: await Promise.all(topics) };
 }
 
 function manifestOf(graph: Graph, layout: Layout, { found }: TopicCatalog): Manifest {

@@ -1,6 +1,7 @@
 // Reads one partition of an internal topic up to its end.
 
 import { Consumer, type ConsumerBatch } from "@millrace/client-consumer";
+import { epochBefore } from "@millrace/client-consumer/internal";
 import {
   AbortSource,
   type ClusterClient,
@@ -19,7 +20,7 @@ export interface ReadOptions {
   readonly partition: number;
   readonly offset: number;
   readonly signal: AbortSignalLike | undefined;
-  onBatch(batch: ConsumerBatch, endOffset: number): void;
+  onBatch(batch: ConsumerBatch, endOffset: number, leaderEpoch: number): void;
 }
 
 /**
@@ -55,7 +56,7 @@ export async function readToEnd(client: ClusterClient, options: ReadOptions): Pr
   try {
     for await (const batch of consumer.batches({ signal: done.signal })) {
       throwIfAborted(signal);
-      onBatch(batch, end);
+      onBatch(batch, end, epochBefore(consumer, batch, batch.lastOffset + 1));
     }
   } finally {
     timer.cancel();

@@ -2,6 +2,7 @@
 
 import type { StateStore } from "../state/store.js";
 import { valueIn } from "../state/store.js";
+import type { Watermark } from "./event-time.js";
 import type { InputCheckpoint } from "./task-input.js";
 
 /** No operator can have this name. */
@@ -13,6 +14,8 @@ export interface Checkpoint {
   readonly sequence: number;
   readonly inputs: readonly (readonly [topic: string, input: InputCheckpoint])[];
   readonly times: readonly (readonly [store: string, eventTime: number])[];
+  /** The last watermark that the task wrote to each `keyBy` topic. An earlier release keeps none. */
+  readonly watermarks?: readonly (readonly [topic: string, mark: Watermark])[];
 }
 
 export function readCheckpoint(store: StateStore): Checkpoint | undefined {

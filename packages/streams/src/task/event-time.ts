@@ -17,6 +17,15 @@ export interface Watermark extends Readonly<Progress> {
   readonly atMs: number;
 }
 
+/** The first record of a task that starts. It repeats the task's last watermark, or only its time. */
+export interface Link extends Watermark {
+  readonly repeats: "watermark" | "time";
+}
+
+/** Returns whether the writer continues after the watermark that the reader has read last. */
+export const continues = ({ atMs, repeats, time }: Link, last: Watermark): boolean =>
+  time === last.time && (repeats === "time" || atMs === last.atMs);
+
 /** An idle task repeats its watermark at this interval. */
 export const idleIntervalMs = (idleMs: number): number => idleMs / 6;
 
@@ -49,14 +58,22 @@ export function combineWatermarks(
   );
 }
 
+export const firstWatermark = (task: number): Watermark => ({
+  task,
+  time: NO_TIME,
+  isIdle: false,
+  atMs: 0,
+});
+
 export const firstWatermarks = (writers: number): Watermark[] =>
-  Array.from({ length: writers }, (_, task) => ({ task, time: NO_TIME, isIdle: false, atMs: 0 }));
+  Array.from({ length: writers }, (_, task) => firstWatermark(task));
 
 /** @throws Error for text that is no watermark of one of `writers` tasks */
-export function parseWatermark(text: string | null, writers: number): Watermark {
-  const { task, time, isIdle, atMs } = Object(JSON.parse(text ?? ""));
+export function parseWatermark(text: string | null, writers: number): Watermark | Link {
+  const { task, time, isIdle, atMs, repeats } = Object(JSON.parse(text ?? ""));
   if (![task, time, atMs].every(Number.isSafeInteger) || task < 0 || task >= writers) {
     throw new Error("a record without a key must be a watermark of the application");
   }
-  return { task, time, isIdle: isIdle === true, atMs };
+  const mark = { task, time, isIdle: isIdle === true, atMs };
+  return repeats === "watermark" || repeats === "time" ? { ...mark, repeats } : mark;
 }

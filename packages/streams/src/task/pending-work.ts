@@ -87,6 +87,11 @@ export class PendingWork implements StateJournal {
     this.#options.budget.bytes -= OVERHEAD_BYTES + bytes;
   }
 
+  /** Returns whether the work since the last commit has a record for the topic. */
+  writesTo(topic: string): boolean {
+    return this.#records.some((record) => record.topic === topic);
+  }
+
   /** Keeps the effects of the current step. */
   keep(): void {
     this.#assertStoreWorks();

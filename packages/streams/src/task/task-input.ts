@@ -8,6 +8,9 @@ import { firstWatermarks, type Progress, type Watermark } from "./event-time.js"
 /** The durable part of an input. */
 export interface InputCheckpoint {
   readonly offset: number;
+  /** These two tie the offset to the history of its log. An earlier release keeps neither. */
+  readonly leaderEpoch?: number;
+  readonly stamp?: string | undefined;
   readonly time: number;
   readonly watermarks: readonly Watermark[];
 }
@@ -16,6 +19,9 @@ export class TaskInput implements Progress {
   readonly definition: Input;
   /** The offset of the next record to process. */
   position: number;
+  /** The leader epoch of the record before `position`, as of the last commit; -1 if unknown. */
+  leaderEpoch: number;
+  stamp: string | undefined;
   time: number;
   isIdle = false;
   /** The newest watermark of each writer of a `keyBy` topic. */
@@ -30,13 +36,16 @@ export class TaskInput implements Progress {
   constructor(definition: Input, writers: number, start: Partial<InputCheckpoint>, nowMs: number) {
     this.definition = definition;
     this.position = start.offset ?? 0;
+    this.leaderEpoch = start.leaderEpoch ?? -1;
+    this.stamp = start.stamp;
     this.time = start.time ?? NO_TIME;
     this.watermarks = [...(start.watermarks ?? firstWatermarks(writers))];
     this.#quietSinceMs = nowMs;
   }
 
   get checkpoint(): InputCheckpoint {
-    return { offset: this.position, time: this.time, watermarks: this.watermarks };
+    const { leaderEpoch, position: offset, stamp, time, watermarks } = this;
+    return { offset, leaderEpoch, stamp, time, watermarks };
   }
 
   add(records: Iterable<ConsumerRecord>, nowMs: number): void {

@@ -15,7 +15,8 @@ import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } fro
 import {
   combine,
   combineWatermarks,
-  idleIntervalMs,
+  continues,
+  type Link,
   parseWatermark,
   type Watermark,
 } from "./event-time.js";
@@ -23,6 +24,8 @@ import { Failures, type TaskRuntime } from "./failures.js";
 import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
 import { createPipeline, type Stage } from "./pipeline.js";
 import { TaskInput } from "./task-input.js";
+import { tornState } from "./torn-state.js";
+import { WatermarkWriter } from "./watermark-writer.js";
 
 /** Counts of one process since its start. They include work that a takeover repeats. */
 export interface Counters {
@@ -54,6 +57,14 @@ export interface SealedWork {
   readonly checkpoint: Checkpoint;
 }
 
+function watermarkOf(input: TaskInput, source: ConsumerRecord): Watermark | Link {
+  try {
+    return parseWatermark(source.text(), input.watermarks.length);
+  } catch (cause) {
+    throw undecodable(source, "watermark", cause);
+  }
+}
+
 export class Task {
   /** The inputs that have the task's partition, tables first. */
   readonly inputs: readonly TaskInput[];
@@ -62,7 +73,7 @@ export class Task {
   readonly #failures: Failures;
   readonly #stages: readonly Stage[];
   readonly #entrances = new Map<TaskInput, Push>();
-  readonly #sentWatermarks = new Map<string, Watermark>();
+  readonly #watermarks: WatermarkWriter;
   #sequence: number;
   #isChanged = false;
   /** False while the operators lag behind the event time of the inputs. */
@@ -105,6 +116,14 @@ export class Task {
         this.#entrances.set(input, operator.inputs[0] as Push);
       }
     }
+    const { idleMs } = config;
+    this.#watermarks = new WatermarkWriter({
+      stages: this.#stages,
+      layout,
+      task: partition,
+      idleMs,
+      checkpoint,
+    });
     const rank = ({ definition }: TaskInput): number => (definition.role === "table" ? 0 : 1);
     this.inputs = [...this.#entrances.keys()].sort((a, b) => rank(a) - rank(b));
   }
@@ -162,6 +181,19 @@ export class Task {
     }
   }
 
+  /** Gives an input the stamp of its log's present history, and has the next commit store it. */
+  restamp(input: TaskInput, stamp: string): void {
+    this.#isChanged ||= input.stamp !== stamp;
+    input.stamp = stamp;
+  }
+
+  /** Lets the readers of `keyBy` topics check a checkpoint without watermarks. Call it first. */
+  linkByTime(): void {
+    if (this.#settle()) {
+      this.#watermarks.linkByTime(Math.floor(this.#options.runtime.clock.nowMs()));
+    }
+  }
+
   /** Advances the event time of a quiet input by the wall clock. */
   followClock(input: TaskInput): void {
     input.followClock(this.#options.runtime.clock.monotonicMs());
@@ -170,8 +202,11 @@ export class Task {
 
   /** Takes the work since the last commit; undefined when there is none. */
   seal(): SealedWork | undefined {
-    this.#sendWatermarks();
-    if (!this.#isChanged) {
+    const { before, after } = this.#watermarks.enclose((topic) => this.#work.writesTo(topic), {
+      isSettled: this.#isSettled,
+      nowMs: Math.floor(this.#options.runtime.clock.nowMs()),
+    });
+    if (!this.#isChanged && after.length === 0) {
       return undefined;
     }
     this.#isChanged = false;
@@ -181,10 +216,12 @@ export class Task {
       times: this.#stages.flatMap(({ state }) =>
         state ? [[state.name, state.time] as const] : [],
       ),
+      watermarks: this.#watermarks.checkpoint,
     };
     this.#work.state(CHECKPOINT_STORE).set(CHECKPOINT_KEY, JSON.stringify(checkpoint));
     this.#work.keep();
-    return { ...this.#work.seal(), checkpoint };
+    const { changes, records } = this.#work.seal();
+    return { records: before.concat(records, after), changes, checkpoint };
   }
 
   committed({ changes }: SealedWork, position: StorePosition): void {
@@ -195,14 +232,18 @@ export class Task {
   #processRecord(input: TaskInput, source: ConsumerRecord): boolean {
     const isKeyBy = input.definition.role === "keyBy";
     let decoded: ReturnType<TaskInput["definition"]["decode"]> | undefined;
+    let mark: Watermark | Link | undefined;
     try {
       if (isKeyBy && source.key === null) {
-        this.#readWatermark(input, source);
+        mark = watermarkOf(input, source);
       } else {
         decoded = input.definition.decode(source, this.#options.registry !== undefined);
       }
     } catch (error) {
       return this.#recordFailed(input, source, error);
+    }
+    if (mark !== undefined) {
+      this.#takeWatermark(input, mark);
     }
     if (decoded !== undefined && !isKeyBy && decoded.record.timestamp > input.time) {
       input.time = decoded.record.timestamp;
@@ -226,15 +267,16 @@ export class Task {
     return true;
   }
 
-  #readWatermark(input: TaskInput, source: ConsumerRecord): void {
-    try {
-      const mark = parseWatermark(source.text(), input.watermarks.length);
+  #takeWatermark(input: TaskInput, mark: Watermark | Link): void {
+    const { config, partition } = this.#options;
+    if (!("repeats" in mark)) {
       input.watermarks[mark.task] = mark;
-    } catch (cause) {
-      throw undecodable(source, "watermark", cause);
+      combineWatermarks(input, input.watermarks, config.idleMs);
+      this.#isSettled = false;
+    } else if (!continues(mark, input.watermarks[mark.task] as Watermark)) {
+      const problem = `${input.definition.topic}-${partition} and the changelog have different commits of task ${mark.task}`;
+      throw tornState(config.name, problem);
     }
-    combineWatermarks(input, input.watermarks, this.#options.config.idleMs);
-    this.#isSettled = false;
   }
 
   #recordFailed(input: TaskInput, source: ConsumerRecord, error: unknown): boolean {
@@ -323,29 +365,5 @@ export class Task {
       this.#isChanged = true;
     }
     return true;
-  }
-
-  #sendWatermarks(): void {
-    const { config, layout, partition: task, runtime } = this.#options;
-    const atMs = Math.floor(runtime.clock.nowMs());
-    // Until the stages have settled, their timers may still write older records.
-    for (const { node, time, isIdle } of this.#isSettled ? this.#stages : []) {
-      const topic = node.repartitionsTo;
-      if (topic === undefined || task >= (layout.writers.get(topic) as number)) {
-        continue;
-      }
-      const sent = this.#sentWatermarks.get(topic);
-      const isFresh = !isIdle || Math.abs(atMs - (sent?.atMs ?? 0)) < idleIntervalMs(config.idleMs);
-      if (sent?.time === time && sent.isIdle === isIdle && isFresh) {
-        continue;
-      }
-      const mark = { task, time, isIdle, atMs };
-      const value = JSON.stringify(mark);
-      for (let partition = 0; partition < (layout.partitions.get(topic) as number); partition++) {
-        this.#work.send({ topic, partition, key: null, value, timestamp: atMs });
-      }
-      this.#sentWatermarks.set(topic, mark);
-      this.#isChanged = true;
-    }
   }
 }

@@ -3,18 +3,20 @@
 
 import { Admin } from "@millrace/client-admin";
 import type { Consumer, ConsumerBatch } from "@millrace/client-consumer";
-import { type Claim, claimOf } from "@millrace/client-consumer/internal";
+import { type Claim, claimOf, epochBefore } from "@millrace/client-consumer/internal";
 import { AbortSource, type ClusterClient, throwIfAborted } from "@millrace/client-core";
 import type { StoredPartition, TakenRecord } from "@millrace/client-producer/internal";
 import { MillraceError, type RequestOf, type TopicPartition } from "@millrace/protocol";
 import { changelogOf, changeRefusal } from "../application/manifest.js";
+import { checkPosition, hasBranches } from "../application/positions.js";
 import type { Deployment } from "../application/provision.js";
 import type { StateStore } from "../state/store.js";
 import { readCheckpoint } from "../task/checkpoint.js";
 import { Task, type TaskOptions } from "../task/task.js";
 import type { TaskInput } from "../task/task-input.js";
-import { changelogRecords, restore } from "./changelog.js";
+import { changelogRecords, type Restored, restore, withPosition } from "./changelog.js";
 import type { TaskHealth } from "./health.js";
+import { checkInput } from "./input-positions.js";
 import { persist } from "./persist.js";
 
 /** A deposed leader can report an old end of the changelog for a few seconds. */
@@ -47,8 +49,8 @@ export class OwnedTask {
   readonly committedOffsets = new Map<string, number>();
   readonly #parts: WorkerParts;
   readonly #changelog: TopicPartition;
-  /** The prefix of the offsets' metadata, which ends with the checkpoint's sequence number. */
-  readonly #metadataPrefix: string;
+  /** Begins the metadata of the offsets that this state has committed, in any history. */
+  readonly #stateName: string;
   /** The claims date from the takeover, so a task that was lost in between cannot commit. */
   readonly #claims: ReadonlyMap<string, Claim>;
   readonly #store: StateStore;
@@ -57,6 +59,7 @@ export class OwnedTask {
   /** The ends of the tables at the takeover, until the task has reached them. */
   readonly #tableEnds = new Map<TaskInput, number>();
   #task: Task | undefined;
+  #restored: Restored = { stamp: undefined, isInherited: false };
   #isDraining = false;
   #restoredRecords = 0;
   #remainingOffsets: number | null = null;
@@ -68,7 +71,7 @@ export class OwnedTask {
     this.partition = partition;
     this.#parts = parts;
     this.#changelog = { topic: changelogOf(config.name), partition };
-    this.#metadataPrefix = `streams:${changelogId}:`;
+    this.#stateName = `streams:${changelogId}`;
     this.#claims = new Map(topics.map((topic) => [topic, claimOf(consumer, { topic, partition })]));
     this.memberId = ([...this.#claims.values()][0] as Claim).memberId;
     for (const [topic, { topicId }] of this.#claims) {
@@ -84,6 +87,10 @@ export class OwnedTask {
     return this.#closing.signal.aborted;
   }
 
+  get isRunning(): boolean {
+    return this.#task !== undefined;
+  }
+
   get health(): TaskHealth {
     const activity = this.#tableEnds.size > 0 ? "loading" : "running";
     const state = this.#task?.retryAtMs === undefined ? activity : "retrying";
@@ -96,9 +103,18 @@ export class OwnedTask {
     };
   }
 
+  /**
+   * The prefix of the offsets' metadata, which ends with the checkpoint's sequence number. A restore
+   * or a promotion changes it, because the group may have commits that the changelog has lost.
+   */
+  get #metadataPrefix(): string {
+    const { stamp } = this.#restored;
+    return hasBranches(stamp) ? `${this.#stateName}@${stamp}:` : `${this.#stateName}:`;
+  }
+
   /** Restores the state, and moves the consumer to the positions that belong to it. */
   async start(): Promise<void> {
-    const { client, consumer, deployment } = this.#parts;
+    const { client, config, consumer, deployment } = this.#parts;
     const { partition } = this;
     const { runtime } = client;
     const { signal } = this.#closing;
@@ -115,14 +131,22 @@ export class OwnedTask {
       store,
       firstOffsets,
     });
+    const { isInherited } = this.#restored;
+    const check = { application: config.name, partition, isInherited, signal };
+    await Promise.all(task.inputs.map((input) => checkInput(client, input, check)));
+    throwIfAborted(signal);
+    if (isInherited) {
+      task.linkByTime();
+    }
     for (const input of task.inputs) {
-      const { topic } = input.definition;
+      const { role, topic } = input.definition;
       if (input.position > 0 && input.position !== (firstOffsets.get(topic) ?? 0)) {
         const fields = { topic, partition, offset: input.position };
         runtime.logger.warn(fields, "ignoring the group's offset: it does not belong to the state");
       }
       // Retention may have deleted the first offsets before the application's first start.
-      consumer.seek(topic, partition, input.position === 0 ? "earliest" : input.position);
+      const isNew = input.position === 0 && role !== "keyBy";
+      consumer.seek(topic, partition, isNew ? "earliest" : input.position);
       if (tableEnds.has(topic)) {
         this.#tableEnds.set(input, tableEnds.get(topic) as number);
       }
@@ -199,6 +223,26 @@ export class OwnedTask {
     }
   }
 
+  /** Renews the inputs' stamps, which change when an input is a mirror that is promoted. */
+  async restamp(): Promise<void> {
+    const { partition } = this;
+    const { signal } = this.#closing;
+    for (const input of this.#task?.inputs ?? []) {
+      const { role, topic } = input.definition;
+      if (role !== "keyBy") {
+        const checked = await checkPosition(
+          this.#parts.client,
+          { topic, partition },
+          { offset: 0 },
+          signal,
+        );
+        if (checked !== undefined) {
+          this.#task?.restamp(input, checked.stamp);
+        }
+      }
+    }
+  }
+
   restartSilence(): void {
     for (const input of this.#task?.inputs ?? []) {
       input.restartSilence(this.#parts.client.runtime.clock.monotonicMs());
@@ -208,6 +252,11 @@ export class OwnedTask {
   /** Takes the work since the last commit; undefined when there is none. */
   seal(): TaskCommit | undefined {
     const task = this.#task;
+    for (const input of task?.inputs ?? []) {
+      const place = { topic: input.definition.topic, partition: this.partition };
+      const fetched = epochBefore(this.#parts.consumer, place, input.position);
+      input.leaderEpoch = fetched < 0 ? input.leaderEpoch : fetched;
+    }
     const work = task?.seal();
     if (task === undefined || work === undefined) {
       return undefined;
@@ -227,7 +276,11 @@ export class OwnedTask {
         const end = stored.find((each) => each.topic === topic && each.partition === partition);
         // An earlier offset is safe: a restore then applies the same changes again.
         const offset = Math.max(end?.endOffset ?? 0, this.#store.position?.offset ?? 0);
-        task.committed(work, { offset, atMs });
+        // A wrong epoch only makes the next restore rebuild the store.
+        const { metadata } = this.#parts.client;
+        const leaderEpoch = metadata.cachedTopic(topic)?.partitions[partition]?.leaderEpoch;
+        const position = { offset, leaderEpoch, stamp: this.#restored.stamp };
+        task.committed({ ...work, changes: withPosition(changes, position) }, { offset, atMs });
         for (const [name, input] of checkpoint.inputs) {
           this.committedOffsets.set(name, input.offset);
         }
@@ -256,7 +309,7 @@ export class OwnedTask {
     const { clock } = client.runtime;
     const { signal } = this.#closing;
     for (let sinceMs: number | undefined; ; await clock.sleep(200, signal)) {
-      await restore(client, {
+      this.#restored = await restore(client, {
         ...this.#changelog,
         store: this.#store,
         tombstoneMs: deployment.tombstoneMs,
@@ -276,7 +329,14 @@ export class OwnedTask {
       );
       if ((readCheckpoint(this.#store)?.sequence ?? 0) >= Math.max(0, ...sequences)) {
         this.#remainingOffsets = 0;
-        return new Map(own.map(({ topic, offset }) => [topic, offset]));
+        // The state's own offsets are no start for a task whose changelog has lost all commits.
+        const hasState = readCheckpoint(this.#store) !== undefined;
+        const usable = own.filter(
+          ({ metadata }) =>
+            hasState ||
+            !deployment.changelogIds.some((id) => metadata?.startsWith(`streams:${id}`)),
+        );
+        return new Map(usable.map(({ topic, offset }) => [topic, offset]));
       }
       sinceMs ??= clock.monotonicMs();
       if (clock.monotonicMs() - sinceMs > MISSING_COMMIT_MS) {

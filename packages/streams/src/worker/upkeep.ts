@@ -69,6 +69,21 @@ export async function purgeKeyByTopics(
   }
 }
 
+/** Keeps the stamps of the tasks' positions current. */
+export async function renewStamps(
+  { client }: WorkerParts,
+  tasks: Tasks,
+  signal: AbortSignalLike,
+): Promise<void> {
+  for (;;) {
+    await client.runtime.clock.sleep(WATCH_INTERVAL_MS, signal);
+    for (const task of [...tasks.values()]) {
+      // The consumer reports an input that cannot be read, and a closed task needs no stamps.
+      await task.restamp().catch(() => undefined);
+    }
+  }
+}
+
 /** @throws MillraceError `INVALID_CONFIG_VALUE` once an input is deleted or has more partitions */
 export async function watchInputs(
   { client, config, deployment }: WorkerParts,

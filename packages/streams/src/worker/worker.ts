@@ -1,18 +1,19 @@
 // One process of an application: a member of its group that runs the tasks assigned to it. Tasks
 // continue while a commit is in flight, until they have spent their budget.
 
-import type { Consumer } from "@millrace/client-consumer";
+import type { Consumer, Gap } from "@millrace/client-consumer";
 import { AbortSource, type ClusterClient, onAbort, underSignal } from "@millrace/client-core";
 import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
+import { tornState } from "../task/torn-state.js";
 import { Committer } from "./committer.js";
 import type { TaskHealth } from "./health.js";
 import { OutputTopics } from "./output-topics.js";
 import { OwnedTask, type WorkerParts } from "./owned-task.js";
 import { RegistryLookups } from "./registry-lookups.js";
-import { followClock, purgeKeyByTopics, watchInputs } from "./upkeep.js";
+import { followClock, purgeKeyByTopics, renewStamps, watchInputs } from "./upkeep.js";
 
 /** The uncommitted work of a process, beside the commit in flight. */
 const BUDGET_BYTES = 4 * 2 ** 20;
@@ -65,6 +66,7 @@ export class Worker {
       onRevoked: (partitions) => this.#handOver(partitions),
       onLost: (partitions) => this.#close(this.#unassign(partitions)),
     });
+    this.#consumer.on("gap", (gap) => this.#onGap(gap));
     const outputs = new OutputTopics({
       client,
       known: options.deployment.topics,
@@ -111,8 +113,9 @@ export class Worker {
     this.#inBackground(this.#commitPeriodically());
     this.#inBackground(followClock(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(purgeKeyByTopics(this.#parts, this.#tasks, this.#stopping.signal));
+    this.#inBackground(renewStamps(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(watchInputs(this.#parts, this.#stopping.signal));
-    await this.#read().catch((error: unknown) => this.#failUnlessStopping(error));
+    await this.#read().catch((error: unknown) => this.#failUnlessStopping(this.#explain(error)));
     stopListening();
     this.#stop();
     const limit = clock.setTimer(LAST_COMMIT_MS, () => {
@@ -137,6 +140,29 @@ export class Worker {
         await underSignal(this.#requestCommit(), signal);
       }
     }
+  }
+
+  /** A stream passes over a gap. A table would keep lost rows, and a `keyBy` topic must be whole. */
+  #onGap({ fromOffset, partition, reason, toOffset, topic }: Gap): void {
+    const { config, graph } = this.#parts;
+    const role = graph.inputs.find((input) => input.topic === topic)?.role;
+    const isTorn =
+      reason === "truncated" ? role !== "stream" : reason === "deleted" && role === "keyBy";
+    // The consumer starts at the group's offset, which a restoring task ignores.
+    if (isTorn && this.#tasks.get(partition)?.isRunning === true) {
+      const problem = `${topic}-${partition} has lost the records between offsets ${fromOffset} and ${toOffset}`;
+      this.#fail(tornState(config.name, problem));
+    }
+  }
+
+  /** Replaces the consumer's advice for a position beyond the end, which a stream cannot follow. */
+  #explain(error: unknown): unknown {
+    if (!isMillraceError(error) || error.code !== "OFFSET_OUT_OF_RANGE") {
+      return error;
+    }
+    const { offset, partition, topic } = error.details;
+    const problem = `${String(topic)}-${String(partition)} has no offset ${String(offset)}`;
+    return topic === undefined ? error : tornState(this.#parts.config.name, problem, error);
   }
 
   async #commitPeriodically(): Promise<void> {

@@ -7,6 +7,7 @@ import { checkSourceTopic } from "../copy/partition-copy.js";
 import { fault } from "../problems.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../remote/source.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
+import { followHistory } from "./follow-history.js";
 import type { Round } from "./round.js";
 import { isUnusedId } from "./topic-id.js";
 import { configChanges } from "./topic-settings.js";
@@ -72,6 +73,7 @@ async function createTopic(round: Round, source: SourceTopic, clusterId: string)
     sourceTopicId: topicId,
     lineage: [...(source.isMirror ? lineage : lineage.filter((id) => id !== clusterId)), clusterId],
     generation,
+    history: source.history ?? blankEntry.history,
     starts: partitions.map(({ endOffset, startOffset }) => Math.max(startOffset, endOffset - last)),
     stops: mirror.isOnce ? partitions.map(({ endOffset }) => endOffset) : [],
   };
@@ -89,6 +91,7 @@ async function followTopic(
   const { controller } = round.broker;
   const { name, partitions } = own.topic;
   checkSourceTopic(name, own.entry, source);
+  await followHistory(round, own, source);
   const operations = configChanges(round.broker, source).map(
     ([key, value]) => ({ operation: "set", key, value }) as const,
   );

@@ -3,6 +3,7 @@
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import type { Source, SourceView } from "../remote/source.js";
+import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
 import type { Round } from "./round.js";
 
@@ -119,6 +120,7 @@ export async function finishPromotion(round: Round): Promise<void> {
     await round.storeTopic(own, {
       phase: aborted.length > 0 ? "sealing" : "writable",
       generation: own.entry.generation + 1,
+      promotionKind: promotionKind(round),
       // The old source differs from a diverged copy at an unknown offset, so it cannot be cut back.
       cuts: own.entry.divergence === null ? partitions.map(({ endOffset }) => endOffset) : [],
       aborted,

@@ -72,6 +72,7 @@ export class KafkaSource implements Source {
         lineage: [],
         isMirror: false,
         generation: 0,
+        history: null,
         blockedBy: null,
         delayedRecords: 0,
         promotion: null,

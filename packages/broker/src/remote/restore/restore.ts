@@ -27,6 +27,7 @@ import { PARALLEL_TRANSFERS } from "../uploader.js";
 import { GapFiller } from "./gap-filler.js";
 import { olderManifest } from "./older-manifest.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
+import { RestoredHistory } from "./restored-history.js";
 
 /** A single broker with the old values of these keys would refuse writes. */
 const REPLICATION_KEYS: readonly string[] = ["default.replication.factor", "min.insync.replicas"];
@@ -107,6 +108,7 @@ class Restore {
   readonly #totalBytes: number;
   readonly #damage: Shortfall[] = [];
   readonly #restored: RestoredLog[] = [];
+  readonly #history = new RestoredHistory();
   #doneBytes = 0;
   #abortedTransactions = 0;
   #hasFailed = false;
@@ -147,7 +149,9 @@ class Restore {
     await inParallel(partitions, restoreLog, PARALLEL_TRANSFERS);
     const loweredOffsets = await repairState(this.#restored, runtime);
     // The metadata comes last: a broker refuses a directory that has logs without it.
-    await restoreMetadata(this.#logs, this.#image, runtime);
+    const original = { clusterId: name.cluster, image: this.#image };
+    const histories = this.#history.entries(original, this.#logs.clusterId);
+    await restoreMetadata(this.#logs, this.#image, runtime, histories);
     return {
       clusterId: this.#logs.clusterId,
       timeMs: name.timeMs,
@@ -221,6 +225,7 @@ class Restore {
     const isShort = problem !== null || damage.some(({ endOffset }) => endOffset === undefined);
     const { isInternal } = topic;
     this.#restored.push({ log, leaderEpoch, isInternal, isShort, endOffset: log.logEndOffset });
+    this.#history.note(log, log.logEndOffset);
     await this.#abortOpenTransactions(log, leaderEpoch);
   }
 

@@ -1,0 +1,107 @@
+// Writes a task's watermarks into its `keyBy` topics. A watermark ends each commit's records, and
+// the checkpoint keeps the last one. A task that starts repeats that one as a link, so a reader
+// notices if the topic has more or fewer of the task's commits than the changelog.
+
+import type { TakenRecord } from "@millrace/client-producer/internal";
+import { topicsOf } from "../topology/graph.js";
+import type { Layout } from "../topology/layout.js";
+import type { Checkpoint } from "./checkpoint.js";
+import { firstWatermark, idleIntervalMs, type Link, type Watermark } from "./event-time.js";
+import type { Stage } from "./pipeline.js";
+
+export interface WatermarkWriterOptions {
+  readonly stages: readonly Stage[];
+  readonly layout: Layout;
+  readonly task: number;
+  readonly idleMs: number;
+  readonly checkpoint: Checkpoint | undefined;
+}
+
+export class WatermarkWriter {
+  readonly #options: WatermarkWriterOptions;
+  readonly #stages = new Map<string, Stage>();
+  /** The last watermark of each topic; missing while it is unknown. */
+  readonly #last: Map<string, Watermark>;
+  readonly #links = new Map<string, Link>();
+  /** The topics that have had a watermark since the task's start. */
+  readonly #started = new Set<string>();
+
+  constructor(options: WatermarkWriterOptions) {
+    const { checkpoint, layout, stages, task } = options;
+    this.#options = options;
+    this.#last = new Map(checkpoint?.watermarks);
+    for (const stage of stages) {
+      const topic = stage.node.repartitionsTo;
+      if (topic !== undefined && task < (layout.writers.get(topic) as number)) {
+        this.#stages.set(topic, stage);
+        if (checkpoint === undefined) {
+          this.#last.set(topic, firstWatermark(task));
+        }
+      }
+    }
+    for (const [topic, mark] of this.#last) {
+      this.#links.set(topic, { ...mark, repeats: "watermark" });
+    }
+  }
+
+  get checkpoint(): NonNullable<Checkpoint["watermarks"]> {
+    return [...this.#last];
+  }
+
+  /**
+   * Links by event time, for a checkpoint without watermarks. The stages must have the checkpoint's
+   * times. A stage with several inputs is left out, because its time depends on which were idle.
+   */
+  linkByTime(atMs: number): void {
+    for (const [topic, { node, time }] of this.#stages) {
+      if (!this.#links.has(topic) && topicsOf(node).length === 1) {
+        const { task } = this.#options;
+        this.#links.set(topic, { task, time, isIdle: false, atMs, repeats: "time" });
+      }
+    }
+  }
+
+  /**
+   * Returns the records that go before and after those of a commit.
+   * @param isSettled false while the stages' timers may still write older records
+   */
+  enclose(
+    hasRecords: (topic: string) => boolean,
+    { isSettled, nowMs }: { readonly isSettled: boolean; readonly nowMs: number },
+  ): { readonly before: TakenRecord[]; readonly after: TakenRecord[] } {
+    const { idleMs, task } = this.#options;
+    const before: TakenRecord[] = [];
+    const after: TakenRecord[] = [];
+    for (const [topic, stage] of this.#stages) {
+      const last = this.#last.get(topic);
+      const { time, isIdle } = isSettled ? stage : (last ?? firstWatermark(task));
+      const isFresh = !isIdle || Math.abs(nowMs - (last?.atMs ?? 0)) < idleIntervalMs(idleMs);
+      const isSame = this.#started.has(topic) && last?.time === time && last.isIdle === isIdle;
+      if ((!isSettled || (isSame && isFresh)) && !hasRecords(topic)) {
+        continue;
+      }
+      const link = this.#links.get(topic);
+      if (link !== undefined && !this.#started.has(topic)) {
+        before.push(...this.#records(topic, link, nowMs));
+      }
+      // Its `atMs` tells a watermark from the one before.
+      const mark = { task, time, isIdle, atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs };
+      after.push(...this.#records(topic, mark, nowMs));
+      this.#last.set(topic, mark);
+      this.#started.add(topic);
+    }
+    return { before, after };
+  }
+
+  #records(topic: string, mark: Watermark, timestamp: number): TakenRecord[] {
+    const value = JSON.stringify(mark);
+    const length = this.#options.layout.partitions.get(topic) as number;
+    return Array.from({ length }, (_, partition) => ({
+      topic,
+      partition,
+      key: null,
+      value,
+      timestamp,
+    }));
+  }
+}
