@@ -13,6 +13,7 @@ export {
   type BackupStatus,
   type BrokerDescription,
   type CallOptions,
+  type ChangeMirrorOptions,
   type ClientStats,
   type ClusterDescription,
   type ClusterProblem,

@@ -47,6 +47,7 @@ export type { CallOptions, ItemResult } from "./item-outcomes.js";
 // Mirrors
 export type {
   AlterMirrorOptions,
+  ChangeMirrorOptions,
   CreateMirrorOptions,
   MirrorDescription,
   MirrorPromotion,

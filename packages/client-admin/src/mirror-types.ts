@@ -27,6 +27,16 @@ export interface AlterMirrorOptions extends CallOptions {
   readonly bytesPerSecond?: number | undefined;
 }
 
+/** The changes to a mirror. An omitted option stays as it is. */
+export interface ChangeMirrorOptions extends AlterMirrorOptions {
+  /** Copies the state and the settings of groups and queues. Default true. */
+  readonly groups?: boolean | undefined;
+  /** Copies the schemas that the topics use, from a Millrace source. Default true. */
+  readonly schemas?: boolean | undefined;
+  /** Copies the subjects of other topics too. Default false. */
+  readonly allSchemas?: boolean | undefined;
+}
+
 /** The options of a call that waits for the brokers. Without `timeoutMs` the wait has no limit. */
 export interface MirrorWaitOptions extends CallOptions {
   /** Receives the mirror's state several times a second while the call waits. */
@@ -34,7 +44,7 @@ export interface MirrorWaitOptions extends CallOptions {
 }
 
 /** The options of a new mirror. It needs either `from` or `to`. */
-export interface CreateMirrorOptions extends AlterMirrorOptions, MirrorWaitOptions {
+export interface CreateMirrorOptions extends ChangeMirrorOptions, MirrorWaitOptions {
   /** The source: `wss://HOST`, `ws://HOST:PORT`, `kafka://HOST:PORT` or `kafka+tls://HOST:PORT`. */
   readonly from?: string | undefined;
   /** An Apache Kafka cluster that receives this cluster's topics. */
@@ -45,10 +55,6 @@ export interface CreateMirrorOptions extends AlterMirrorOptions, MirrorWaitOptio
   readonly last?: number | undefined;
   /** Copies the present records, then makes the topics writable and deletes the mirror. */
   readonly once?: boolean | undefined;
-  /** Copies the offsets of consumer groups. Default true. */
-  readonly groups?: boolean | undefined;
-  /** Copies the schemas of a Millrace source. Default true. */
-  readonly schemas?: boolean | undefined;
 }
 
 /** The options of a reversal. */
@@ -109,6 +115,12 @@ export interface MirrorDescription {
     readonly subject: string;
     readonly message: string;
   }[];
+  /** The subjects that follow. Absent from the brokers of earlier releases, as the next two. */
+  readonly schemas?: "used" | "all" | "none" | undefined;
+  /** The reason why the last promotion, or a single copy, gave up. */
+  readonly failure?: string | undefined;
+  /** The differences from the source that stop nothing, such as a pattern without topics. */
+  readonly notes?: readonly string[] | undefined;
 }
 
 /** The result of a promotion. */

@@ -18,6 +18,7 @@ import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
 import type {
   AlterMirrorOptions,
+  ChangeMirrorOptions,
   CreateMirrorOptions,
   MirrorDescription,
   MirrorPromotion,
@@ -86,16 +87,20 @@ const waitOptions = {
   ),
 };
 
-const createOptions = {
+const changeOptions = {
   ...alterOptions,
+  groups: optional(trueOrFalse),
+  schemas: optional(trueOrFalse),
+  allSchemas: optional(trueOrFalse),
+};
+const createOptions = {
+  ...changeOptions,
   ...waitOptions,
   from: optional(address),
   to: optional(address),
   topics: optional(textOf("a topic or a pattern")),
   last: count,
   once: optional(trueOrFalse),
-  groups: optional(trueOrFalse),
-  schemas: optional(trueOrFalse),
 };
 const promoteOptions = { ...waitOptions, now: optional(trueOrFalse) };
 const reverseOptions = { ...alterOptions, ...waitOptions, from: address };
@@ -108,6 +113,16 @@ function connectionOf({ auth, bytesPerSecond, tls }: AlterMirrorOptions): Omit<C
     credentials: (auth ?? tls) ? credentials : null,
     bytesPerSecond: bytesPerSecond ?? null,
   };
+}
+
+function scopeOf({ allSchemas, schemas }: ChangeMirrorOptions): Change["schemas"] {
+  if (schemas === false && allSchemas === true) {
+    throw refusal("a mirror copies either no schemas or all: give one of the two options");
+  }
+  if (schemas === undefined && allSchemas === undefined) {
+    return undefined;
+  }
+  return schemas === false ? "none" : allSchemas ? "all" : "used";
 }
 
 /** Manages mirrors. Changes need the permission `alter` on the cluster. */
@@ -130,7 +145,7 @@ export class MirrorAdmin {
   /**
    * Creates a mirror of the topic or pattern `name`. With `once`, resolves when the copy is done.
    * @throws MillraceError `INVALID_REQUEST` if the other cluster cannot be read,
-   *   `POLICY_VIOLATION` for a loop or an existing topic, `DUPLICATE_RESOURCE`, `RESOURCE_NOT_FOUND`
+   *   `POLICY_VIOLATION` for a loop, an existing topic or a copy that cannot finish, `DUPLICATE_RESOURCE`, `RESOURCE_NOT_FOUND`
    */
   async create(name: string, options: CreateMirrorOptions): Promise<void> {
     const given = readCallOptions(this.#context(), options, createOptions);
@@ -148,16 +163,25 @@ export class MirrorAdmin {
       isOnce: once,
       copiesGroups: groups,
       copiesSchemas: schemas,
+      schemas: scopeOf(given) ?? "used",
     });
-    if (once) {
-      await this.#waitWhile(name, given, () => true);
+    const left = once && (await this.#waitWhile(name, given, ({ failure }) => !failure));
+    if (left) {
+      const message = `the copy is incomplete: ${left.failure}. The mirror ${name} continues when that is done, or can be deleted`;
+      throw new MillraceError("POLICY_VIOLATION", message);
     }
   }
 
-  /** Changes the bandwidth limit, or replaces the login and the TLS settings together. */
-  async alter(name: string, options: AlterMirrorOptions): Promise<void> {
-    const given = readCallOptions(this.#context(), options, alterOptions);
-    await this.#change(name, given, { ...connectionOf(given), action: "alter" });
+  /** Changes the bandwidth limit or what follows, or replaces the login and the TLS settings together. */
+  async alter(name: string, options: ChangeMirrorOptions): Promise<void> {
+    const given = readCallOptions(this.#context(), options, changeOptions);
+    const [{ groups }, schemas] = [given, scopeOf(given)];
+    const mirror = (groups ?? schemas) === undefined ? undefined : await this.#find(name, given);
+    if (mirror !== undefined && mirror.schemas === undefined) {
+      const message = `cannot change what the mirror ${name} copies: upgrade the brokers first`;
+      throw new MillraceError("UNSUPPORTED_VERSION", message);
+    }
+    await this.#change(name, given, { ...connectionOf(given), action: "alter", groups, schemas });
   }
 
   /** Stops copying. The topics stay read-only. */
@@ -182,7 +206,7 @@ export class MirrorAdmin {
   /**
    * Makes the mirror's topics writable. It first blocks the source and waits for its last records;
    * with `now` it does neither.
-   * @throws MillraceError `POLICY_VIOLATION`, also if the promotion is cancelled
+   * @throws MillraceError `POLICY_VIOLATION`, also if the promotion is cancelled or cannot finish
    */
   async promote(
     name: string,
@@ -194,7 +218,11 @@ export class MirrorAdmin {
     const isBusy = ({ state }: MirrorDescription) => state === "draining" || state === "promoting";
     const mirror = await this.#waitWhile(name, given, isBusy);
     if (mirror?.state !== "promoted") {
-      throw new MillraceError("POLICY_VIOLATION", `the promotion of mirror ${name} was cancelled`);
+      const source = mirror?.isSourceBlocked ? "is still blocked" : "stays writable";
+      const outcome = mirror?.failure
+        ? `failed, and the source ${source}: ${mirror.failure}`
+        : "was cancelled";
+      throw new MillraceError("POLICY_VIOLATION", `the promotion of mirror ${name} ${outcome}`);
     }
     const isKnown = (field: "lagRecords" | "lagMs") => topics.every((it) => it[field] !== null);
     const lagRecords = topics.reduce((sum, topic) => sum + (topic.lagRecords ?? 0), 0);

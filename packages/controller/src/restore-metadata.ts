@@ -2,7 +2,7 @@
 
 import { MillraceError, type NodeId, RecordBatchBuilder, type TopicId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
-import type { Compute, Random, ServerRuntime } from "@millrace/runtime";
+import { type Compute, type Random, randomUuid, type ServerRuntime } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
@@ -21,6 +21,7 @@ import {
   type MirroredTopic,
   mirroredTopicRecord,
 } from "./mirrors/mirror-entries.js";
+import { schemaIdRangeRecord } from "./mirrors/schema-id-range.js";
 import { isTokenRecord } from "./security/tokens.js";
 
 /** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
@@ -92,6 +93,7 @@ function* restoredRecords(
     }
   }
   yield* foundingRecords(random).filter(({ kind }) => kind === "producerIds");
+  yield schemaIdRangeRecord(randomUuid(random));
 }
 
 function inBatches(records: Iterable<MetadataRecord>, timestamp: number, compute: Compute) {

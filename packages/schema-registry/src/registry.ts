@@ -34,6 +34,8 @@ export interface RegistryRequest {
   readonly body: string;
   /** Decides about subjects that the path does not name: in lists, behind ids, in references. */
   readonly may: (operation: "describe" | "read", subject: string) => boolean;
+  /** Names the range of new ids. Another name than before leaves a wide gap. Default: no change. */
+  readonly idRange?: string | undefined;
 }
 
 /** The outcome of a request. */
@@ -61,9 +63,9 @@ async function plan(
   };
   const pause: Call["pause"] = () =>
     clock.monotonicMs() - sinceMs >= SLICE_MS ? yieldTurn() : undefined;
-  const { body, may, operation, parameters, subject } = request;
+  const { body, idRange, may, operation, parameters, subject } = request;
   try {
-    const call = { state, hashing: compute, subject, parameters, body, may, pause };
+    const call = { state, hashing: compute, subject, parameters, body, idRange, may, pause };
     const { answer, records = [] } = await operations[operation](call);
     const text = answer instanceof PlainText ? answer.text : JSON.stringify(answer);
     return { response: { errorCode: 0, text }, records };

@@ -48,6 +48,8 @@ describe.each(["ws", "kafka"])("the copy of a topic over %s://", (scheme) => {
         "remote.storage.enable": "false",
         "retention.ms": "-1",
       });
+      const notes = [expect.stringContaining("long is tiered")];
+      expect(await us.admin.mirrors.list()).toMatchObject([{ notes }]);
     }));
 });
 

@@ -5,7 +5,9 @@ import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError, type RequestOf } from "@millrace/protocol";
 import { removeMirror } from "./as-source.js";
 import { createMirror, describeRemote, reverseMirror } from "./begin-mirror.js";
-import { isReversing, topicsOf } from "./topics.js";
+import { emptySelection } from "./notes.js";
+import { isKafka } from "./remote/settings.js";
+import { isReversing, topicsOf, withSchemaScope } from "./topics.js";
 import type { MirrorServices } from "./worker.js";
 
 type Request = RequestOf<"alterMirror">;
@@ -66,9 +68,12 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
     return;
   }
   const { bytesPerSecond, credentials } = action === "alter" ? request : mirror;
+  const { groups = mirror.copiesGroups, schemas } = action === "alter" ? request : ({} as Request);
   const changed = {
-    ...mirror,
+    ...withSchemaScope(mirror, schemas),
     state: nextState(image, mirror, action),
+    copiesGroups: groups,
+    failure: null,
     bytesPerSecond: bytesPerSecond ?? mirror.bytesPerSecond,
     credentials: credentials ?? mirror.credentials,
   };
@@ -79,7 +84,9 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
   const topics = topicsOf(image, mirror, "copying")
     .filter(({ entry }) => action === "resume" && entry.divergence !== null)
     .map(({ entry, topic }) => ({ topicId: topic.topicId, entry: { ...entry, divergence: null } }));
-  await own.store(changed, { topics });
+  const leavesSchemaGap =
+    changed.state === "promoting" && mirror.state !== "promoting" && !isKafka(mirror.address);
+  await own.store(changed, { topics, leavesSchemaGap });
 }
 
 /** @throws MillraceError `POLICY_VIOLATION` if the mirror's state refuses the action */
@@ -100,6 +107,10 @@ function nextState(image: MetadataImage, mirror: Mirror, action: Request["action
   }
   if (isEnding && isReversing(image, mirror)) {
     throw refusal("reversing; wait until it runs");
+  }
+  // A planned promotion asks the source for new topics first.
+  if (state === "promoting" && state !== mirror.state && topicsOf(image, mirror).length === 0) {
+    throw refusal(`empty: ${emptySelection(mirror)}`);
   }
   return state;
 }

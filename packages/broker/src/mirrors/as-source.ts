@@ -1,7 +1,9 @@
 // This cluster as the source of another cluster's mirror.
 
-import type { TopicImage } from "@millrace/controller";
+import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
+  configuredGroups,
+  groupConfig,
   type Mirror,
   mirroredTopics,
   mirrorsOf,
@@ -17,6 +19,7 @@ import {
   copiedConfig,
   ledPartitions,
   matchingTopics,
+  schemaScope,
   topicsOf,
 } from "./topics.js";
 import type { MirrorServices } from "./worker.js";
@@ -25,7 +28,7 @@ type Description = ResponseOf<"describeMirrorSource">;
 
 export function describeSource(
   broker: BrokerServices,
-  pattern: string,
+  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Description {
   const { image } = broker.controller;
@@ -37,7 +40,10 @@ export function describeSource(
   }
   return {
     clusterId: broker.clusterId,
-    schemasEndOffset: schemasLog?.highWatermark ?? -1,
+    // A new leader's high watermark may not cover all committed schemas yet.
+    schemasEndOffset:
+      schemasLog?.leader?.isCaughtUp === false ? -1 : (schemasLog?.highWatermark ?? -1),
+    groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
     topics: matchingTopics(image, pattern)
       .filter(({ name }) => access.may("read", "topic", name))
       .map((topic) => ({
@@ -46,6 +52,11 @@ export function describeSource(
       })),
   };
 }
+
+const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
+  configuredGroups(image)
+    .filter((groupId) => access.shows("group", groupId))
+    .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
 
 function describeTopic(
   broker: BrokerServices,
@@ -70,7 +81,14 @@ function describeTopic(
     isMirror: phase !== "writable" && phase !== "blocked",
     blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
     promotion: isPromoted
-      ? { mirror: mirror.name, pattern: mirror.pattern, sourceTopicId, cuts, aborted }
+      ? {
+          mirror: mirror.name,
+          pattern: mirror.pattern,
+          sourceTopicId,
+          cuts,
+          aborted,
+          schemas: schemaScope(mirror),
+        }
       : null,
     partitions: ledPartitions(broker, topic).map((partition) => ({
       partition: partition.partition,

@@ -5,6 +5,7 @@ import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/int
 import { topicPatternProblem } from "@millrace/groups/internal";
 import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import { storedNotes, tieringNotes } from "./notes.js";
 import { reversedHistory } from "./plan/follow-history.js";
 import { allPartitions, checkNewTopic } from "./plan/follow-topics.js";
 import { causeOf } from "./problems.js";
@@ -12,7 +13,16 @@ import { KafkaCluster } from "./remote/kafka-cluster.js";
 import { openSource } from "./remote/open-source.js";
 import { checkRemote, invalid, isKafka } from "./remote/settings.js";
 import type { SourceView } from "./remote/source.js";
-import { blankEntry, blankMirror, checkNoLoop, isPattern, matchingTopics } from "./topics.js";
+import {
+  blankEntry,
+  blankMirror,
+  checkNoLoop,
+  isPattern,
+  matchingTopics,
+  type SchemaScope,
+  schemaScope,
+  withSchemaScope,
+} from "./topics.js";
 import type { MirrorServices } from "./worker.js";
 
 type Request = RequestOf<"alterMirror">;
@@ -73,7 +83,7 @@ function requested(request: Request): Mirror {
       "only Apache Kafka can be a target, and it gets all records; to copy to Millrace, create the mirror there",
     );
   }
-  return {
+  const mirror = {
     ...blankMirror,
     name,
     pattern,
@@ -86,6 +96,7 @@ function requested(request: Request): Mirror {
     copiesSchemas,
     bytesPerSecond: request.bytesPerSecond ?? 0,
   };
+  return withSchemaScope(mirror, request.schemas);
 }
 
 /** A repeated request finds its own mirror. */
@@ -93,8 +104,7 @@ const isRepeated = (existing: Mirror | undefined, wanted: Mirror): boolean =>
   existing?.state === "running" &&
   Object.entries(wanted).every(
     ([key, value]) =>
-      key === "revision" ||
-      key === "remoteClusterId" ||
+      ["failure", "notes", "remoteClusterId", "revision"].includes(key) ||
       JSON.stringify(value) === JSON.stringify(existing[key as keyof Mirror]),
   );
 
@@ -113,7 +123,8 @@ export async function createMirror(
     const message = `the mirror ${name} exists already; delete it, or give this one another name`;
     throw new MillraceError("DUPLICATE_RESOURCE", message);
   }
-  const { clusterId, topics } = await describeRemote(broker, mirror);
+  const view = await describeRemote(broker, mirror);
+  const { clusterId, topics } = view;
   const sent = isOutbound ? matchingTopics(image, pattern) : [];
   if (topics.size + sent.length === 0 && (!isPattern(pattern) || mirror.isOnce)) {
     const where = isOutbound ? "this cluster" : address;
@@ -125,7 +136,8 @@ export async function createMirror(
   for (const topic of topics.values()) {
     checkNewTopic(broker, topic);
   }
-  await own.store({ ...mirror, remoteClusterId: clusterId });
+  const notes = storedNotes(tieringNotes(broker, view));
+  await own.store({ ...mirror, remoteClusterId: clusterId, notes });
   // The planner creates the topics. If it fails, the listing has the reason.
   const { clock } = broker.runtime;
   const deadlineMs = clock.monotonicMs() + CREATION_WAIT_MS;
@@ -147,7 +159,13 @@ export async function reverseMirror(
     throw invalid("a reversal follows all records of another Millrace cluster");
   }
   const existing = mirrorsOf(image).get(name);
-  if (existing && isRepeated(existing, { ...wanted, pattern: existing.pattern })) {
+  if (
+    existing &&
+    isRepeated(
+      existing,
+      withSchemaScope({ ...wanted, pattern: existing.pattern }, schemaScope(existing)),
+    )
+  ) {
     return;
   }
   if (existing !== undefined && existing.state !== "promoted" && existing.state !== "blocked") {
@@ -155,6 +173,7 @@ export async function reverseMirror(
   }
   const view = await describeRemote(broker, { ...wanted, pattern: "*" });
   let { pattern } = wanted;
+  let schemas: SchemaScope | undefined;
   const topics = [...view.topics.values()].flatMap((source) => {
     const { generation, lineage, promotion } = source;
     const topic = image.topicsByName.get(source.name);
@@ -165,7 +184,7 @@ export async function reverseMirror(
     if (before.generation >= generation || !["writable", "blocked"].includes(before.phase)) {
       throw refusal(`cannot reverse topic ${topic.name}: it is a mirror, or was promoted later`);
     }
-    ({ pattern } = promotion);
+    ({ pattern, schemas } = promotion);
     const entry = {
       ...blankEntry,
       mirror: name,
@@ -190,5 +209,7 @@ export async function reverseMirror(
     );
   }
   const revision = existing?.revision ?? -1;
-  await own.store({ ...wanted, pattern, revision, remoteClusterId: view.clusterId }, { topics });
+  const mirror = { ...wanted, pattern, revision, remoteClusterId: view.clusterId };
+  // The promoted cluster may have continued in this cluster's range of schema ids.
+  await own.store(withSchemaScope(mirror, schemas), { topics, leavesSchemaGap: true });
 }

@@ -5,9 +5,10 @@ import type { Mirror } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import { groupBy } from "../group-by.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
+import { emptySelection } from "./notes.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { causes, type Problem } from "./problems.js";
-import { blankEntry, isReversing, matchingTopics, topicsOf } from "./topics.js";
+import { blankEntry, isReversing, matchingTopics, schemaScope, topicsOf } from "./topics.js";
 
 type Description = ResponseOf<"describeMirrors">["mirrors"][number];
 
@@ -38,6 +39,7 @@ export function describeMirror(
     return { name: topic.name, lagRecords, lagMs, lostTopic, lostRecords };
   });
   const problems = reports.flatMap((report) => report.problems);
+  const isEmpty = topics.length === 0 && state !== "promoted" && state !== "blocked";
   return {
     name,
     pattern,
@@ -49,6 +51,9 @@ export function describeMirror(
     state: isReversing(image, mirror) ? "reversing" : state === "deleting" ? "promoting" : state,
     topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)),
     problems: groupBy(problems, ({ message }) => message).map(([, same]) => same[0] as Problem),
+    schemas: schemaScope(mirror),
+    failure: mirror.failure ?? undefined,
+    notes: isEmpty && problems.length === 0 ? [emptySelection(mirror)] : mirror.notes,
   };
 }
 

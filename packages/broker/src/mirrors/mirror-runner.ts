@@ -15,7 +15,8 @@ import { inboundPlan, Planner } from "./plan/planner.js";
 import type { Problem } from "./problems.js";
 import { KafkaCluster } from "./remote/kafka-cluster.js";
 import { openSource } from "./remote/open-source.js";
-import { ledPartitions, matchingTopics, topicsOf } from "./topics.js";
+import { SchemaFollower } from "./schemas/schema-follower.js";
+import { ledPartitions, matchingTopics, schemaScope, topicsOf } from "./topics.js";
 import type { MirrorServices, Worker, WorkerContext } from "./worker.js";
 
 const STEP_INTERVAL_MS = 200;
@@ -30,6 +31,7 @@ export const fixedSettings = (mirror: Mirror): string => {
     isOutbound,
     pattern,
     remoteClusterId,
+    schemaScope(mirror),
   ]);
 };
 
@@ -52,9 +54,12 @@ export class MirrorRunner {
       this.#workers = [planner, new Exporter(context, target)];
     } else {
       const source = openSource(services.broker, settings);
-      const planner = new Planner(context, inboundPlan(context, source));
+      const { registry } = source;
+      const schemas =
+        settings.copiesSchemas && registry ? new SchemaFollower(context, registry) : undefined;
+      const planner = new Planner(context, inboundPlan(source, schemas));
       this.#remote = source;
-      this.#workers = [planner, new Copier(context, source), new SwitchDuties(context)];
+      this.#workers = [planner, new Copier(context, source, schemas), new SwitchDuties(context)];
     }
     this.#loops = [
       ...this.#workers.map((worker) => this.#repeat((mirror) => worker.step(mirror))),

@@ -38,8 +38,11 @@ export class MirrorService implements MirrorEndpoint {
     return alterMirror(this.#services, request);
   }
 
-  describeSource(pattern: string, access: Access): ResponseOf<"describeMirrorSource"> {
-    return describeSource(this.#services.broker, pattern, access);
+  describeSource(
+    request: RequestOf<"describeMirrorSource">,
+    access: Access,
+  ): ResponseOf<"describeMirrorSource"> {
+    return describeSource(this.#services.broker, request, access);
   }
 
   blockSource(request: RequestOf<"blockMirrorSource">): Promise<void> {

@@ -135,7 +135,7 @@ export class OwnCluster {
    */
   async store(
     mirror: Mirror,
-    changes: Partial<Pick<AlterMirrorRequest, "mirror" | "topics" | "newTopic">> = {},
+    changes: Partial<Omit<AlterMirrorRequest, "name" | "revision">> = {},
   ): Promise<Mirror> {
     const { name, revision } = mirror;
     const request = { name, revision, mirror, topics: [], newTopic: null, ...changes };

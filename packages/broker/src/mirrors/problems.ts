@@ -30,6 +30,13 @@ export const fault = (cause: Cause, message: string): MillraceError =>
 export const startOver = (topic: string): string =>
   `promote the mirror with --now to keep this copy, or copy the topic again: millrace topics delete ${topic}`;
 
+/** Returns whether this cluster refuses what the source has, whatever the number of attempts. */
+export const isRefusal = (error: unknown): boolean =>
+  isMillraceError(error) &&
+  /^(INVALID_(?!UPDATE)|POLICY|INCONSISTENT_GROUP|GROUP_ID|OFFSET_METADATA|THROTTLING)/.test(
+    error.code,
+  );
+
 export function causeOf(error: unknown): Cause {
   if (!isMillraceError(error)) {
     return "other";

@@ -72,6 +72,16 @@ export function topicsOf(
   });
 }
 
+export type SchemaScope = "used" | "all" | "none";
+
+export const schemaScope = ({ copiesAllSchemas, copiesSchemas }: Mirror): SchemaScope =>
+  copiesSchemas ? (copiesAllSchemas ? "all" : "used") : "none";
+
+export const withSchemaScope = (mirror: Mirror, scope: SchemaScope | undefined): Mirror =>
+  scope === undefined
+    ? mirror
+    : { ...mirror, copiesSchemas: scope !== "none", copiesAllSchemas: scope === "all" };
+
 export const isReversing = (image: MetadataImage, mirror: Mirror): boolean =>
   topicsOf(image, mirror, "saving", "cutting").length > 0;
 
@@ -121,7 +131,10 @@ export const blankMirror: Mirror = {
   isOnce: false,
   copiesGroups: true,
   copiesSchemas: true,
+  copiesAllSchemas: true,
   isSourceBlocked: false,
+  failure: null,
+  notes: [],
   delayedRecords: 0,
 };
 

@@ -1,6 +1,6 @@
 // Brings each request of the schema registry to the leader of its topic, from any node.
 
-import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
+import { SCHEMAS_TOPIC, schemaIdRange } from "@millrace/controller/internal";
 import {
   array,
   type Infer,
@@ -133,6 +133,7 @@ export class RegistryHost {
       subject,
       body,
       parameters: new Map(parameters.map(({ name, value }) => [name, value])),
+      idRange: schemaIdRange(this.#broker.controller.image, this.#broker.clusterId),
       may: (wanted, name) => access.may(wanted, "subject", name),
     };
   }

@@ -8,7 +8,10 @@ import type { Caller } from "./caller.js";
 export interface MirrorEndpoint {
   describe(): Promise<ResponseOf<"describeMirrors">>;
   alter(request: RequestOf<"alterMirror">): Promise<void>;
-  describeSource(pattern: string, access: Access): ResponseOf<"describeMirrorSource">;
+  describeSource(
+    request: RequestOf<"describeMirrorSource">,
+    access: Access,
+  ): ResponseOf<"describeMirrorSource">;
   blockSource(request: RequestOf<"blockMirrorSource">): Promise<void>;
   progress(): ResponseOf<"mirrorProgress">;
 }

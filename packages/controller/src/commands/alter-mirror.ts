@@ -14,6 +14,7 @@ import {
   mirrorRecord,
   mirrorsOf,
 } from "../mirrors/mirror-entries.js";
+import { schemaIdRangeRecord } from "../mirrors/schema-id-range.js";
 import { partitionChanges } from "../partitions/partition-state.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 import { createTopics } from "./create-topics.js";
@@ -34,6 +35,8 @@ export interface AlterMirrorRequest {
     readonly config: Readonly<Record<string, string>>;
     readonly entry: MirroredTopic;
   } | null;
+  /** The other cluster may have issued schema ids that this one does not know. Default false. */
+  readonly leavesSchemaGap?: boolean;
 }
 
 /** The entries that one command removes, so that its batch stays small. */
@@ -42,13 +45,16 @@ const FORGOTTEN_MAX = 100;
 /** Responds with the new revision. */
 export function alterMirror(
   image: MetadataImage,
-  { mirror, name, newTopic, revision, topics }: AlterMirrorRequest,
+  { leavesSchemaGap = false, mirror, name, newTopic, revision, topics }: AlterMirrorRequest,
   context: CommandContext,
 ): CommandOutcome<number> {
   if ((mirrorsOf(image).get(name)?.revision ?? -1) !== revision) {
     return refusal("INVALID_UPDATE_VERSION", `the mirror ${name} changed meanwhile; try again`);
   }
   const records = [mirrorRecord(name, mirror && { ...mirror, revision: context.offset })];
+  if (leavesSchemaGap) {
+    records.push(schemaIdRangeRecord(context.randomUuid()));
+  }
   for (const { entry, topicId } of topics) {
     records.push(mirroredTopicRecord(topicId, entry));
     if (mirroredTopics(image).get(topicId)?.phase === "cutting" && entry.phase !== "cutting") {

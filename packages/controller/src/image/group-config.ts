@@ -59,5 +59,13 @@ export const groupConfig = (
 ): ReadonlyMap<string, string> | undefined =>
   image.configs.get(configResourceKey("cluster", GROUP_RESOURCE_PREFIX + groupId));
 
+/** Returns the ids of the groups that have entries. */
+export function configuredGroups({ configs }: MetadataImage): string[] {
+  const prefix = configResourceKey("cluster", GROUP_RESOURCE_PREFIX);
+  return [...configs.keys()].flatMap((key) =>
+    key.startsWith(prefix) ? key.slice(prefix.length) : [],
+  );
+}
+
 export const areQueuesAndStreamsEnabled = (image: MetadataImage): boolean =>
   image.configs.has(configResourceKey("cluster", QUEUES_RESOURCE));

@@ -20,6 +20,7 @@ export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export {
   areQueuesAndStreamsEnabled,
+  configuredGroups,
   type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,
@@ -38,6 +39,7 @@ export {
   takesMarkers,
   withoutCredentials,
 } from "../mirrors/mirror-entries.js";
+export { schemaIdRange } from "../mirrors/schema-id-range.js";
 export {
   exportMetadata,
   importMetadata,

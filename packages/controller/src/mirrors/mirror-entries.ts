@@ -54,7 +54,13 @@ const mirrorSchema = map({
   isOnce: boolean,
   copiesGroups: boolean,
   copiesSchemas: boolean,
+  /** With `copiesSchemas`: also the subjects of topics that the mirror does not copy. */
+  copiesAllSchemas: optional(boolean, true),
   isSourceBlocked: boolean,
+  /** The reason why the last promotion, or a single copy, gave up. */
+  failure: optional(nullable(anyText), null),
+  /** The differences from the source that stop nothing. */
+  notes: optional(array(anyText), []),
   /** The delayed records that waited at the source when a planned promotion ended. */
   delayedRecords: optional(integer(), 0),
 });

@@ -1,14 +1,36 @@
 // Mirrors: their administration, and the requests that a mirror sends to its source.
 
-import { array, boolean, integer, map, nullable, oneOf, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  oneOf,
+  optional,
+  type Schema,
+  sparse,
+  text,
+  tuple,
+} from "../schema.js";
 import { textMap } from "../text-map.js";
 import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
+import { groupId } from "./groups.js";
 import { topicHistory } from "./history.js";
 
 const name = text(249);
 const clusterId = text(249);
 const pem = optional(nullable(text()), null);
 const offsets = array(safeInteger);
+
+const schemaScope = oneOf("used", "all", "none");
+
+/** Lets a sender omit the fields that came after the first release of a request. */
+const withOptional = <Body, Name extends keyof Body>(
+  schema: Schema<Body>,
+  ..._: readonly Name[]
+): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> => schema as never;
 
 /** The login and the TLS settings for the other cluster. No response contains them. */
 export const mirrorCredentials = map({
@@ -28,7 +50,7 @@ export const mirrorCredentials = map({
   key: pem,
 });
 
-export const alterMirrorRequest = map({
+const mirrorChange = map({
   name,
   action: oneOf("create", "alter", "pause", "resume", "promote", "promoteNow", "reverse", "delete"),
   /** For "create" and "reverse": the other cluster's brokers, separated by commas. */
@@ -47,7 +69,13 @@ export const alterMirrorRequest = map({
   isOnce: optional(boolean, false),
   copiesGroups: optional(boolean, true),
   copiesSchemas: optional(boolean, true),
+  /** For "create" and "alter": the subjects to copy; absent: as `copiesSchemas`, or unchanged. */
+  schemas: sparse<Infer<typeof schemaScope> | undefined>(schemaScope, undefined),
+  /** For "alter": whether groups follow; absent: unchanged. */
+  groups: sparse<boolean | undefined>(boolean, undefined),
 });
+
+export const alterMirrorRequest = withOptional(mirrorChange, "schemas", "groups");
 
 export const alterMirrorResponse = map({});
 
@@ -93,6 +121,12 @@ export const describeMirrorsResponse = map({
         }),
       ),
       problems: array(problem),
+      /** The subjects that follow: "used", "all" or "none". */
+      schemas: sparse<string | undefined>(text(64), undefined),
+      /** The reason why the last promotion, or a single copy, gave up. */
+      failure: sparse<string | undefined>(text(), undefined),
+      /** The differences from the source that stop nothing. */
+      notes: sparse<readonly string[] | undefined>(array(text()), undefined),
     }),
   ),
 });
@@ -104,12 +138,25 @@ export const abortedAtPromotion = map({
   firstOffset: integer(0),
 });
 
-export const describeMirrorSourceRequest = map({ pattern: name });
+const sourceQuestion = map({
+  pattern: name,
+  /** The response has `groupConfigs`. */
+  withGroups: sparse<boolean | undefined>(boolean, undefined),
+});
+
+export const describeMirrorSourceRequest = withOptional(sourceQuestion, "withGroups");
+
+const groupConfig = map({ groupId, config: textMap });
 
 export const describeMirrorSourceResponse = map({
   clusterId,
   /** The end of the schema registry's log; -1 unless this broker leads it. */
   schemasEndOffset: safeInteger,
+  /** The settings of the groups that have some, and that the caller may describe. */
+  groupConfigs: sparse<readonly Infer<typeof groupConfig>[] | undefined>(
+    array(groupConfig),
+    undefined,
+  ),
   /** The matching topics that the caller may read. */
   topics: array(
     map({
@@ -138,6 +185,8 @@ export const describeMirrorSourceResponse = map({
           sourceTopicId: topicId,
           cuts: offsets,
           aborted: array(abortedAtPromotion),
+          /** The subjects that the promoted mirror copied. */
+          schemas: sparse<Infer<typeof schemaScope> | undefined>(schemaScope, undefined),
         }),
       ),
       /** The partitions that this broker leads. */

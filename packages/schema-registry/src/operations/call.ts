@@ -14,6 +14,8 @@ export interface Call {
   /** The other parameters of the path, and those of the query. */
   readonly parameters: ReadonlyMap<string, string>;
   readonly body: string;
+  /** See `RegistryRequest`. */
+  readonly idRange?: string | undefined;
   /** Returns whether the caller may see a subject's name, or read its schemas. */
   may(operation: "describe" | "read", subject: string): boolean;
   /** Lets other work run, if this request has held the event loop for a while. */

@@ -37,7 +37,8 @@ export async function importRecords(call: Call): Promise<Plan> {
       throw refusal("badRequest", '"records" must hold pairs of a key and a value');
     }
     if (isNew(call, record)) {
-      records.push(record);
+      // Compaction keeps only the last such record, so each carries this cluster's range.
+      records.push(record.kind === "maxId" ? { ...record, range: call.state.idRange } : record);
     }
     await call.pause();
   }

@@ -8,6 +8,7 @@ import { type Fields, type Version, versionRecord } from "../state/records.js";
 import { assertWritable, bodyOf, type Call, existingVersions, flag, type Plan } from "./call.js";
 import { findVersion, readCandidate } from "./candidate.js";
 import { compatibilityProblems } from "./compatibility.js";
+import { nextId } from "./next-id.js";
 import { requestedText, versionView } from "./views.js";
 
 /** Clients send 0 or -1 for an id or a version that the registry shall choose. */
@@ -98,10 +99,12 @@ export async function register(call: Call): Promise<Plan> {
 
   const fingerprint = fingerprintOf(content, subject, hashing);
   const [twin] = state.withGuid(fingerprint);
+  const knownId = chosenId ?? twin?.id;
+  const { id, records } = knownId === undefined ? nextId(call) : { id: knownId, records: [] };
   const added: Version = {
     subject,
     version: chosenVersion ?? next,
-    id: chosenId ?? twin?.id ?? state.maxId + 1,
+    id,
     guid: twin?.guid ?? fingerprint,
     ...content,
     descriptor: twin === undefined ? candidate.parsed.descriptor : twin.descriptor,
@@ -111,7 +114,10 @@ export async function register(call: Call): Promise<Plan> {
     throw refusal("notPermitted", `No id or version is left for ${subject}: the last is ${ID_MAX}`);
   }
   assertNoConflict(call, added);
-  return { answer: await registered(call, added, body), records: [versionRecord(added)] };
+  return {
+    answer: await registered(call, added, body),
+    records: [...records, versionRecord(added)],
+  };
 }
 
 export async function lookUp(call: Call): Promise<Plan> {

@@ -6,7 +6,7 @@ import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
 import { RegistryError } from "../registry-error.js";
 import { configOf, contentOf, isFields, isPositive, modeOf } from "./fields.js";
 import { fingerprintOf, type Hashing } from "./fingerprint.js";
-import type { Fields, RegistryRecord, Version } from "./records.js";
+import type { Fields, IdRange, RegistryRecord, Version } from "./records.js";
 
 const encoder = createTextEncoder();
 const decoder = createTextDecoder({ fatal: true });
@@ -14,7 +14,10 @@ const decoder = createTextDecoder({ fatal: true });
 /** Returns the key and the value. The order of a key's fields is fixed, for compaction. */
 export function recordFields(record: RegistryRecord): readonly [Fields, Fields | null] {
   if (record.kind === "maxId") {
-    return [{ keytype: "NOOP", magic: 0 }, { maxId: record.value }];
+    return [
+      { keytype: "NOOP", magic: 0 },
+      { maxId: record.value, range: record.range },
+    ];
   }
   const subject = record.subject || null;
   switch (record.kind) {
@@ -70,6 +73,11 @@ function versionOf(subject: string, version: number, value: Fields, hashing: Has
   };
 }
 
+function rangeOf(value: unknown): IdRange | undefined {
+  const { lastId, name } = isFields(value) ? value : ({} as Fields);
+  return typeof name === "string" && isPositive(lastId) ? { name, lastId } : undefined;
+}
+
 function read(key: Fields, value: Fields | null, hashing: Hashing): RegistryRecord | undefined {
   const { keytype, version } = key;
   const subject = key["subject"] ?? "";
@@ -92,7 +100,11 @@ function read(key: Fields, value: Fields | null, hashing: Hashing): RegistryReco
     case "MODE":
       return { kind: "mode", subject, value: value && modeOf(value) };
     case "NOOP":
-      return { kind: "maxId", value: isPositive(value?.["maxId"]) ? value["maxId"] : 0 };
+      return {
+        kind: "maxId",
+        value: isPositive(value?.["maxId"]) ? value["maxId"] : 0,
+        range: rangeOf(value?.["range"]),
+      };
     default:
       return undefined;
   }

@@ -54,6 +54,12 @@ export interface Config {
   readonly compatibilityGroup?: string;
 }
 
+/** The ids that this cluster issues since it began to share its schemas with another. */
+export interface IdRange {
+  readonly name: string;
+  readonly lastId: number;
+}
+
 /** A null `value` removes the entry. The subject of a global setting is empty. */
 export type RegistryRecord =
   | {
@@ -65,7 +71,7 @@ export type RegistryRecord =
   | { readonly kind: "config"; readonly subject: string; readonly value: Config | null }
   | { readonly kind: "mode"; readonly subject: string; readonly value: Mode | null }
   /** Keeps the highest id after compaction has removed its schema. */
-  | { readonly kind: "maxId"; readonly value: number };
+  | { readonly kind: "maxId"; readonly value: number; readonly range?: IdRange | undefined };
 
 export const versionRecord = (value: Version): RegistryRecord => ({
   kind: "schema",

@@ -2,7 +2,14 @@
 
 import type { Store, StoreMap } from "@millrace/coordinator";
 import { fingerprintOf, type Hashing } from "./fingerprint.js";
-import type { CompatibilityLevel, Config, Mode, RegistryRecord, Version } from "./records.js";
+import type {
+  CompatibilityLevel,
+  Config,
+  IdRange,
+  Mode,
+  RegistryRecord,
+  Version,
+} from "./records.js";
 import { contextPrefixOf, referencedSubject } from "./subject-names.js";
 
 /** Sets of versions by key. A key without versions is absent. */
@@ -42,6 +49,7 @@ export class RegistryState {
   readonly modes: StoreMap<string, Mode>;
   /** The highest id that was ever given. */
   maxId = 0;
+  idRange: IdRange | undefined;
   /** Counts undone records. Work that spans an undo may have read what never happened. */
   rollbacks = 0;
   readonly #store: Store;
@@ -105,9 +113,10 @@ export class RegistryState {
   }
 
   apply(record: RegistryRecord): void {
-    const { maxId } = this;
+    const { idRange, maxId } = this;
     this.#store.onUndo(() => {
       this.maxId = maxId;
+      this.idRange = idRange;
       this.rollbacks++;
     });
     switch (record.kind) {
@@ -127,6 +136,7 @@ export class RegistryState {
         break;
       case "maxId":
         this.maxId = Math.max(maxId, record.value);
+        this.idRange = record.range ?? idRange;
         break;
     }
   }

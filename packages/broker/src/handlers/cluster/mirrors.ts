@@ -40,8 +40,8 @@ export const describeMirrorSource: NativeOperation<"describeMirrorSource"> = {
   },
   audit: "none",
   quota: "time",
-  handle: async (broker, { pattern }, { access }) => ({
-    body: (await endpointOf(broker)).describeSource(pattern, access),
+  handle: async (broker, request, { access }) => ({
+    body: (await endpointOf(broker)).describeSource(request, access),
   }),
 };
 

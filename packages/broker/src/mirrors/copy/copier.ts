@@ -8,6 +8,7 @@ import { within } from "../../within.js";
 import { pause, Throttle } from "../pacing.js";
 import { causeOf, Problems, startOver } from "../problems.js";
 import type { FetchedPartition, Source } from "../remote/source.js";
+import type { SchemaFollower } from "../schemas/schema-follower.js";
 import { ledPartitions, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { type Asked, PartitionCopy } from "./partition-copy.js";
@@ -28,17 +29,19 @@ export class Copier implements Worker {
   readonly problems: Problems;
   readonly #context: WorkerContext;
   readonly #source: Source;
+  readonly #schemas: SchemaFollower | undefined;
   readonly #throttle: Throttle;
   /** Partitions that got records move to the end, so that all get their turn. */
   readonly #copies = new Map<Partition, PartitionCopy>();
   readonly #loops = new Map<NodeId, Promise<void>>();
   #routedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: WorkerContext, source: Source) {
+  constructor(context: WorkerContext, source: Source, schemas: SchemaFollower | undefined) {
     const { clock } = context.broker.runtime;
     this.problems = new Problems(clock);
     this.#context = context;
     this.#source = source;
+    this.#schemas = schemas;
     this.#throttle = new Throttle(clock, context.settings.bytesPerSecond);
   }
 
@@ -118,7 +121,7 @@ export class Copier implements Worker {
     const described = this.#source.describe();
     for (const copy of lost) {
       await this.problems.attempt(copy.name, async () => {
-        copy.follow((await described).topics.get(copy.partition.topic));
+        await copy.follow(await described);
         if (copy.route === undefined) {
           this.problems.clear(copy.name);
         }
@@ -183,6 +186,7 @@ export class Copier implements Worker {
   ): Promise<void> {
     const stall = copy.stall(asked, fetched, hadRoom);
     try {
+      await this.#schemas?.admit(asked.topic, asked.route, fetched);
       const isTaken = await copy.take(asked, fetched);
       if (stall !== undefined) {
         this.#report(copy, stall);

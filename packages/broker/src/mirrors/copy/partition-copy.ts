@@ -10,10 +10,17 @@ import type { BrokerServices } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";
 import { demandSuccess } from "../own-cluster.js";
 import { fault, startOver } from "../problems.js";
-import type { FetchedPartition, SourceTopic, WantedPartition } from "../remote/source.js";
+import type {
+  FetchedPartition,
+  SourceTopic,
+  SourceView,
+  WantedPartition,
+} from "../remote/source.js";
 import { partitionName } from "../topics.js";
+import { abortTransactions } from "./abort-transactions.js";
 import { appendBatches, isSameBatch } from "./append-batches.js";
 import { LagMeter } from "./lag.js";
+import { isPurged } from "./purged-topics.js";
 
 /** A source may need this long for the download of tiered records. */
 const STALLED_MS = 10_000;
@@ -42,6 +49,8 @@ export class PartitionCopy {
   readonly #broker: BrokerServices;
   readonly #leaderEpoch: number;
   #sourceStartOffset = 0;
+  /** The end of the records that a stream application purged before they were copied. */
+  #purgedTo = 0;
   /** Since when the source has sent none of the records that it has. */
   #withheldSinceMs: number | undefined;
 
@@ -69,15 +78,16 @@ export class PartitionCopy {
   }
 
   get #firstOffset(): number {
-    return this.#entry?.starts[this.partition.partition] ?? 0;
+    return Math.max(this.#entry?.starts[this.partition.partition] ?? 0, this.#purgedTo);
   }
 
   /**
    * Takes the source's description of the topic, and sets the route.
    * @throws MillraceError why the partition cannot follow
    */
-  follow(source: SourceTopic | undefined): void {
+  async follow(view: SourceView): Promise<void> {
     const { log, logStartOffset, partition, topic } = this.partition;
+    const source = view.topics.get(topic);
     checkSourceTopic(topic, this.#entry, source);
     const nowMs = this.#broker.runtime.clock.nowMs();
     if (partition >= source.partitions.length) {
@@ -101,7 +111,12 @@ export class PartitionCopy {
       // Equal ends prove nothing before the batches were compared.
       this.lag.observe(position, endOffset, nowMs);
     }
-    if (startOffset > position) {
+    // Each marker takes one of the purged offsets.
+    const hasRoom = position + log.producers.transactions.open.size <= startOffset;
+    if (startOffset > position && hasRoom && isPurged(view, topic) && this.#entry !== undefined) {
+      await abortTransactions(this.partition, this.#broker.runtime);
+      this.#purgedTo = startOffset;
+    } else if (startOffset > position) {
       throw fault(
         "trimmed",
         `the source deleted offsets ${position} to ${startOffset - 1} before they were copied; ${startOver(topic)}`,

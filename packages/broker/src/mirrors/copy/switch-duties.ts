@@ -3,15 +3,12 @@
 
 import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
 import { type Partition, STORED } from "../../partitions/partition.js";
-import { writeMarker } from "../../partitions/transaction-records.js";
 import { Problems } from "../problems.js";
 import { ledPartitions, partitionName, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
+import { abortTransactions } from "./abort-transactions.js";
 import { appendBatches } from "./append-batches.js";
 import { LostRecords } from "./lost-records.js";
-
-/** No coordinator of this cluster has decided the abort. */
-const ABORT = { isCommit: false, keepsEpoch: true, coordinatorEpoch: 0, decidedAt: -1 };
 
 export class SwitchDuties implements Worker {
   readonly problems: Problems;
@@ -42,7 +39,7 @@ export class SwitchDuties implements Worker {
     const entry = this.#entryOf(partition);
     const stop = entry?.stops[partition.partition] ?? 0;
     if (entry?.phase === "sealing") {
-      await this.#abortTransactions(partition);
+      await abortTransactions(partition, this.#context.broker.runtime);
     } else if (entry?.phase === "receiving") {
       await this.#receive(partition, entry, stop);
     } else if (entry?.phase === "cutting" && partition.log.logEndOffset > stop) {
@@ -52,16 +49,6 @@ export class SwitchDuties implements Worker {
       const firstOffsets = partition.wholeLog.copy ? reopened.map((each) => each.firstOffset) : [];
       await partition.cutBack(Math.min(stop, ...firstOffsets));
     }
-  }
-
-  /** Their markers will never arrive, and readers of committed records would wait for them. */
-  async #abortTransactions(partition: Partition): Promise<void> {
-    const open = [...partition.log.producers.transactions.open];
-    const writes = open.map(([producerId, { producerEpoch: epoch }]) => {
-      const marker = { ...ABORT, producerId, epoch };
-      return writeMarker(partition, marker, this.#context.broker.runtime);
-    });
-    await Promise.all(writes);
   }
 
   /** Copies the lost records to this partition, at their original offsets. */

@@ -1,21 +1,32 @@
-// Copies the source's group offsets. Offsets are equal in both clusters, so none is translated.
+// Copies the state of the source's groups and queues: offsets, progress and settings. Offsets are
+// equal in both clusters, so none is translated.
 
-import { isMillraceError } from "@millrace/protocol";
+import { groupConfig } from "@millrace/controller/internal";
+import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { cutProgress } from "../../queues/cut-progress.js";
 import type { GroupOffset } from "../own-cluster.js";
+import { fault, isRefusal } from "../problems.js";
 import type { Source, SourceGroup, SourceView } from "../remote/source.js";
 import type { Round } from "./round.js";
 
 /** Unchanged offsets are committed again after this time, because they would expire here. */
 const REFRESH_MS = 86_400_000;
 
-const positionOf = ({ offset, progress }: GroupOffset): string => `${offset} ${progress?.join()}`;
+type Settings = Readonly<Record<string, string>>;
+
+const positionOf = ({ metadata, offset, progress }: GroupOffset): string =>
+  JSON.stringify([offset, metadata, progress?.join()]);
 
 export class GroupFollower {
   readonly #source: Source;
   /** The last copied position by group, topic id and partition. */
   readonly #copied = new Map<string, string>();
+  /** The last copied settings by group. */
+  readonly #settings = new Map<string, Settings>();
+  /** The groups whose last copy was refused, because they had members here. */
+  readonly #busy = new Set<string>();
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(source: Source) {
@@ -28,6 +39,7 @@ export class GroupFollower {
     if (nowMs - this.#refreshedMs >= REFRESH_MS) {
       this.#refreshedMs = nowMs;
       this.#copied.clear();
+      this.#busy.clear();
     }
     const topicIds = new Map(
       round
@@ -37,44 +49,87 @@ export class GroupFollower {
         .map(({ topic }) => [topic.name, topic.topicId]),
     );
     const groups = await this.#source.groups();
-    await inParallel(groups, (group) => this.#copy(group, { round, view, topicIds }));
+    const configs = (await this.#source.groupConfigs?.()) ?? new Map<string, Settings>();
+    // Settings can precede their group, and name no topic.
+    const configured = new Set(round.mirror.pattern === "*" ? configs.keys() : []);
+    try {
+      await inParallel(groups, async (group) => {
+        const offsets = (await group.offsets(view)).flatMap(({ topic, ...there }) => {
+          const here = round.progressOf(topicIds.get(topic) ?? "", there.partition);
+          // A group beyond the copied records would skip those written after a promotion.
+          return here === undefined || there.offset < 0
+            ? []
+            : [cutProgress({ ...there, topicId: here.topicId }, here.endOffset)];
+        });
+        if (offsets.length > 0) {
+          configured.add(group.groupId);
+          await this.#copy(round, group, offsets).catch((error: unknown) => {
+            throw explained(round, group.groupId, error);
+          });
+        }
+      });
+    } finally {
+      for (const groupId of this.#busy) {
+        round.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
+      }
+    }
+    await inParallel([...new Set([...configured, ...this.#settings.keys()])], (groupId) =>
+      this.#copySettings(round, groupId, configs.get(groupId) ?? {}),
+    );
   }
 
   async #copy(
-    group: SourceGroup,
-    { round, topicIds, view }: { round: Round; view: SourceView; topicIds: Map<string, string> },
+    { own }: Round,
+    { groupId, isQueue }: SourceGroup,
+    offsets: readonly GroupOffset[],
   ): Promise<void> {
+    if (groupId.length > GROUP_ID_LENGTH_MAX) {
+      const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
+      throw new MillraceError("INVALID_GROUP_ID", reason);
+    }
     const keyOf = ({ partition, topicId }: GroupOffset): string =>
-      `${topicId} ${partition} ${group.groupId}`;
-    const changed = (await group.offsets(view))
-      .flatMap(({ metadata, offset, partition, progress, topic }): GroupOffset[] => {
-        const here = round.progressOf(topicIds.get(topic) ?? "", partition);
-        // A group beyond the copied records would skip those written after a promotion.
-        return here === undefined || offset < 0
-          ? []
-          : [
-              cutProgress(
-                { topicId: here.topicId, partition, metadata, offset, progress },
-                here.endOffset,
-              ),
-            ];
-      })
-      .filter((entry) => this.#copied.get(keyOf(entry)) !== positionOf(entry));
+      `${topicId} ${partition} ${groupId}`;
+    const changed = offsets.filter((each) => this.#copied.get(keyOf(each)) !== positionOf(each));
     if (changed.length === 0) {
       return;
     }
     try {
-      await (group.isQueue
-        ? round.own.replaceQueue(group.groupId, changed)
-        : round.own.commit(group.groupId, changed));
+      await (isQueue ? own.replaceQueue(groupId, changed) : own.commit(groupId, changed));
+      this.#busy.delete(groupId);
     } catch (error) {
-      // A group with members here keeps its own offsets.
       if (!isMillraceError(error) || error.code !== "NON_EMPTY_GROUP") {
         throw error;
       }
+      this.#busy.add(groupId);
     }
     for (const entry of changed) {
       this.#copied.set(keyOf(entry), positionOf(entry));
     }
   }
+
+  /** Applies the source's changes. A key that only this cluster has set stays. */
+  async #copySettings(round: Round, groupId: string, settings: Settings): Promise<void> {
+    const before = this.#settings.get(groupId) ?? {};
+    const own = groupConfig(round.image, groupId);
+    // A single copy adds a topic to groups that may be older than it here.
+    const isKept = (key: string): boolean => round.mirror.isOnce && own?.has(key) === true;
+    const changes = Object.keys({ ...before, ...settings })
+      .filter((key) => before[key] !== settings[key] && !isKept(key))
+      .map((key) => ({ key, value: settings[key] ?? null }));
+    if (changes.length > 0) {
+      const request = { groupId, changes, validateOnly: false };
+      await round.broker.controller.submit("alterGroupConfig", request).catch((error: unknown) => {
+        throw explained(round, groupId, error);
+      });
+      this.#settings.set(groupId, settings);
+    }
+  }
 }
+
+const explained = ({ mirror }: Round, groupId: string, error: unknown): unknown =>
+  isRefusal(error)
+    ? fault(
+        "conflict",
+        `group ${groupId.slice(0, 400)} cannot be copied: ${reasonOf(error)}. Delete the group at the source, or leave all groups out: millrace mirrors alter '${mirror.name}' --no-groups`,
+      )
+    : error;

@@ -1,10 +1,10 @@
 // Keeps the mirror's topics, partitions and settings equal to the source's.
 
 import { mirroredTopics } from "@millrace/controller/internal";
-import { MillraceError } from "@millrace/protocol";
+import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { checkSourceTopic } from "../copy/partition-copy.js";
-import { fault } from "../problems.js";
+import { fault, isRefusal } from "../problems.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../remote/source.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
 import { followHistory } from "./follow-history.js";
@@ -80,7 +80,13 @@ async function createTopic(round: Round, source: SourceTopic, clusterId: string)
   const keepsId = isUnusedId(broker.controller, mirror, source);
   const config = Object.fromEntries(configChanges(broker, source));
   const newTopic = { name, topicId: keepsId ? topicId : null, config, entry };
-  await round.store({}, { newTopic: { ...newTopic, partitions: partitions.length } });
+  await round
+    .store({}, { newTopic: { ...newTopic, partitions: partitions.length } })
+    .catch((error: unknown) => {
+      throw isRefusal(error)
+        ? fault("conflict", `${reasonOf(error)}; change that, or narrow the pattern`)
+        : error;
+    });
 }
 
 async function followTopic(
@@ -107,6 +113,6 @@ async function followTopic(
   }
   const refusal = results.find(({ error }) => error !== "NONE");
   if (refusal !== undefined) {
-    throw new MillraceError(refusal.error, `the source's change fails here: ${refusal.message}`);
+    throw fault("conflict", `the source's change of ${name} fails here: ${refusal.message}`);
   }
 }

@@ -2,14 +2,16 @@
 // promotion or a reversal. It runs on the controller's node, and keeps its state in the metadata.
 
 import type { Mirror } from "@millrace/controller/internal";
+import { storedNotes, tieringNotes } from "../notes.js";
 import { Problems } from "../problems.js";
 import type { Source } from "../remote/source.js";
+import type { SchemaFollower } from "../schemas/schema-follower.js";
 import { isReversing } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { checkTombstones } from "./check-tombstones.js";
 import { GroupFollower } from "./follow-groups.js";
-import { SchemaFollower } from "./follow-schemas.js";
 import { followTopics } from "./follow-topics.js";
+import { canFinish, Obstacles } from "./obstacles.js";
 import { Drain, finishPromotion, hasArrived } from "./promotion.js";
 import { advanceReversal, releaseOrphans } from "./reversal.js";
 import { Round } from "./round.js";
@@ -53,37 +55,40 @@ export class Planner implements Worker {
 }
 
 /** Returns the plan for a mirror of a source. */
-export function inboundPlan(context: WorkerContext, source: Source) {
+export function inboundPlan(source: Source, schemas: SchemaFollower | undefined) {
   const groups = new GroupFollower(source);
-  const schemas = new SchemaFollower(context, source);
   const drain = new Drain(source);
+  const obstacles = new Obstacles(drain);
   const follow = async (round: Round): Promise<void> => {
     const { problems } = round;
-    const { copiesGroups, copiesSchemas, isOnce, state } = round.mirror;
+    const { copiesGroups, isOnce, state } = round.mirror;
     const view = await source.describe();
     const done = [await followTopics(round, view)];
-    let isFinal = isOnce;
-    done.push(
-      await problems.attempt("promotion", async () => {
-        if (state === "running") {
-          await drain.cancel(round, view);
-        } else {
-          isFinal ||= await drain.isFinal(round, view);
-        }
-      }),
-    );
+    if (state === "running") {
+      await problems.attempt("promotion", () => drain.cancel(round, view));
+    }
     await round.readProgress();
-    done.push(await checkTombstones(round, view));
     // The last groups and schemas are read after the last records have arrived.
     done.push(
-      isFinal && hasArrived(round, view),
-      !copiesSchemas || (await problems.attempt("schemas", () => schemas.follow(view))),
+      await checkTombstones(round, view),
+      await problems.attempt("schemas", () => schemas?.follow(round, view)),
       !copiesGroups || (await problems.attempt("groups", () => groups.follow(round, view))),
     );
-    if (done.every(Boolean)) {
+    // The source is blocked only for a mirror that can finish.
+    const isReady = done.every(Boolean) && canFinish(round, view);
+    let isFinal = isReady && isOnce;
+    if (isReady && state === "draining") {
+      await problems.attempt("promotion", async () => {
+        isFinal ||= await drain.isFinal(round, view);
+      });
+    }
+    const notes = storedNotes([...round.notes, ...tieringNotes(round.broker, view)]);
+    if (isFinal && hasArrived(round, view)) {
       const sources = round.topics("copying").map(({ topic }) => view.topics.get(topic.name));
       const delayedRecords = sources.reduce((sum, topic) => sum + (topic?.delayedRecords ?? 0), 0);
-      await round.store({ state: isOnce ? "deleting" : "promoting", delayedRecords });
+      await round.store({ state: isOnce ? "deleting" : "promoting", delayedRecords, notes });
+    } else if (notes.join() !== round.mirror.notes.join()) {
+      await round.store({ notes });
     }
   };
   return async (round: Round): Promise<void> => {
@@ -94,7 +99,8 @@ export function inboundPlan(context: WorkerContext, source: Source) {
     } else if (isReversing(round.image, round.mirror)) {
       await advanceReversal(round);
     } else if (state !== "paused") {
-      await follow(round);
+      await round.problems.attempt("", () => follow(round));
+      await obstacles.review(round);
     }
   };
 }

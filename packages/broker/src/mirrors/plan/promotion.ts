@@ -22,9 +22,18 @@ export class Drain {
 
   /** Ends the block of a promotion that was cancelled. */
   async cancel(round: Round, view: SourceView): Promise<void> {
+    const { clusterId } = round.broker;
+    await this.release(
+      round,
+      [...view.topics.values()].some(({ blockedBy }) => blockedBy === clusterId),
+    );
+  }
+
+  /** Makes the source writable again. */
+  async release(round: Round, isBlocked = round.mirror.isSourceBlocked): Promise<void> {
     this.#isRefused = false;
     this.#quiet = undefined;
-    if ([...view.topics.values()].some(({ blockedBy }) => blockedBy === round.broker.clusterId)) {
+    if (isBlocked) {
       await this.#source.block?.(round.mirror, []);
     }
     if (round.mirror.isSourceBlocked) {

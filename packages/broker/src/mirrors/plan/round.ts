@@ -5,7 +5,7 @@ import type { MetadataImage, TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
-import type { Problems } from "../problems.js";
+import type { Problem, Problems } from "../problems.js";
 import { type OwnTopic, topicsOf } from "../topics.js";
 import type { MirrorServices } from "../worker.js";
 
@@ -13,6 +13,10 @@ export class Round {
   readonly broker: BrokerServices;
   readonly own: OwnCluster;
   readonly problems: Problems;
+  /** The differences from the source that stop nothing. */
+  readonly notes: string[] = [];
+  /** The lasting problems on all brokers, as of the last `readProgress`. */
+  reported: readonly Problem[] | undefined;
   #mirror: Mirror;
   #progress = new Map<string, PartitionProgress>();
 
@@ -49,7 +53,7 @@ export class Round {
 
   async store(
     fields: Partial<Mirror>,
-    changes?: Partial<Pick<AlterMirrorRequest, "mirror" | "topics" | "newTopic">>,
+    changes?: Partial<Omit<AlterMirrorRequest, "name" | "revision">>,
   ): Promise<void> {
     this.#mirror = await this.own.store({ ...this.#mirror, ...fields }, changes);
   }
@@ -64,6 +68,7 @@ export class Round {
     const reports = (await this.own.progress()).filter(
       (report) => report.name === name && report.revision >= revision,
     );
+    this.reported = reports.flatMap(({ problems }) => problems);
     this.#progress = new Map(
       reports
         .flatMap(({ partitions }) => partitions)

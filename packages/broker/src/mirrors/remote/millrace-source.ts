@@ -12,6 +12,7 @@ import {
 import type { BrokerServices } from "../../broker-services.js";
 import { STORED } from "../../partitions/partition.js";
 import { demandSuccess } from "../own-cluster.js";
+import { fault } from "../problems.js";
 import { LoginBackoff } from "./login-backoff.js";
 import { checkClusterId, networkFor, type RemoteSettings } from "./settings.js";
 import {
@@ -23,6 +24,7 @@ import {
   type Source,
   type SourceGroup,
   type SourcePartition,
+  type SourceRegistry,
   type SourceTopic,
   type SourceView,
   TRANSFER_TIMEOUT_MS,
@@ -31,12 +33,19 @@ import {
 
 type Description = ResponseOf<"describeMirrorSource"> & { readonly nodeId: NodeId };
 
+/** Only internal topics have this prefix, and a description omits those. */
+const NO_TOPICS = "__millrace*";
+
 type Places = readonly { readonly topicId: string; readonly partition: number }[];
 
 const isPending = (entry: { readonly errorCode: number }): boolean =>
   entry.errorCode === errorCode("UNSTABLE_OFFSET_COMMIT");
 
 export class MillraceSource implements Source {
+  readonly registry: SourceRegistry = {
+    endOffset: async () => (await this.describe(NO_TOPICS)).schemasEndOffset,
+    get: (path) => this.#readRegistry(path),
+  };
   readonly #broker: BrokerServices;
   readonly #settings: RemoteSettings;
   readonly #logins: LoginBackoff;
@@ -50,8 +59,7 @@ export class MillraceSource implements Source {
     this.#client = this.#createClient();
   }
 
-  async describe(): Promise<SourceView> {
-    const { pattern } = this.#settings;
+  async describe(pattern = this.#settings.pattern): Promise<SourceView> {
     const answers = await Promise.allSettled(
       (await this.#brokers()).map(async (nodeId) => {
         const answer = await this.#client.request({ nodeId }, "describeMirrorSource", { pattern });
@@ -148,11 +156,20 @@ export class MillraceSource implements Source {
     await this.#client.request("any", "blockMirrorSource", request);
   }
 
-  async readRegistry(path: string): Promise<unknown> {
+  async groupConfigs(): Promise<Map<string, Readonly<Record<string, string>>>> {
+    const request = { pattern: NO_TOPICS, withGroups: true };
+    const { body } = await this.#client.request("any", "describeMirrorSource", request);
+    return new Map(body.groupConfigs?.map(({ config, groupId }) => [groupId, config]));
+  }
+
+  async #readRegistry(path: string): Promise<unknown> {
     const request = { method: "GET", path, body: null };
     const options = { timeoutMs: TRANSFER_TIMEOUT_MS };
     const answer = await this.#client.request("any", "schemaRegistry", request, options);
     const { body, status } = answer.body;
+    if (status === 403) {
+      throw fault("login", `the source refuses GET ${path}: ${body}`);
+    }
     if (status !== 200 && status !== 404) {
       throw new MillraceError("INVALID_REQUEST", `GET ${path} on the source failed: ${body}`);
     }

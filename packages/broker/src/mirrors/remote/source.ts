@@ -47,6 +47,14 @@ export interface SourceGroup {
   offsets(view: SourceView): Promise<readonly SourceOffset[]>;
 }
 
+/** The source's schema registry, as far as the mirror's login may read it. */
+export interface SourceRegistry {
+  /** Returns the present `SourceView.schemasEndOffset`. */
+  endOffset(): Promise<number>;
+  /** Sends a GET. Returns undefined for a 404, and rejects with a login fault for a 403. */
+  get(path: string): Promise<unknown>;
+}
+
 /** Each call makes one attempt, and rejects with a `MillraceError`. */
 export interface Source {
   /** Describes the mirror's topics. Rejects if the address leads to another cluster. */
@@ -61,8 +69,9 @@ export interface Source {
   groups(): Promise<readonly SourceGroup[]>;
   /** Makes topics read-only for the mirror's promotion; no topics: ends that. */
   block?(mirror: Mirror, topicIds: readonly string[]): Promise<void>;
-  /** Sends a GET to the schema registry. Returns undefined for a 404. */
-  readRegistry?(path: string): Promise<unknown>;
+  /** Returns the settings of the groups that have some, by group id. */
+  groupConfigs?(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
+  readonly registry?: SourceRegistry;
   close(): Promise<void>;
 }
 

@@ -15,7 +15,7 @@ export const mirrorsEntries: readonly CatalogueEntry[] = [
   },
   {
     path: ["mirrors", "alter"],
-    summary: "change a mirror's credentials or bandwidth limit",
+    summary: "change a mirror's credentials, its bandwidth limit, or what it copies",
     load: async () => (await import("./mirrors-change.js")).mirrorsAlterCommand,
   },
   {

@@ -1,6 +1,6 @@
 // `millrace mirrors alter`, `pause`, `resume` and `delete`.
 
-import type { Admin } from "@millrace/client-admin";
+import type { Admin, ChangeMirrorOptions } from "@millrace/client-admin";
 import { Command } from "commander";
 import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
@@ -25,14 +25,20 @@ async function change(context: CommandContext, options: Options, given: Change):
 
 export function mirrorsAlterCommand(context: CommandContext): Command {
   const command = new Command("alter")
-    .description("change a mirror's credentials or bandwidth limit")
+    .description("change a mirror's credentials, its bandwidth limit, or what it copies")
     .addArgument(nameArgument())
-    .action((name: string, options: Options & RemoteOptions) => {
-      const settings = remoteSettings(options);
+    .option("--groups", "copy the offsets of consumer groups")
+    .option("--no-groups", "leave the offsets of consumer groups out")
+    .option("--schemas", "copy the schemas that the topics use")
+    .option("--no-schemas", "leave the schemas out")
+    .option("--all-schemas", "copy the subjects of other topics too")
+    .action((name: string, options: Options & RemoteOptions & ChangeMirrorOptions) => {
+      const { allSchemas, groups, schemas } = options;
+      const settings = { ...remoteSettings(options), allSchemas, groups, schemas };
       if (Object.values(settings).every((value) => value === undefined)) {
         throw usageError(
           "Nothing is to be changed.",
-          "Give --bandwidth, or the new login and certificates.",
+          "Give --bandwidth, --no-schemas, --no-groups, or the new login and certificates.",
         );
       }
       const work: Change["work"] = (all) =>

@@ -17,6 +17,7 @@ interface CreateOptions extends Options, RemoteOptions {
   readonly once?: boolean;
   readonly groups: boolean;
   readonly schemas: boolean;
+  readonly allSchemas?: boolean;
 }
 
 async function create(
@@ -24,14 +25,17 @@ async function create(
   topics: string,
   options: CreateOptions,
 ): Promise<void> {
-  const { from, groups, last, name = topics, once, schemas, to } = options;
+  const { allSchemas, from, groups, last, name = topics, once, schemas, to } = options;
   if ((from === undefined) === (to === undefined)) {
     throw usageError("A mirror needs either --from URL or --to kafka://HOST:PORT.");
   }
   const settings = { ...remoteSettings(options), from, to, topics, last, once, groups, schemas };
-  await withMirrors(context, options, (all) =>
-    all.create(name, { ...settings, ...waiting(context) }),
-  );
+  const wait = waiting(context);
+  await withMirrors(context, options, async (all) => {
+    await all.create(name, { ...settings, allSchemas, ...wait });
+    const mirrors = await all.list({ signal: context.signal });
+    mirrors.filter((mirror) => mirror.name === name).forEach(wait.onProgress);
+  });
   const text = once
     ? `Copied ${topics} from ${from}. The copy is writable.`
     : `Created mirror ${name}. \`millrace mirrors list\` shows its lag.`;
@@ -49,6 +53,7 @@ export function mirrorsCreateCommand(context: CommandContext): Command {
     .option("--once", "copy the present records into writable topics, and end")
     .option("--no-groups", "leave the offsets of consumer groups out")
     .option("--no-schemas", "leave the schemas out")
+    .option("--all-schemas", "copy the subjects of other topics too")
     .action((topics: string, options: CreateOptions) => create(context, topics, options));
   addClientOptions(addRemoteOptions(command), context);
   return addExamples(command, [

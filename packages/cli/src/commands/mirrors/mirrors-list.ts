@@ -8,7 +8,7 @@ import { jsonText } from "../../terminal/json.js";
 import { formatCount } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
-import { type Options, problemText, withMirrors } from "./with-mirrors.js";
+import { noteTexts, type Options, problemText, withMirrors } from "./with-mirrors.js";
 
 interface Row {
   readonly mirror: MirrorDescription;
@@ -48,9 +48,9 @@ async function listMirrors(context: CommandContext, options: Options): Promise<v
     (mirror.topics.length === 0 ? [undefined] : mirror.topics).map((topic) => ({ mirror, topic })),
   );
   terminal.out(renderTable(rows, columns, { colors: terminal.colors, width: terminal.columns }));
-  for (const { name, problems } of mirrors) {
-    for (const problem of problems) {
-      terminal.out(`Mirror ${name}: ${problemText(problem)}`);
+  for (const mirror of mirrors) {
+    for (const text of [...mirror.problems.map(problemText), ...noteTexts(mirror)]) {
+      terminal.out(`Mirror ${mirror.name}: ${text}`);
     }
   }
 }

@@ -28,9 +28,9 @@ async function promote(
   options: Options & { readonly now?: boolean },
 ): Promise<void> {
   const { now = false } = options;
-  const result = await withMirrors(context, options, (all) =>
-    all.promote(name, { now, ...waiting(context) }),
-  );
+  const wait = waiting(context);
+  const result = await withMirrors(context, options, (all) => all.promote(name, { now, ...wait }));
+  wait.onProgress(result.mirror);
   const lines = [
     `Promoted mirror ${name}: its topics are writable.`,
     now ? lossText(result) : completenessText(result),

@@ -20,13 +20,19 @@ export const withMirrors = <T>(
 export const problemText = ({ cause, message, subject }: MirrorDescription["problems"][number]) =>
   escapeControls(`${subject === "" ? "" : `${subject}: `}${message} (${cause})`);
 
-/** Returns the options for a wait that prints each problem once. */
-export function waiting({ signal, terminal }: CommandContext): MirrorWaitOptions {
+export const noteTexts = ({ notes = [] }: MirrorDescription): string[] =>
+  notes.map((note) => `${escapeControls(note)} (note)`);
+
+/** Returns the options for a wait that prints each problem and each note once. */
+export function waiting({ signal, terminal }: CommandContext): MirrorWaitOptions & {
+  readonly onProgress: (mirror: MirrorDescription) => void;
+} {
   const printed = new Set<string>();
-  const onProgress = ({ problems }: MirrorDescription): void => {
-    for (const text of problems.map(problemText).filter((each) => !printed.has(each))) {
+  const onProgress = (mirror: MirrorDescription): void => {
+    const waits = mirror.problems.map((problem) => `Waiting: ${problemText(problem)}`);
+    for (const text of [...waits, ...noteTexts(mirror)].filter((each) => !printed.has(each))) {
       printed.add(text);
-      terminal.note(`Waiting: ${text}`);
+      terminal.note(text);
     }
   };
   return { signal, onProgress };

@@ -76,6 +76,9 @@ export function MirrorsView(): JSX.Element {
           />
         )),
       )}
+      {mirrors?.flatMap(({ name, notes = [] }) =>
+        notes.map((note) => <p key={`${name} ${note}`}>{`Mirror ${name}: ${note}`}</p>),
+      )}
       {rows === undefined ? (
         error === undefined && <Waiting />
       ) : rows.length > 0 ? (

@@ -1,0 +1,32 @@
+// The remarks on a mirror that are no faults: differences from the source that stop nothing.
+
+import type { Mirror } from "@millrace/controller/internal";
+import type { BrokerServices } from "../broker-services.js";
+import { remoteStorageUrl } from "../remote-storage-url.js";
+import { isTieredSource } from "./plan/topic-settings.js";
+import type { SourceView } from "./remote/source.js";
+
+const NOTES_MAX = 20;
+
+export function emptySelection({ isOutbound, pattern }: Mirror): string {
+  const topics = isOutbound ? "no topic" : "no topic that the login may read at the source";
+  const hint = /\.[*?]/.test(pattern)
+    ? ". A pattern is no regular expression: * is any text, and a dot is a dot"
+    : "";
+  return `${topics} matches ${pattern}, so nothing is copied${hint}`;
+}
+
+export const tieringNotes = (broker: BrokerServices, { topics }: SourceView): string[] =>
+  [...topics.values()]
+    .filter((topic) => isTieredSource(topic) && remoteStorageUrl(broker.config) === undefined)
+    .map(
+      ({ name }) =>
+        `topic ${name} is tiered at the source, but this cluster has no remote.storage.url, so its disks must hold the whole history`,
+    );
+
+/** Returns the notes in the form in which the metadata stores them. */
+export function storedNotes(notes: readonly string[]): string[] {
+  const sorted = [...new Set(notes)].sort();
+  const more = sorted.length - NOTES_MAX;
+  return more > 0 ? [...sorted.slice(0, NOTES_MAX), `${more} more notes are not shown`] : sorted;
+}

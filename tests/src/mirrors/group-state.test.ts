@@ -1,0 +1,113 @@
+import { QueueConsumer } from "@millrace/client-consumer";
+import { Producer } from "@millrace/client-producer";
+import { encodeOffsetProgress } from "@millrace/protocol";
+import { expect, it } from "vitest";
+import { cutLink, type Site } from "../sim/mirrors/site.js";
+import { numbered, withSites } from "./sites.js";
+
+const packers = ({ client }: Site) =>
+  new QueueConsumer({ client, group: "packers", topics: "orders", mode: "queue" });
+
+it("keeps a queue's finished and postponed jobs when its state is ahead of the copy", () =>
+  withSites(async ({ eu, us, simulation }) => {
+    const work = async (site: Site) => {
+      const seen: string[] = [];
+      const worker = packers(site);
+      const running = worker.run(async (record) => {
+        seen.push(record.text());
+        await (record.offset === 0 ? record.release({ delayMs: 3_600_000 }) : undefined);
+      });
+      await simulation.sleep(8_000);
+      await worker.close();
+      await running;
+      return seen;
+    };
+    await eu.write("orders", numbered(10));
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.caughtUp();
+    await us.admin.mirrors.alter("orders", { bytesPerSecond: 1 });
+    await eu.write("orders", numbered(10, 10));
+    expect(await work(eu)).toHaveLength(20);
+    await simulation.sleep(6_000);
+    await us.admin.mirrors.promote("orders", { now: true });
+    expect((await us.read("orders")).length).toBeLessThan(20);
+    await us.write("orders", ["new"]);
+    expect(await work(us)).toEqual(["new"]);
+
+    await eu.admin.mirrors.reverse("orders", { from: us.address });
+    await eu.admin.mirrors.alter("orders", { groups: false });
+    await us.write("orders", ["newer"]);
+    await eu.admin.mirrors.promote("orders");
+    expect((await work(eu)).filter((job) => job !== "new")).toEqual(["newer"]);
+  }));
+
+it("copies a group's marks and attempts", () =>
+  withSites(async ({ eu, us }) => {
+    await eu.write("orders", numbered(10));
+    const { topicId } = await eu.admin.describeTopic("orders");
+    const progress = encodeOffsetProgress({
+      done: [{ open: 1, done: 9 }],
+      attempts: [{ distance: 0, attempts: 3 }],
+      isRunning: false,
+    });
+    await eu.admin.alterGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 0 }]);
+    const place = { topicId, partition: 0, epoch: -1, leaderEpoch: -1, metadata: null, offset: 0 };
+    const commit = { groupId: "billing", memberId: null, partitions: [{ ...place, progress }] };
+    await eu.client.request("any", "offsetCommit", commit);
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.admin.mirrors.promote("orders");
+    const request = { groupId: "billing", partitions: null, withProgress: true };
+    const { body } = await us.client.request("any", "offsetFetch", request);
+    expect([...body.partitions[0].progress]).toEqual([...progress]);
+  }));
+
+it("follows a group's settings", () => {
+  const controllers = {};
+  const exposing = (name: string) => ({
+    planted: {
+      changeBroker(parts) {
+        controllers[name] = parts.controller;
+        return parts;
+      },
+    },
+  });
+  const key = "share.delivery.count.limit";
+  const set = (value: string | null) =>
+    controllers.eu.submit("alterGroupConfig", {
+      groupId: "billing",
+      changes: [{ key, value }],
+      validateOnly: false,
+    });
+  const copied = () => controllers.us.image.configs.get("cluster:group:billing")?.get(key);
+  return withSites(
+    async ({ eu, us, simulation }) => {
+      await eu.admin.alterGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 0 }]);
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      for (const value of ["7", "9", null]) {
+        await set(value);
+        await simulation.sleep(6_000);
+        expect(copied() ?? null).toBe(value);
+      }
+    },
+    { eu: exposing("eu"), us: exposing("us") },
+  );
+});
+
+it("passes the records that a stream application has purged", () =>
+  withSites(async ({ eu, us, simulation }) => {
+    const config = { "retention.ms": -1 };
+    for (const topic of ["tally.by-shop", "tally.topology", "tally.changelog"]) {
+      await eu.admin.createTopic(topic, { partitions: 1, config });
+    }
+    await eu.write("tally.by-shop", numbered(2));
+    await us.admin.mirrors.create("tally.*", { from: eu.address });
+    await us.caughtUp();
+    const heal = cutLink(simulation, eu, us);
+    await using producer = new Producer({ client: eu.client });
+    await producer.send(numbered(5).map((value) => ({ topic: "tally.by-shop", value })));
+    await eu.admin.deleteRecords("tally.by-shop", [{ partition: 0, beforeOffset: 5 }]);
+    await simulation.sleep(40_000);
+    heal();
+    await us.admin.mirrors.promote("tally.*");
+    expect((await us.read("tally.by-shop")).slice(-2)).toEqual(await eu.read("tally.by-shop"));
+  }));
