@@ -29,6 +29,14 @@ const cursorAt = async (simulation: Simulation, broker: string, offset = "-1") =
 /** Returns the cursor as 675763c3 writes it. */
 const unstamped = (cursor: string) => cursor.replace(/[-_][0-9a-z]+/g, "");
 
+it("refuses a cursor whose branches and starts do not fit", () =>
+  withSites(async ({ simulation }) => {
+    const cursor = await cursorAt(simulation, "eu-1");
+    for (const bad of [`${cursor}_1`, cursor.replace("~", "-b~"), cursor.replace("-", "--")]) {
+      expect(await follow(simulation, "eu-1", bad)).toEqual([400]);
+    }
+  }));
+
 describe("a planned switch-over", () => {
   it.each(["eu", "us"] as const)("keeps every cursor, with the epochs of %s ahead", (ahead) =>
     withSites(async (sites) => {

@@ -36,7 +36,13 @@ class Tally {
     const runtime = { ...this.#simulation.node("app").runtime(), logger };
     await using client = new Millrace({ runtime, bootstrap: site.host.urls });
     const store: StoreProvider = { open: () => this.store };
-    const app = new Streams({ client, name: "tally", store, deadLetter: "dead" });
+    const app = new Streams({
+      client,
+      name: "tally",
+      commitIntervalMs: 1_000,
+      store,
+      deadLetter: "dead",
+    });
     const input = app.stream("orders");
     (this.#hasKeyBy ? input.keyBy("key", ({ key }) => key) : input)
       .count("n")
@@ -119,51 +125,72 @@ describe("a store that outlives its process", () => {
   );
 });
 
-describe("after promote --now, an application", () => {
-  const mirrors = ["orders", "totals", "tally.topology", "tally.changelog", "tally.key"];
-
-  /** Promotes copies of which the named ones lack the last run. */
-  async function disaster({ eu, simulation, us }: Sites, behind: readonly string[]) {
-    const tally = new Tally(simulation, { hasKeyBy: true });
-    await eu.admin.createTopic("totals", { partitions: 1 });
-    await tally.run(eu, "aa");
-    for (const topic of mirrors) {
-      await us.admin.mirrors.create(topic, { from: eu.address });
-    }
-    await simulation.sleep(10_000);
-    for (const topic of behind) {
-      await us.admin.mirrors.pause(topic);
-    }
-    await tally.run(eu, "ab");
-    await simulation.sleep(10_000);
-    for (const topic of mirrors) {
-      await us.admin.mirrors.promote(topic, { now: true });
-    }
-    return tally;
-  }
-
-  it.each(["orders", "tally.changelog", "tally.key"])(
-    "refuses to run until a reset if %s is behind",
-    (topic) =>
-      withSites(async (sites) => {
-        const { us } = sites;
-        const tally = await disaster(sites, [topic]);
-        const outputs = async () => new Set(valuesOf(await us.read("totals")));
-        const before = await outputs();
-        await expect(tally.run(us, "cccc")).rejects.toMatchObject(torn);
-        await expect(tally.run(us)).rejects.toThrow("millrace streams reset tally");
-        expect(await outputs()).toEqual(before);
-        await tally.reset(us);
-        expect(await tally.run(us)).toMatchObject({ a: topic === "orders" ? 2 : 3, c: 4 });
-      }),
+/** Appends the last checkpoint again, with only the fields that 675763c3 writes. */
+async function downgradeCheckpoint(site: Site): Promise<void> {
+  const text = valuesOf(await site.read("tally.changelog")).findLast((it) =>
+    it.includes("sequence"),
   );
+  const { inputs, sequence, times } = JSON.parse(text.slice(1));
+  const older = inputs.map(([topic, { offset, time, watermarks }]) => [
+    topic,
+    { offset, time, watermarks },
+  ]);
+  const checkpoint = JSON.stringify({ sequence, inputs: older, times });
+  await site.write("tally.changelog", [`#task/checkpoint=|${checkpoint}`]);
+}
 
-  it("continues if all of its topics end at one moment, although its group is ahead", () =>
-    withSites(async (sites) => {
-      const tally = await disaster(sites, mirrors.slice(1));
-      expect(await tally.run(sites.us, "c")).toEqual({ a: 3, b: 1, c: 1 });
-    }));
-});
+describe.each([false, true])(
+  "after promote --now, an application (earlier release: %s)",
+  (isOld) => {
+    const mirrors = ["orders", "totals", "tally.topology", "tally.changelog", "tally.key"];
+
+    /** Promotes copies of which the named ones lack the last run. */
+    async function disaster({ eu, simulation, us }: Sites, behind: readonly string[]) {
+      const tally = new Tally(simulation, { hasKeyBy: true });
+      await eu.admin.createTopic("totals", { partitions: 1 });
+      const runAtSource = async (keys: string) => {
+        await tally.run(eu, keys);
+        await (isOld ? downgradeCheckpoint(eu) : undefined);
+      };
+      await runAtSource("aa");
+      for (const topic of mirrors) {
+        await us.admin.mirrors.create(topic, { from: eu.address });
+      }
+      await simulation.sleep(10_000);
+      for (const topic of behind) {
+        await us.admin.mirrors.pause(topic);
+      }
+      await runAtSource("ab");
+      await simulation.sleep(10_000);
+      for (const topic of mirrors) {
+        await us.admin.mirrors.promote(topic, { now: true });
+      }
+      return tally;
+    }
+
+    it.each(["orders", "tally.changelog", "tally.key"])(
+      "refuses to run until a reset if %s is behind",
+      (topic) =>
+        withSites(async (sites) => {
+          const { us } = sites;
+          const tally = await disaster(sites, [topic]);
+          const outputs = async () => new Set(valuesOf(await us.read("totals")));
+          const before = await outputs();
+          await expect(tally.run(us, "cccc")).rejects.toMatchObject(torn);
+          await expect(tally.run(us)).rejects.toThrow("millrace streams reset tally");
+          expect(await outputs()).toEqual(before);
+          await tally.reset(us);
+          expect(await tally.run(us)).toMatchObject({ a: topic === "orders" ? 2 : 3, c: 4 });
+        }),
+    );
+
+    it("continues if all of its topics end at one moment, although its group is ahead", () =>
+      withSites(async (sites) => {
+        const tally = await disaster(sites, mirrors.slice(1));
+        expect(await tally.run(sites.us, "c")).toEqual({ a: 3, b: 1, c: 1 });
+      }));
+  },
+);
 
 it("continues at the fork of an input that lost records in an unclean election", () =>
   World.run(

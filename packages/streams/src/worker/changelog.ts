@@ -34,10 +34,20 @@ export function* changelogRecords(
   }
 }
 
+interface StampedPosition extends KeptPosition {
+  /** The offset behind the last restored record, until the task commits. */
+  readonly readOffset?: number | undefined;
+}
+
+function keptPosition(store: StateStore): StampedPosition | undefined {
+  const entry = store.get(CHECKPOINT_STORE, POSITION_KEY);
+  return entry === undefined ? undefined : JSON.parse(valueIn(entry));
+}
+
 /** Returns the changes with the entry that lets a later restore check the store's position. */
-export function withPosition(changes: StateChanges, position: KeptPosition): StateChanges {
-  const { leaderEpoch, offset, stamp } = position;
-  const entry = entryOf(JSON.stringify({ offset, leaderEpoch, stamp }), undefined);
+export function withPosition(changes: StateChanges, position: StampedPosition): StateChanges {
+  const { leaderEpoch, offset, readOffset, stamp } = position;
+  const entry = entryOf(JSON.stringify({ offset, leaderEpoch, stamp, readOffset }), undefined);
   const own = new Map(changes.get(CHECKPOINT_STORE)).set(POSITION_KEY, entry);
   return new Map(changes).set(CHECKPOINT_STORE, own);
 }
@@ -75,7 +85,7 @@ export async function restore(client: ClusterClient, options: RestoreOptions): P
     store.clear();
   }
   const stamp = (await check({ offset: 0 }))?.stamp;
-  let readOffset = 0;
+  let readOffset = keptPosition(store)?.readOffset ?? 0;
   const { offset = 0, atMs = nowMs } = store.position ?? {};
   const end = await readToEnd(client, {
     ...options,
@@ -92,7 +102,7 @@ export async function restore(client: ClusterClient, options: RestoreOptions): P
         records++;
       }
       readOffset = batch.lastOffset + 1;
-      const position = { offset: readOffset, leaderEpoch, stamp };
+      const position = { offset: readOffset, leaderEpoch, stamp, readOffset };
       store.write(withPosition(changes, position), { offset: readOffset, atMs });
       onProgress(records, Math.max(0, endOffset - batch.lastOffset - 1));
     },
@@ -103,7 +113,10 @@ export async function restore(client: ClusterClient, options: RestoreOptions): P
       ? await check({ offset: readOffset, stamp: FIRST_STAMP })
       : undefined;
   throwIfAborted(signal);
-  store.write(withPosition(new Map(), { ...last, offset: end }), { offset: end, atMs: nowMs });
+  store.write(withPosition(new Map(), { ...last, offset: end, readOffset }), {
+    offset: end,
+    atMs: nowMs,
+  });
   return { stamp, isInherited: first?.offset === readOffset };
 }
 
@@ -116,8 +129,7 @@ async function problemOf(
   if (offset === 0) {
     return undefined;
   }
-  const entry = store.get(CHECKPOINT_STORE, POSITION_KEY);
-  const kept: KeptPosition | undefined = entry && JSON.parse(valueIn(entry));
+  const kept = keptPosition(store);
   // An earlier release moves the position without the entry.
   const isStamped = kept?.stamp !== undefined && kept.offset === offset;
   const checked = isStamped
