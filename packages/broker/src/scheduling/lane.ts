@@ -99,6 +99,7 @@ export class Lane implements Target {
   async deliver(): Promise<void> {
     const { counts, log, services } = this.#context;
     const topic = await this.#topicName();
+    await this.#leaveForeignId();
     const delivery = this.#unfinished() ?? (await this.#announceNext(topic));
     const offsets = delivery?.offsets ?? [];
     const records = await log.read(offsets, openEnvelope);
@@ -124,6 +125,23 @@ export class Lane implements Target {
   #unfinished(): Delivery | undefined {
     const { last } = this;
     return this.#context.waiting.get(last?.offsets[0] ?? -1) === undefined ? undefined : last;
+  }
+
+  /** A restored schedule has the old cluster's producer ids, which every target refuses. */
+  async #leaveForeignId(): Promise<void> {
+    const { controller, producerIds } = this.#context.services;
+    const isForeign = (): boolean => {
+      const { firstProducerId, nextProducerId } = controller.image;
+      const id = this.last?.producerId;
+      return id !== undefined && (id < firstProducerId || id >= nextProducerId);
+    };
+    if (isForeign()) {
+      await readBarrier(controller);
+    }
+    if (isForeign()) {
+      const offsets = this.#unfinished()?.offsets ?? [];
+      await this.#announce({ producerId: await producerIds.allocate(), baseSequence: 0, offsets });
+    }
   }
 
   /** Returns undefined only if the topic is certainly deleted. */
