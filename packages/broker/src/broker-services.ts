@@ -7,6 +7,7 @@ import type { Audit } from "./audit/audit.js";
 import type { BrokerConfig } from "./broker-config.js";
 import type { GroupCoordinators } from "./coordinators/group-coordinators.js";
 import type { ShardHosts } from "./coordinators/shard-hosts.js";
+import type { LocalCuts } from "./cuts/local-cuts.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
@@ -64,6 +65,7 @@ export interface BrokerServices {
   readonly queues: Queues;
   /** The delayed records that this node delivers. */
   readonly schedulers: Schedulers;
+  readonly cuts: LocalCuts;
   readonly endpoints: FeatureEndpoints;
   readonly responses: ByteBudget;
   readonly figures: BrokerMetrics;

@@ -4,6 +4,7 @@ import type { MonitoredOptions } from "./broker-options.js";
 import type { BrokerServices } from "./broker-services.js";
 import { GroupCoordinators } from "./coordinators/group-coordinators.js";
 import { ShardHosts } from "./coordinators/shard-hosts.js";
+import { LocalCuts } from "./cuts/local-cuts.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "./fetching/fetch-session.js";
 import { ParkedFetches } from "./fetching/parked-fetches.js";
 import { EncodedTopics } from "./handlers/cluster/metadata.js";
@@ -137,6 +138,7 @@ export function createServices(
     shards,
     queues: new Queues({ runtime, controller, partitions, nodes, config, groups }),
     schedulers: new Schedulers({ runtime, controller, partitions, nodes, producerIds }),
+    cuts: new LocalCuts(runtime.clock, partitions),
     endpoints: new FeatureEndpoints(),
     responses,
     figures,

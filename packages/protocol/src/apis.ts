@@ -5,6 +5,7 @@ import * as acls from "./messages/acls.js";
 import * as backups from "./messages/backups.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
+import * as cuts from "./messages/cuts.js";
 import * as fetchMessages from "./messages/fetch.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
@@ -239,6 +240,7 @@ export const apis = {
     backups.describeLocalStartRequest,
     backups.describeLocalStartResponse,
   ),
+  takeCut: forNodes(1090, cuts.takeCutRequest, cuts.takeCutResponse),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   coordinateTxn: forNodes(

@@ -19,6 +19,7 @@ import * as acls from "./messages/acls.js";
 import * as backups from "./messages/backups.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
+import * as cuts from "./messages/cuts.js";
 import * as fetchMessages from "./messages/fetch.js";
 import * as fields from "./messages/fields.js";
 import * as groupRecords from "./messages/group-records.js";
@@ -102,6 +103,7 @@ function modules(): MessageModule[] {
     history,
     mirrors,
     backups,
+    cuts,
     users,
     tokens,
     acls,

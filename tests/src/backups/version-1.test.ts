@@ -12,7 +12,8 @@ it("restores a backup from before tiered storage", () =>
       for (const [key, base64] of Object.entries<string>(JSON.parse(recorded))) {
         world.store.objects.set(key, new Uint8Array(Buffer.from(base64, "base64")));
       }
-      const { site } = await world.restore();
+      const { report, site } = await world.restore();
+      expect(report.isOneMoment).toBe(false);
       expect(valuesOf(await site.read("invoices"))).toEqual(["first", "second"]);
     },
     { broker: { "remote.storage.url": "" } },

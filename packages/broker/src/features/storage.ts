@@ -2,16 +2,21 @@
 
 import type { Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
+import type { Partition } from "../partitions/partition.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
 export function storageFeature(broker: FeatureContext): Feature {
-  const { config, logs, runtime } = broker;
+  const { config, cuts, logs, runtime } = broker;
   return {
     timers: [
       {
         name: "retention",
         intervalMs: config["log.retention.check.interval.ms"],
-        run: () => logs.applyRetention(runtime.clock.nowMs(), stableOffsets(broker)),
+        async run() {
+          await cuts.whenBackedUp();
+          const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
+          await logs.applyRetention(runtime.clock.nowMs(), offsets);
+        },
       },
       {
         name: "log cleaner",
@@ -19,13 +24,16 @@ export function storageFeature(broker: FeatureContext): Feature {
         run: () =>
           logs.cleaner.clean({
             nowMs: runtime.clock.nowMs(),
-            stableOffsetOf: stableOffsets(broker),
+            stableOffsetOf: offsetsByLog(broker, ({ holds, lastStableOffset }) =>
+              Math.min(lastStableOffset, holds.stableOffset),
+            ),
             dedupeBufferBytes: config["log.cleaner.dedupe.buffer.size"],
             maxBytesPerSecond: config["log.cleaner.io.max.bytes.per.second"],
           }),
       },
     ],
     metrics: (text) => addStorage(text, broker),
+    drain: () => cuts.close(),
     close: () => logs.cleaner.stop(),
   };
 }
@@ -34,10 +42,13 @@ export function storageFeature(broker: FeatureContext): Feature {
  * Uncommitted records are neither expired nor superseded. A log without a partition here waits for
  * the metadata.
  */
-function stableOffsets({ partitions }: FeatureContext): (log: Log) => number {
+function offsetsByLog(
+  { partitions }: FeatureContext,
+  stableOffsetOf: (partition: Partition) => number,
+): (log: Log) => number {
   const stable = new Map<Log, number>();
-  for (const { log, lastStableOffset } of partitions) {
-    stable.set(log, lastStableOffset);
+  for (const partition of partitions) {
+    stable.set(partition.log, stableOffsetOf(partition));
   }
   return (log) => stable.get(log) ?? log.logStartOffset;
 }

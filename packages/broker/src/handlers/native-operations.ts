@@ -11,6 +11,7 @@ import * as describeStats from "./admin/describe-stats.js";
 import * as describeTopics from "./admin/describe-topics.js";
 import type { ConnectionOperation } from "./base/handler.js";
 import * as backups from "./cluster/backups.js";
+import * as cuts from "./cluster/cuts.js";
 import * as describeCluster from "./cluster/describe-cluster.js";
 import * as followers from "./cluster/followers.js";
 import * as hello from "./cluster/hello.js";
@@ -47,6 +48,7 @@ const exported: Operations = {
   ...checkPositions,
   ...createPartitions,
   ...createTopics,
+  ...cuts,
   ...deleteRecords,
   ...deleteTopics,
   ...describeCluster,

@@ -25,10 +25,12 @@ import {
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
 import type { CompressedContents } from "./compressed-contents.js";
+import { LogHolds } from "./log-holds.js";
 import { PartitionRole } from "./partition-role.js";
 import type { ProducerOwners } from "./producer-owners.js";
 import type { Sender } from "./sender.js";
 import { Traffic } from "./traffic.js";
+import { WatermarkPause } from "./watermark-pause.js";
 import { type Tiering, WholeLog } from "./whole-log.js";
 
 /**
@@ -105,6 +107,9 @@ export class Partition {
   readonly wholeLog: WholeLog;
   /** Counted for the whole topic. */
   readonly traffic: Traffic;
+  readonly holds = new LogHolds();
+  /** Undefined on a node that is alone, which takes a cut within one turn of its event loop. */
+  readonly #pause: WatermarkPause | undefined;
   readonly #checks: BatchChecks;
   #changes: DiagnosticsChannel | undefined;
   readonly #role: PartitionRole;
@@ -125,6 +130,7 @@ export class Partition {
     this.traffic = traffic;
     this.#image = image;
     this.#checks = checks;
+    this.#pause = replication && new WatermarkPause();
     const leaderEpoch = (): number => this.leaderEpoch;
     this.wholeLog = new WholeLog(log, { tiering, leaderEpoch, notify: () => this.#notify() });
     this.#role = new PartitionRole({
@@ -153,7 +159,20 @@ export class Partition {
 
   /** Consumers see everything below: what every in-sync replica has flushed. */
   get highWatermark(): number {
-    return this.#role.highWatermark;
+    const { highWatermark } = this.#role;
+    return Math.min(highWatermark, this.#pause?.offset ?? highWatermark);
+  }
+
+  /** Stops the high watermark and the acknowledgements. Returns the function that ends the pause. */
+  pause(): () => void {
+    const { highWatermark } = this;
+    this.#pause?.begin(highWatermark);
+    return () => {
+      this.#pause?.end();
+      if (this.highWatermark > highWatermark) {
+        this.#notify();
+      }
+    };
   }
 
   /** Whether clients are served here: this node leads, and may. */
@@ -201,6 +220,7 @@ export class Partition {
     if (!this.isLeading) {
       throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
     }
+    this.holds.breakAll();
     await this.#whileSuspended(() => this.wholeLog.cutBack(offset));
   }
 
@@ -369,10 +389,11 @@ export class Partition {
    */
   awaitDurability(lastOffset: number, acks: Acks, waiter: FlushWaiter): void {
     const { leader } = this;
+    const gated = this.#pause?.gate(waiter) ?? waiter;
     if (leader !== undefined && acks === -1) {
-      leader.awaitReplicas(lastOffset, waiter);
+      leader.awaitReplicas(lastOffset, gated);
     } else {
-      this.log.awaitFlush(lastOffset, waiter);
+      this.log.awaitFlush(lastOffset, gated);
     }
   }
 

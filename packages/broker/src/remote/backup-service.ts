@@ -149,7 +149,7 @@ export class BackupService {
       if (problem !== null) {
         runtime.logger.warn({ problem }, "the backup failed or is incomplete; retrying");
       }
-      const { claimed, startedMs } = round;
+      const { claimed, timeMs: startedMs } = round;
       const outcome = { served: before.requested, claimed, startedMs, problem };
       await controller.submit("endBackup", outcome);
       this.#lastRound.hasFailed = false;

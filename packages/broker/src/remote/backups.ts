@@ -85,6 +85,12 @@ export async function findBackup(
 export const sizeOf = (partitions: readonly SnapshotPartition[]): number =>
   partitions.reduce((sum, { copy }) => sum + (copy?.sizeBytes ?? 0), 0);
 
+/** Whether every partition's copy reaches the backup's cut. Earlier releases take no cuts. */
+export const isOneMoment = ({ snapshot }: Backup): boolean =>
+  snapshot.partitions.every(
+    ({ copy, cutOffset }) => cutOffset !== undefined && (copy?.endOffset ?? 0) >= cutOffset,
+  );
+
 const shortfall = (
   { image }: Backup,
   { partition, topicId }: SnapshotPartition,
@@ -136,7 +142,8 @@ export async function readCopy(
     damage.push(shortfall(backup, entry, { offset, endOffset, reason: reasonOf(error) }));
   };
   // A tiered log's start moves before its chunks are dropped.
-  const remains = ({ endOffset }: Chunk | Page): boolean => endOffset > copy.startOffset;
+  const remains = ({ endOffset, startOffset }: Chunk | Page): boolean =>
+    endOffset > copy.startOffset && startOffset < (entry.cutOffset ?? copy.endOffset);
   const readAll = async ({ chunks, pages }: Manifest): Promise<void> => {
     for (const page of pages.filter(remains)) {
       const manifest = await readManifest(archive, place, page).catch((error: unknown) =>

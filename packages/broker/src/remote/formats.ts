@@ -22,8 +22,8 @@ import type { Compute } from "@millrace/runtime";
 import { decodeChecked } from "../nodes/command-codec.js";
 
 const MAGIC = 0x4d52424b; // "MRBK"
-/** Version 2: manifests whose chunks have blocks. */
-const VERSION = 2;
+/** Version 2: manifests whose chunks have blocks. Version 3: snapshots of a cut. */
+const VERSION = 3;
 const HEADER_BYTES = 12;
 const ITEMS_MAX = 20_000_000;
 
@@ -84,6 +84,8 @@ const snapshotPartition = map({
   copy: nullable(partitionCopy),
   /** Why the copy is older than the snapshot. */
   problem: nullable(text()),
+  /** The partition's end at the cut. The copy's later records are no part of this backup. */
+  cutOffset: sparse<number | undefined>(integer(0), undefined),
 });
 export type SnapshotPartition = Infer<typeof snapshotPartition>;
 
@@ -103,7 +105,11 @@ export const manifestFormat: Format<Manifest> = {
   schema: manifest,
   versionOf: ({ chunks }) => (chunks.some(({ blocks }) => blocks.length > 0) ? 2 : 1),
 };
-export const snapshotFormat: Format<Snapshot> = { kind: 3, schema: snapshot };
+export const snapshotFormat: Format<Snapshot> = {
+  kind: 3,
+  schema: snapshot,
+  versionOf: ({ partitions }) => (partitions.some((it) => it.cutOffset !== undefined) ? 3 : 1),
+};
 
 export const damaged = (key: string, problem: string): MillraceError =>
   new MillraceError("CORRUPT_MESSAGE", `the object ${key} ${problem}`, { details: { key } });

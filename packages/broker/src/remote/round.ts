@@ -1,58 +1,61 @@
-// A backup round on the controller's node: the leaders upload their partitions, then this node
-// writes a snapshot that names the copies and holds the metadata.
+// A backup round on the controller's node: it takes a cut, the leaders upload their partitions, and
+// then this node writes a snapshot that names the copies and holds the metadata.
 
-import type { TopicImage } from "@millrace/controller";
+import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@millrace/controller";
 import {
   type BackupRounds,
-  copyOf,
   exportMetadata,
   readBarrier,
   roundsOf,
   SCHEMAS_TOPIC,
+  withTopics,
 } from "@millrace/controller/internal";
-import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
-import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
-import { randomUuid } from "@millrace/runtime";
+import { MillraceError } from "@millrace/protocol";
+import { Cut, canTakeCuts } from "../cuts/cut.js";
 import { type Archive, vanishedDirectory } from "./archive.js";
 import type { SnapshotPartition } from "./formats.js";
+import { RoundUploads } from "./round-uploads.js";
 import { recoverGeneration, tiersOf } from "./tiers.js";
-import { type BackupContext, problemText, type Uploader } from "./uploader.js";
+import type { BackupContext, Uploader } from "./uploader.js";
 
-/** A partition that fails this often is named in the snapshot, with its previous copy. */
-const ATTEMPTS = 3;
+/** The last attempt makes a backup even if its cut lacks partitions, and names those. */
+const CUT_ATTEMPTS = 5;
 const RETRY_MS = 1_000;
 const NAMED_PARTITIONS_MAX = 3;
 
 /**
- * Positions come before the records that they point to, so that a restored group repeats records
- * and skips none. Schemas come last, so that every record has its schema.
+ * The order of a backup without a cut. Positions come before the records that they point to, so
+ * that a restored group repeats records and skips none. The schedule holds both outputs and
+ * positions. Schemas come last, so that every record has its schema.
  */
-const phases: readonly ((topic: TopicImage) => boolean)[] = [
-  ({ isInternal, name }) => isInternal && name !== SCHEMAS_TOPIC,
-  ({ isInternal }) => !isInternal,
-  ({ isInternal, name }) => isInternal && name === SCHEMAS_TOPIC,
-];
+function phaseOf({ isInternal, name }: TopicImage): number {
+  if (!isInternal) {
+    return 2;
+  }
+  return name === CONSUMER_OFFSETS_TOPIC ? 0 : name === SCHEMAS_TOPIC ? 3 : 1;
+}
+const PHASES = 4;
 
-interface Task {
-  readonly topicId: string;
-  readonly partition: number;
-  problem: string | null;
+interface Content {
+  readonly image: MetadataImage;
+  readonly partitions: readonly SnapshotPartition[];
 }
 
 export class Round {
   /** The highest snapshot number that the round knows. */
   claimed: number;
-  readonly startedMs: number;
+  /** The backup has every record that was acknowledged before this time. */
+  timeMs: number;
   readonly #context: BackupContext;
-  readonly #uploader: Uploader;
-  readonly #isFull: boolean;
+  readonly #uploads: RoundUploads;
+  #isFull: boolean;
 
   constructor(context: BackupContext, uploader: Uploader, before: BackupRounds) {
     this.#context = context;
-    this.#uploader = uploader;
+    this.#uploads = new RoundUploads(context, uploader);
     this.#isFull = before.fullRequested > before.served;
     this.claimed = before.claimed;
-    this.startedMs = context.broker.runtime.clock.nowMs();
+    this.timeMs = context.broker.runtime.clock.nowMs();
   }
 
   /** Resolves when the snapshot is stored: with null, or with the reason why it is incomplete. */
@@ -60,28 +63,63 @@ export class Round {
     const { config, controller } = this.#context.broker;
     const newest = (await archive.snapshots()).at(-1)?.number ?? 0;
     const generation = await this.#generation(archive, newest);
-    const copied: SnapshotPartition[] = [];
-    for (const isInPhase of phases) {
-      const topics = [...controller.image.topicsById.values()].filter(isInPhase);
-      for (const { partition, problem, topicId } of await this.#upload(topics, generation)) {
-        const copy = copyOf(controller.image, { topicId, partition });
-        const current = copy?.generation === generation ? copy : null;
-        copied.push({ topicId, partition, problem, copy: current });
-      }
-    }
+    const content = canTakeCuts(controller.image)
+      ? await this.#uploadCut(generation)
+      : await this.#uploadInPhases(generation);
     const previous = this.claimed;
     const number = Math.max(previous, newest) + 1;
     await controller.submit("claimSnapshot", { number, previous });
     this.claimed = number;
-    const { image } = controller;
-    const partitions = copied.filter(({ topicId }) => image.topicsById.has(topicId));
-    const problem = this.#summarize(partitions);
+    // The objects of a deleted topic are garbage until a snapshot names them.
+    const exists = (topicId = ""): boolean => controller.image.topicsById.has(topicId);
+    const { topicsByName } = content.image;
+    const image = withTopics(content.image, (name) => exists(topicsByName.get(name)?.topicId));
+    const partitions = content.partitions.filter(({ topicId }) => exists(topicId));
     const settings = Object.entries(config.entries)
       .filter(([key]) => !key.startsWith("remote.storage."))
       .map(([key, value]) => ({ key, value }));
     const snapshot = { generation, metadata: exportMetadata(image), settings, partitions };
-    await archive.writeSnapshot({ number, timeMs: this.startedMs }, snapshot);
+    const problem = this.#summarize(partitions);
+    await archive.writeSnapshot({ number, timeMs: this.timeMs }, snapshot);
     return problem;
+  }
+
+  /** Takes another cut if a log loses records of this one. Each attempt has less to upload. */
+  async #uploadCut(generation: string): Promise<Content> {
+    const { broker, signal } = this.#context;
+    const { clock, logger } = broker.runtime;
+    for (let attempt = 1; ; attempt++) {
+      this.#uploads.assertController();
+      const isLast = attempt === CUT_ATTEMPTS;
+      const cut = await Cut.take(broker, { topicIds: null, mayLackLeaders: isLast });
+      const { id: cutId, image, isWhole } = cut;
+      const topics = isWhole || isLast ? [...image.topicsById.values()] : [];
+      const job = { cutId, generation, isFull: this.#isFull };
+      const copies = await this.#uploads.upload(topics, job).finally(() => cut.release());
+      if (isLast || (isWhole && cut.isWhole)) {
+        this.timeMs = cut.timeMs;
+        return { image, partitions: copies.map((copy) => atCut(copy, cut)) };
+      }
+      if (isWhole) {
+        this.#isFull &&= copies.some(({ problem }) => problem !== null);
+        logger.info({ attempt }, "a log changed before the backup had its cut; taking another cut");
+      }
+      await clock.sleep(RETRY_MS, signal);
+    }
+  }
+
+  /** Serves a cluster with brokers of an earlier release, which take no cuts. */
+  async #uploadInPhases(generation: string): Promise<Content> {
+    const { controller } = this.#context.broker;
+    const job = { cutId: null, generation, isFull: this.#isFull };
+    const phases: SnapshotPartition[][] = [];
+    for (let phase = 0; phase < PHASES; phase++) {
+      const topics = [...controller.image.topicsById.values()].filter(
+        (it) => phaseOf(it) === phase,
+      );
+      phases.push(await this.#uploads.upload(topics, job));
+    }
+    return { image: withTopics(controller.image, () => true), partitions: phases.flat() };
   }
 
   /**
@@ -119,76 +157,6 @@ export class Round {
     return generation;
   }
 
-  async #upload(topics: readonly TopicImage[], generation: string): Promise<readonly Task[]> {
-    const { broker, signal } = this.#context;
-    const { controller, runtime } = broker;
-    const tasks: Task[] = topics.flatMap(({ partitions, topicId }) =>
-      partitions.map(({ partition }) => ({ topicId, partition, problem: null })),
-    );
-    let open = tasks;
-    for (let attempt = 1; attempt <= ATTEMPTS && open.length > 0; attempt++) {
-      if (attempt > 1) {
-        await runtime.clock.sleep(RETRY_MS, signal);
-      }
-      this.#assertController();
-      const byLeader = new Map<NodeId, Task[]>();
-      for (const task of open) {
-        const { topicId, partition } = task;
-        const leader =
-          controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
-        const own = byLeader.get(leader) ?? [];
-        own.push(task);
-        byLeader.set(leader, own);
-      }
-      await Promise.all(Array.from(byLeader, ([id, own]) => this.#uploadOn(id, own, generation)));
-      open = open.filter(
-        (it) => it.problem !== null && controller.image.topicsById.has(it.topicId),
-      );
-    }
-    await readBarrier(controller);
-    return tasks;
-  }
-
-  /** Sets each task's problem. */
-  async #uploadOn(nodeId: NodeId, tasks: readonly Task[], generation: string): Promise<void> {
-    for (let from = 0; from < tasks.length; from += UPLOADED_PARTITIONS_MAX) {
-      const partitions = tasks.slice(from, from + UPLOADED_PARTITIONS_MAX);
-      const jobId = randomUuid(this.#context.broker.runtime.random);
-      const job = { jobId, generation, isFull: this.#isFull, partitions };
-      const problems = await this.#runJob(nodeId, job).catch((error: unknown) =>
-        partitions.map(() => problemText(error)),
-      );
-      for (const [index, task] of partitions.entries()) {
-        task.problem = problems[index] ?? null;
-      }
-    }
-  }
-
-  async #runJob(nodeId: NodeId, job: RequestOf<"uploadPartitions">) {
-    const { broker, signal } = this.#context;
-    if (nodeId < 0) {
-      throw new MillraceError("LEADER_NOT_AVAILABLE", "the partition has no leader");
-    }
-    const options = { channel: "client-waits", signal } as const;
-    for (;;) {
-      this.#assertController();
-      const { problems } =
-        nodeId === broker.nodeId
-          ? await this.#uploader.upload(job)
-          : (await broker.nodes.request(nodeId, "uploadPartitions", job, options)).body;
-      if (problems !== null) {
-        return problems;
-      }
-    }
-  }
-
-  #assertController(): void {
-    const { broker, signal } = this.#context;
-    if (signal.aborted || broker.controller.controllerId !== broker.nodeId) {
-      throw new MillraceError("NOT_CONTROLLER", "the controller changed during the backup");
-    }
-  }
-
   #summarize(partitions: readonly SnapshotPartition[]): string | null {
     const { topicsById } = this.#context.broker.controller.image;
     const failed = partitions.filter(({ problem }) => problem !== null);
@@ -199,4 +167,16 @@ export class Round {
       ? null
       : `${failed.length} of ${partitions.length} partitions are incomplete (${named.join("; ")})`;
   }
+}
+
+/** Ends a partition's copy at its mark. A partition without one is a problem of the backup. */
+function atCut(entry: SnapshotPartition, cut: Cut): SnapshotPartition {
+  const cutOffset = cut.markOf(entry)?.endOffset;
+  if (cutOffset === undefined) {
+    const problem = `it missed ${CUT_ATTEMPTS} cuts: its leader is slow or keeps changing, or trims overtake the upload`;
+    return { ...entry, problem: entry.problem ?? problem };
+  }
+  const isShort = (entry.copy?.endOffset ?? 0) < cutOffset;
+  const problem = isShort ? `its copy ends before the cut at offset ${cutOffset}` : null;
+  return { ...entry, cutOffset, problem: entry.problem ?? problem };
 }

@@ -97,7 +97,7 @@ export class Uploader {
     });
   }
 
-  async #run({ generation, isFull, partitions }: Job): Promise<Problems> {
+  async #run({ cutId, generation, isFull, partitions }: Job): Promise<Problems> {
     const { broker } = this.#context;
     const scope = isFull ? "full" : "new";
     const archive = await this.#context.openArchive();
@@ -113,7 +113,7 @@ export class Uploader {
       problems[index] = lookup.ok ? null : `broker ${broker.nodeId} responds with ${lookup.error}`;
       return lookup.ok ? [{ index, ...lookup, target: lookup.partition.log.logEndOffset }] : [];
     });
-    await this.#settle(led);
+    await this.#settle(led, cutId === null ? "lastStableOffset" : "highWatermark");
     let storeFailure: ObjectStoreError | undefined;
     const upload = async ({ index, partition, target }: (typeof led)[number]): Promise<void> => {
       try {
@@ -121,6 +121,10 @@ export class Uploader {
           throw storeFailure;
         }
         const highWatermark = await this.uploadInTurn(partition, { archive, generation, scope });
+        // A tier's copy follows a trim at once, so its hold lasts until the round has read the copy.
+        if (cutId !== null && partition.wholeLog.copy === undefined) {
+          broker.cuts.get(cutId)?.releasePartition(partition);
+        }
         const damage = this.#faults.damageOf(partition.wholeLog);
         if (damage !== undefined) {
           problems[index] = damage;
@@ -138,15 +142,18 @@ export class Uploader {
   }
 
   /**
-   * Waits briefly until the records so far are replicated, and their transactions have markers. A
-   * restore aborts a transaction without one, even if its commit was acknowledged.
+   * Waits briefly until the records so far are replicated. A backup without a cut also waits for
+   * the markers of their transactions, because its restore aborts a transaction without one.
    */
-  async #settle(led: readonly { partition: Partition; target: number }[]): Promise<void> {
+  async #settle(
+    led: readonly { partition: Partition; target: number }[],
+    mark: "highWatermark" | "lastStableOffset",
+  ): Promise<void> {
     const { broker, signal } = this.#context;
     const { clock } = broker.runtime;
     const untilMs = clock.monotonicMs() + SETTLE_MS;
     while (
-      led.some(({ partition, target }) => partition.lastStableOffset < target) &&
+      led.some(({ partition, target }) => partition[mark] < target) &&
       clock.monotonicMs() < untilMs
     ) {
       await clock.sleep(SETTLE_POLL_MS, signal);

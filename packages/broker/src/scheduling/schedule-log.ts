@@ -29,7 +29,7 @@ import {
   uuid,
 } from "@millrace/protocol";
 import { decodeEnvelope, dueTimeOf, ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
-import { createTextDecoder, type ServerRuntime } from "@millrace/runtime";
+import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
 import { BatchCursor } from "../partitions/batch-cursor.js";
 import { DECOMPRESSED_BYTES_MAX } from "../partitions/compressed-contents.js";
 import { InternalProducer } from "../partitions/internal-producer.js";
@@ -54,8 +54,16 @@ const deliveryKey = tuple({ topicId: uuid, partition: integer(0) });
 /** Shorter than an envelope's key. */
 const CHECKPOINT_KEY = "checkpoint";
 
+export interface ScheduledEnvelope {
+  readonly offset: Offset;
+  /** A view of the batch. */
+  readonly key: Uint8Array;
+  readonly dueAtMs: number;
+  readonly sizeBytes: number;
+}
+
 export interface ScheduleListener {
-  scheduled(target: Target, record: { offset: Offset; dueAtMs: number; sizeBytes: number }): void;
+  scheduled(target: Target, record: ScheduledEnvelope): void;
   finished(offset: Offset): void;
   delivering(target: Target, delivery: Delivery): void;
   checkpointed(checkpoint: Checkpoint): void;
@@ -99,19 +107,7 @@ export class ScheduleLog {
     const offset = Math.max(from, partition.logStartOffset);
     const range = { offset, maxBytes: REPLAY_BYTES, minOneBatch: true, isolation: COMMITTED };
     const slice = await partition.read(range);
-    const options = {
-      compute: this.#runtime.compute,
-      maxDecompressedBytes: DECOMPRESSED_BYTES_MAX,
-    };
-    for (const chunk of slice.chunks) {
-      for (const { position } of batchHeaders(chunk)) {
-        const read = readBatch(chunk, position, options);
-        const { header, payload } = read instanceof Promise ? await read : read;
-        for (const record = new RecordWalker(header, payload); record.next(); ) {
-          replayRecord(record, listener);
-        }
-      }
-    }
+    await replayBatches(slice.chunks, listener, this.#runtime.compute);
     slice.release?.();
     if (slice.nextOffset <= offset) {
       throw new MillraceError("CORRUPT_MESSAGE", `the schedule cannot be read at offset ${offset}`);
@@ -152,11 +148,7 @@ export class ScheduleLog {
   /** Stores the tombstones of envelopes, all or none. `keys` has their keys by offset. */
   finish(keys: ReadonlyMap<Offset, { readonly envelopeKey: Uint8Array }>): Promise<void> {
     return this.#write(
-      Array.from(keys, ([offset, { envelopeKey }]) => ({
-        key: envelopeKey,
-        value: null,
-        headers: [{ key: OFFSET_HEADER, value: String(offset) }],
-      })),
+      Array.from(keys, ([offset, { envelopeKey }]) => tombstone(offset, envelopeKey)),
     );
   }
 
@@ -189,6 +181,31 @@ export class ScheduleLog {
   }
 }
 
+/** Returns the record that finishes an envelope. */
+export const tombstone = (offset: Offset, key: Uint8Array): Omit<RecordInput, "timestamp"> => ({
+  key,
+  value: null,
+  headers: [{ key: OFFSET_HEADER, value: String(offset) }],
+});
+
+/** Passes the records of whole batches to the listener. */
+export async function replayBatches(
+  chunks: readonly Uint8Array[],
+  listener: ScheduleListener,
+  compute: Compute,
+): Promise<void> {
+  const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+  for (const chunk of chunks) {
+    for (const { position } of batchHeaders(chunk)) {
+      const read = readBatch(chunk, position, options);
+      const { header, payload } = read instanceof Promise ? await read : read;
+      for (const record = new RecordWalker(header, payload); record.next(); ) {
+        replayRecord(record, listener);
+      }
+    }
+  }
+}
+
 function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
   const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
@@ -202,7 +219,8 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);
-    listener.scheduled(envelope, { offset, dueAtMs, sizeBytes: end - record.start });
+    const key = bytes.subarray(keyStart, keyStart + keyLength);
+    listener.scheduled(envelope, { offset, key, dueAtMs, sizeBytes: end - record.start });
   }
 }
 

@@ -81,6 +81,7 @@ type NodeApi =
   | "reportStalls"
   | "mirrorProgress"
   | "uploadPartitions"
+  | "takeCut"
   | "describeLocalStart"
   | "coordinateTxn"
   | "queueState"

@@ -1,6 +1,17 @@
 // Backups in object storage: their administration, and the controller's request to the leaders.
 
-import { array, boolean, bytes, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  optional,
+  sparse,
+  text,
+  tuple,
+} from "../schema.js";
 import { count, int32, safeInteger, topicId } from "./fields.js";
 
 /** The most partitions in one `uploadPartitions` request. */
@@ -36,6 +47,8 @@ export const uploadPartitionsRequest = map({
   generation: text(64),
   isFull: boolean,
   partitions: array(tuple({ topicId, partition: count }), UPLOADED_PARTITIONS_MAX),
+  /** The cut that waits for these uploads; null: the backup has none. */
+  cutId: sparse(nullable(text(64)), null),
 });
 
 export const uploadPartitionsResponse = map({

@@ -1,7 +1,13 @@
 // Deleting the head of a log: its start moves, segments that lie before it go.
 
 import { readOnlyReason } from "@millrace/controller/internal";
-import { errorCode, type RequestOf, type ResponseOf, type WireErrorName } from "@millrace/protocol";
+import {
+  errorCode,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  type WireErrorName,
+} from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";
 import { topicIdText } from "../../requests/audit-texts.js";
@@ -17,6 +23,7 @@ type Deleted = ResponseOf<"deleteRecords">["partitions"][number];
 const HIGH_WATERMARK = -1;
 /** Brokers that know this `metadata.version` tell their leader when they have deleted records. */
 const REPORTS_START_VERSION = 4;
+const HOLD_WAIT_MS = 10_000;
 
 export const deleteRecords: NativeOperation<"deleteRecords"> = {
   authorize: { topic: "delete", whole: ({ partitions }) => partitions },
@@ -51,6 +58,7 @@ async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number)
     return refuse(wanted, "OFFSET_OUT_OF_RANGE", `the high watermark is ${highWatermark}`);
   }
   try {
+    await makeWay(broker, partition, { offset, timeoutMs });
     await within(broker.runtime.clock, timeoutMs, trim(broker, partition, offset));
   } catch (error) {
     const { error: name, message } = wireErrorOf(error);
@@ -65,6 +73,21 @@ async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number)
   };
 }
 
+/** Gives a backup or a mirror a little time to copy the records that its cut needs. */
+async function makeWay(
+  { runtime }: BrokerServices,
+  partition: Partition,
+  { offset, timeoutMs }: { readonly offset: number; readonly timeoutMs: number },
+): Promise<void> {
+  const { holds, leaderEpoch, logStartOffset } = partition;
+  if (offset > logStartOffset) {
+    await holds.whenFree(runtime.clock, Math.min(HOLD_WAIT_MS, timeoutMs / 2));
+    if (!partition.isLeading || partition.leaderEpoch !== leaderEpoch) {
+      throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
+    }
+  }
+}
+
 /** Resolves when the leader and its in-sync followers have no records before the offset. */
 async function trim(
   { controller }: BrokerServices,
@@ -72,6 +95,9 @@ async function trim(
   offset: number,
 ): Promise<void> {
   const { leader, wholeLog } = partition;
+  if (offset > partition.logStartOffset) {
+    partition.holds.breakAll();
+  }
   await wholeLog.deleteBefore(offset);
   const reports = (nodeId: number): boolean =>
     (controller.image.brokers.get(nodeId)?.maxMetadataVersion ?? 0) >= REPORTS_START_VERSION;

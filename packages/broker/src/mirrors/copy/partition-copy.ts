@@ -191,7 +191,7 @@ export class PartitionCopy {
   async trim(): Promise<void> {
     const { highWatermark, logStartOffset, wholeLog } = this.partition;
     const offset = Math.min(Math.max(this.#sourceStartOffset, this.#firstOffset), highWatermark);
-    if (offset > logStartOffset && this.#entry !== undefined) {
+    if (offset > logStartOffset && this.#entry !== undefined && !this.partition.holds.isHeld) {
       await wholeLog.deleteBefore(offset);
     }
   }

@@ -1,27 +1,28 @@
-// The partitions of a backup end at different moments. This appends the records that make the
-// internal topics of a restored directory agree with its other logs and its new producer ids.
+// A restore equals a power cut, except that the new cluster has new producer ids and no client
+// returns. This appends the records that end what the old producers had begun.
 
 import { CONSUMER_OFFSETS_TOPIC, readAll } from "@millrace/controller";
 import {
-  batchHeaders,
-  checkedItem,
-  decodeCbor,
-  decodeRecords,
-  encodeRecordValue,
+  encodeGroupRecord,
+  encodeTransactionRecord,
   MillraceError,
   type Offset,
-  openRecordValue,
-  RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
+  type RecordInput,
+  transactionMarker,
 } from "@millrace/protocol";
-import {
-  ENVELOPE_KEY_BYTES,
-  offsetRecord,
-  offsetRecordKey,
-  SCHEDULED_TOPIC,
-} from "@millrace/protocol/internal";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { AppendOutcome, Log } from "@millrace/storage";
+import {
+  CoordinatorState,
+  type IsCommitted,
+  isAmong,
+  type OffsetRecord,
+} from "../../cuts/coordinator-state.js";
+import { keyOf, type Place } from "../../cuts/cut.js";
+import { cutProgress } from "../../queues/cut-progress.js";
+import { deliveredTombstones } from "../../scheduling/restored-schedule.js";
 
 export interface RestoredLog {
   readonly log: Log;
@@ -29,19 +30,19 @@ export interface RestoredLog {
   readonly isInternal: boolean;
   /** The end of the records from the backup. */
   readonly endOffset: Offset;
-  /** The log is older than the groups' offsets. */
-  readonly isShort: boolean;
+  /** The log ends at the backup's cut, so it has all its records of a committed transaction. */
+  readonly isAtCut: boolean;
 }
 
-interface Entry {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
+export interface Repairs {
+  /** The transactions that were open, counted once in each of their partitions. */
+  readonly abortedTransactions: number;
+  /** The groups' offsets that were beyond the end of a restored log. */
+  readonly loweredOffsets: number;
 }
 
-/** The key types in `__consumer_offsets`, as in docs/formats.md. */
-const OFFSET = 1;
-const PENDING_OFFSETS = 9;
-const TRANSACTION = 100;
+type NewRecord = Omit<RecordInput, "timestamp">;
+type Runtime = Pick<ServerRuntime, "clock" | "compute">;
 
 /** @throws MillraceError the log's refusal */
 export async function flushed(log: Log, outcome: AppendOutcome): Promise<void> {
@@ -52,75 +53,104 @@ export async function flushed(log: Log, outcome: AppendOutcome): Promise<void> {
   await log.whenFlushed(outcome.lastOffset);
 }
 
-/** Returns the newest value of each wanted key. The batches of internal topics are uncompressed. */
-async function liveEntries(log: Log, isWanted: (key: Uint8Array) => boolean): Promise<Entry[]> {
-  const entries = new Map<string, Entry>();
-  for await (const bytes of readAll(log, 0)) {
-    for (const { header, position } of batchHeaders(bytes)) {
-      const from = position + RECORD_BATCH_HEADER_BYTES;
-      const payload = bytes.subarray(from, position + header.sizeBytes);
-      for (const { key, value } of header.isControl ? [] : decodeRecords(header, payload)) {
-        if (key === null || !isWanted(key)) {
-          continue;
-        }
-        if (value === null) {
-          entries.delete(key.join());
-        } else {
-          entries.set(key.join(), { key: new Uint8Array(key), value: new Uint8Array(value) });
-        }
-      }
-    }
+export async function repairState(
+  restored: readonly RestoredLog[],
+  runtime: Runtime,
+): Promise<Repairs> {
+  const logs = new Map(restored.map((it) => [keyOf(it.log), it]));
+  const partitionsOf = (topic: string): RestoredLog[] =>
+    restored.filter(({ isInternal, log }) => isInternal && log.topic === topic);
+  const shards = await Promise.all(partitionsOf(CONSUMER_OFFSETS_TOPIC).map(readShard));
+  // A coordinator from another moment may mean another transaction of the same producer.
+  const commits = shards.flatMap(({ shard, state }) => (shard.isAtCut ? state.commits : []));
+  const isCommitted = isAmong(commits);
+  let abortedTransactions = 0;
+  for (const each of restored) {
+    abortedTransactions += await endTransactions(each, isCommitted, runtime);
   }
-  return [...entries.values()];
+  let loweredOffsets = 0;
+  for (const { shard, state } of shards) {
+    const { lowered, records } = repairedShard(state, { isCommitted, logs });
+    await append(shard, records, runtime);
+    loweredOffsets += lowered;
+  }
+  for (const schedule of partitionsOf(SCHEDULED_TOPIC)) {
+    const logOf = (place: Place): Log | undefined => logs.get(keyOf(place))?.log;
+    await append(schedule, await deliveredTombstones(schedule.log, logOf, runtime), runtime);
+  }
+  return { abortedTransactions, loweredOffsets };
 }
 
-const typeOf = (key: Uint8Array): unknown => (decodeCbor(key) as readonly unknown[])[0];
+async function readShard(shard: RestoredLog) {
+  const state = new CoordinatorState();
+  for await (const batches of readAll(shard.log, 0)) {
+    state.apply(batches);
+  }
+  return { shard, state };
+}
 
-/** Returns an offset record's new value: null deletes it, and undefined keeps it. */
-function repairedOffset({ key, value }: Entry, logs: ReadonlyMap<string, RestoredLog>) {
-  const { partition, topicId } = checkedItem(key).as(offsetRecordKey, "key");
-  const target = logs.get(`${topicId}-${partition}`);
+/** Writes the missing markers. Returns the number of aborted transactions. */
+async function endTransactions(
+  { isAtCut, leaderEpoch, log }: RestoredLog,
+  isCommitted: IsCommitted,
+  { clock, compute }: Runtime,
+): Promise<number> {
+  let aborted = 0;
+  for (const [producerId, { producerEpoch }] of [...log.producers.transactions.open]) {
+    const isCommit = isAtCut && isCommitted({ producerId, epoch: producerEpoch });
+    const end = { isCommit, coordinatorEpoch: leaderEpoch, timestampMs: clock.nowMs() };
+    const marker = transactionMarker({ ...end, producerId, producerEpoch }, compute);
+    await flushed(log, log.append(marker, { leaderEpoch }));
+    aborted += Number(!isCommit);
+  }
+  return aborted;
+}
+
+/** Returns the records that settle the groups' positions, and forget all transactional producers. */
+function repairedShard(
+  state: CoordinatorState,
+  { isCommitted, logs }: { isCommitted: IsCommitted; logs: ReadonlyMap<string, RestoredLog> },
+): { readonly records: NewRecord[]; readonly lowered: number } {
+  const stored = new Set(state.offsets);
+  const records: NewRecord[] = [];
+  let lowered = 0;
+  for (const position of state.positions(isCommitted)) {
+    const body = withinLog(position.body, logs.get(keyOf(position)));
+    if (body !== position.body || !stored.has(position)) {
+      records.push(encodeGroupRecord({ ...position, body }));
+    }
+    lowered += Number(body !== null && body !== position.body);
+  }
+  for (const pending of state.pending) {
+    records.push(encodeGroupRecord({ ...pending, body: null }));
+  }
+  for (const producerId of state.producerIds) {
+    records.push(encodeTransactionRecord({ kind: "transaction", producerId, body: null }));
+  }
+  return { records, lowered };
+}
+
+/** New records get the offsets beyond the log's end, so a position must say nothing about those. */
+function withinLog(
+  position: OffsetRecord["body"],
+  target: RestoredLog | undefined,
+): OffsetRecord["body"] | null {
   if (target === undefined) {
     return null;
   }
-  const { body, type, version } = openRecordValue(value);
-  const stored = body.as(offsetRecord, "offset");
-  // The progress names finished offsets, which new records would get.
-  if (stored.offset <= target.endOffset && !(target.isShort && stored.progress !== null)) {
-    return undefined;
-  }
-  const lowered = stored.offset > target.endOffset && { offset: target.endOffset, leaderEpoch: -1 };
-  const repaired = { ...stored, ...lowered, progress: null };
-  return encodeRecordValue({ type, version, body: offsetRecord }, repaired);
+  const cut = cutProgress(position, target.endOffset);
+  return cut.offset < position.offset ? { ...cut, leaderEpoch: -1 } : cut;
 }
 
-/** Returns the number of lowered offsets. */
-export async function repairState(
-  restored: readonly RestoredLog[],
-  { clock, compute }: Pick<ServerRuntime, "clock" | "compute">,
-): Promise<number> {
-  const logs = new Map(restored.map((it) => [`${it.log.topicId}-${it.log.partition}`, it]));
-  let loweredOffsets = 0;
-  for (const { leaderEpoch, log } of restored.filter(({ isInternal }) => isInternal)) {
-    const changes: { readonly key: Uint8Array; readonly value: Uint8Array | null }[] = [];
-    if (log.topic === CONSUMER_OFFSETS_TOPIC) {
-      const types: readonly unknown[] = [OFFSET, PENDING_OFFSETS, TRANSACTION];
-      for (const entry of await liveEntries(log, (key) => types.includes(typeOf(key)))) {
-        const value = typeOf(entry.key) === OFFSET ? repairedOffset(entry, logs) : null;
-        changes.push(...(value === undefined ? [] : [{ key: entry.key, value }]));
-        loweredOffsets += value ? 1 : 0;
-      }
-    } else if (log.topic === SCHEDULED_TOPIC) {
-      // A target may know later sequence numbers, and would take new deliveries for repetitions.
-      const deliveries = await liveEntries(log, (key) => key.length !== ENVELOPE_KEY_BYTES);
-      changes.push(...deliveries.map(({ key }) => ({ key, value: null })));
-    }
-    const outcomes = changes.map((change) => {
-      const builder = new RecordBatchBuilder({ initialBytes: 256 });
-      builder.append({ ...change, timestamp: clock.nowMs() });
-      return flushed(log, log.append(builder.build({ compute }), { leaderEpoch }));
-    });
-    await Promise.all(outcomes);
-  }
-  return loweredOffsets;
+async function append(
+  { leaderEpoch, log }: RestoredLog,
+  records: readonly NewRecord[],
+  { clock, compute }: Runtime,
+): Promise<void> {
+  const outcomes = records.map((record) => {
+    const builder = new RecordBatchBuilder({ initialBytes: 256 });
+    builder.append({ ...record, timestamp: clock.nowMs() });
+    return flushed(log, log.append(builder.build({ compute }), { leaderEpoch }));
+  });
+  await Promise.all(outcomes);
 }

@@ -8,9 +8,9 @@ import {
   restoreMetadata,
   withTopics,
 } from "@millrace/controller/internal";
-import { MillraceError, readBatchHeader, transactionMarker } from "@millrace/protocol";
+import { MillraceError, readBatchHeader } from "@millrace/protocol";
 import { joinPath, type ServerRuntime } from "@millrace/runtime";
-import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
+import { LogManager, parseLogConfig } from "@millrace/storage";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { topicDefaultKeys } from "../../topic-default-keys.js";
 import {
@@ -24,6 +24,7 @@ import {
 import { batchesOf } from "../blocks.js";
 import type { SnapshotPartition } from "../formats.js";
 import { PARALLEL_TRANSFERS } from "../uploader.js";
+import { beforeCut } from "./before-cut.js";
 import { GapFiller } from "./gap-filler.js";
 import { olderManifest } from "./older-manifest.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
@@ -53,6 +54,8 @@ export interface RestoreReport {
   readonly clusterId: string;
   /** Records that were acknowledged after this time may be missing. */
   readonly timeMs: number;
+  /** All partitions end at the backup's cut, as after a power cut. */
+  readonly isOneMoment: boolean;
   readonly topics: readonly string[];
   readonly sizeBytes: number;
   readonly missing: readonly Shortfall[];
@@ -110,7 +113,6 @@ class Restore {
   readonly #restored: RestoredLog[] = [];
   readonly #history = new RestoredHistory();
   #doneBytes = 0;
-  #abortedTransactions = 0;
   #hasFailed = false;
 
   constructor(backup: Backup, logs: LogManager, options: RestoreOptions) {
@@ -134,7 +136,7 @@ class Restore {
     // A partition that was created during the round has no entry.
     const partitions = topics.flatMap((topic) =>
       topic.partitions.map(({ partition, topicId }) => {
-        const empty = { topicId, partition, copy: null, problem: null };
+        const empty = { topicId, partition, copy: null, problem: null, cutOffset: undefined };
         return { topic, entry: entries.get(`${topicId}-${partition}`) ?? empty };
       }),
     );
@@ -147,7 +149,7 @@ class Restore {
       }
     };
     await inParallel(partitions, restoreLog, PARALLEL_TRANSFERS);
-    const loweredOffsets = await repairState(this.#restored, runtime);
+    const repairs = await repairState(this.#restored, runtime);
     // The metadata comes last: a broker refuses a directory that has logs without it.
     const original = { clusterId: name.cluster, image: this.#image };
     const histories = this.#history.entries(original, this.#logs.clusterId);
@@ -155,11 +157,11 @@ class Restore {
     return {
       clusterId: this.#logs.clusterId,
       timeMs: name.timeMs,
+      isOneMoment: this.#restored.every(({ isAtCut }) => isAtCut),
       topics: topics.filter(({ isInternal }) => !isInternal).map((topic) => topic.name),
       sizeBytes: this.#doneBytes,
       missing: [...incompleteOf(this.#backup, this.#entries), ...this.#damage],
-      abortedTransactions: this.#abortedTransactions,
-      loweredOffsets,
+      ...repairs,
       droppedMirrors: this.#droppedMirrors(),
       settings: Object.fromEntries(
         snapshot.settings
@@ -181,7 +183,7 @@ class Restore {
   }
 
   async #restoreLog(topic: TopicImage, entry: SnapshotPartition): Promise<void> {
-    const { copy, partition, problem, topicId } = entry;
+    const { copy, partition, topicId } = entry;
     const id = { topic: topic.name, topicId, partition };
     const log = await this.#logs.createLog(id, this.#configOf(topic.name));
     const leaderEpoch = (topic.partitions[partition]?.leaderEpoch ?? 0) + RESTORED_EPOCH_STEP;
@@ -191,7 +193,7 @@ class Restore {
     let isEmpty = true;
     const damage = await readCopy(this.#backup, older?.entry ?? entry, {
       consume: async (chunk, bytes) => {
-        const batches = batchesOf(chunk, bytes);
+        const batches = beforeCut(batchesOf(chunk, bytes), entry);
         const { baseOffset } = readBatchHeader(batches, 0);
         if (isEmpty && baseOffset > 0) {
           await log.truncateFullyAndStartAt(baseOffset);
@@ -222,21 +224,10 @@ class Restore {
         ? log.truncateFullyAndStartAt(startOffset)
         : log.deleteRecordsBefore(startOffset));
     }
-    const isShort = problem !== null || damage.some(({ endOffset }) => endOffset === undefined);
     const { isInternal } = topic;
-    this.#restored.push({ log, leaderEpoch, isInternal, isShort, endOffset: log.logEndOffset });
+    const isAtCut = log.logEndOffset >= (entry.cutOffset ?? Number.POSITIVE_INFINITY);
+    this.#restored.push({ log, leaderEpoch, isInternal, isAtCut, endOffset: log.logEndOffset });
     this.#history.note(log, log.logEndOffset);
-    await this.#abortOpenTransactions(log, leaderEpoch);
-  }
-
-  async #abortOpenTransactions(log: Log, leaderEpoch: number): Promise<void> {
-    const { clock, compute } = this.#options.runtime;
-    for (const [producerId, { producerEpoch }] of [...log.producers.transactions.open]) {
-      const end = { isCommit: false, coordinatorEpoch: leaderEpoch, timestampMs: clock.nowMs() };
-      const marker = transactionMarker({ ...end, producerId, producerEpoch }, compute);
-      await flushed(log, log.append(marker, { leaderEpoch }));
-      this.#abortedTransactions++;
-    }
   }
 
   #configOf(topic: string): ReturnType<typeof parseLogConfig> {

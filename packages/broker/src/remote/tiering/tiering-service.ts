@@ -193,6 +193,7 @@ export class TieringService {
     operation: string,
     expiredEnd: (partition: Partition, copy: TieredCopy) => Promise<Offset>,
   ): Promise<void> {
+    await this.#context.broker.cuts.whenBackedUp();
     for (const partition of this.#led()) {
       const { leaderEpoch, wholeLog } = partition;
       const { copy } = wholeLog;

@@ -30,6 +30,8 @@ interface Row {
   readonly clusterId: string;
   readonly timeMs: number;
   readonly state: "complete" | "incomplete" | "damaged";
+  /** All partitions end at one moment. */
+  readonly isOneMoment: boolean;
   readonly topics: number;
   readonly sizeBytes: number;
 }
@@ -42,7 +44,11 @@ const columns: readonly Column<Row>[] = [
   { title: "Cluster", value: ({ clusterId }) => clusterId },
   { title: "Topics", value: ({ topics }) => String(topics), align: "right" },
   { title: "Size", value: ({ sizeBytes }) => formatBytes(sizeBytes), align: "right" },
-  { title: "State", value: ({ state }) => state },
+  {
+    title: "State",
+    value: ({ isOneMoment, state }) =>
+      state === "complete" && !isOneMoment ? "complete, no single moment" : state,
+  },
 ];
 
 async function readRows({ runtime, store }: Source, cluster: string | undefined, isAll: boolean) {
@@ -58,6 +64,7 @@ async function readRows({ runtime, store }: Source, cluster: string | undefined,
       rows.push({
         ...head,
         state: backups.incompleteOf(backup).length === 0 ? "complete" : "incomplete",
+        isOneMoment: backups.isOneMoment(backup),
         topics: [...backup.image.topicsById.values()].filter((it) => !it.isInternal).length,
         sizeBytes: backups.sizeOf(backup.snapshot.partitions),
       });
@@ -65,7 +72,7 @@ async function readRows({ runtime, store }: Source, cluster: string | undefined,
       if (!backups.isDamage(error)) {
         throw error;
       }
-      rows.push({ ...head, state: "damaged", topics: 0, sizeBytes: 0 });
+      rows.push({ ...head, state: "damaged", isOneMoment: false, topics: 0, sizeBytes: 0 });
     }
   }
   return { rows, omitted: names.length - rows.length };

@@ -42,6 +42,9 @@ function describe({ terminal }: CommandContext, report: RestoreReport, path: str
   const done = `Restored ${counted(report.topics.length, "topic")} (${formatBytes(report.sizeBytes)}) as the new cluster ${report.clusterId}.`;
   const missing = [
     `Records acknowledged after ${timeText(report.timeMs)} may be missing.`,
+    report.isOneMoment
+      ? "All partitions end at one moment, so transactions are whole."
+      : "The backup is no single moment: a transaction may be restored in part, and stream applications may need `millrace streams reset`.",
     ...report.missing.map(shortfallText),
     ...(aborted > 0 ? [`Open transactions were aborted: ${aborted}.`] : []),
     ...(lowered > 0 ? [`Group offsets were lowered to a partition's end: ${lowered}.`] : []),

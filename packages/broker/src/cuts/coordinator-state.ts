@@ -1,0 +1,123 @@
+// The positions of groups and the outcomes of transactions at a cut, from the records of
+// `__consumer_offsets` before the cut.
+
+import {
+  batchHeaders,
+  decodeGroupRecord,
+  decodeRecords,
+  decodeTransactionRecord,
+  type GroupRecord,
+  type ProducerEpoch,
+  type ProducerId,
+  RECORD_BATCH_HEADER_BYTES,
+} from "@millrace/protocol";
+
+type Stored<Kind extends GroupRecord["kind"]> = Extract<GroupRecord, { kind: Kind }> & {
+  readonly body: object;
+};
+export type OffsetRecord = Stored<"offset">;
+export type PendingRecord = Stored<"pending">;
+
+/** A transaction, by the epoch of its records. */
+export interface TransactionName {
+  readonly producerId: ProducerId;
+  readonly epoch: ProducerEpoch;
+}
+
+export type IsCommitted = (transaction: TransactionName) => boolean;
+
+export function isAmong(commits: readonly TransactionName[]): IsCommitted {
+  const epochs = new Map(commits.map(({ epoch, producerId }) => [producerId, epoch]));
+  return ({ epoch, producerId }) => epochs.get(producerId) === epoch;
+}
+
+export class CoordinatorState {
+  readonly #offsets = new Map<string, OffsetRecord>();
+  readonly #pending = new Map<string, PendingRecord>();
+  readonly #queues = new Set<string>();
+  /** The epoch of each producer's transaction that is committed but may lack markers, or null. */
+  readonly #producers = new Map<ProducerId, ProducerEpoch | null>();
+
+  /** The committed offsets. */
+  get offsets(): Iterable<OffsetRecord> {
+    return this.#offsets.values();
+  }
+
+  /** The offsets in unfinished transactions of Kafka's clients. */
+  get pending(): Iterable<PendingRecord> {
+    return this.#pending.values();
+  }
+
+  /** All transactional producers. */
+  get producerIds(): Iterable<ProducerId> {
+    return this.#producers.keys();
+  }
+
+  /** The transactions that are committed, and whose markers may lie beyond the cut. */
+  get commits(): TransactionName[] {
+    return [...this.#producers].flatMap(([producerId, epoch]) =>
+      epoch === null ? [] : [{ producerId, epoch }],
+    );
+  }
+
+  isQueue(groupId: string): boolean {
+    return this.#queues.has(groupId);
+  }
+
+  /** Takes whole batches of any partition, each partition's in order. They are uncompressed. */
+  apply(batches: Uint8Array): void {
+    for (const { header, position } of batchHeaders(batches)) {
+      const from = position + RECORD_BATCH_HEADER_BYTES;
+      const payload = batches.subarray(from, position + header.sizeBytes);
+      for (const { key, value } of header.isControl ? [] : decodeRecords(header, payload)) {
+        // A view would keep the whole batch in memory.
+        this.#applyRecord(key, value && new Uint8Array(value));
+      }
+    }
+  }
+
+  #applyRecord(key: Uint8Array | null, value: Uint8Array | null): void {
+    const record = decodeGroupRecord(key, value) ?? decodeTransactionRecord(key, value);
+    if (record?.kind === "offset") {
+      store(this.#offsets, offsetKey(record), record.body && (record as OffsetRecord));
+    } else if (record?.kind === "pending") {
+      const id = `${record.producerId} ${record.groupId}`;
+      store(this.#pending, id, record.body && (record as PendingRecord));
+    } else if (record?.kind === "group" && record.body?.type === "share") {
+      this.#queues.add(record.groupId);
+    } else if (record?.kind === "group") {
+      this.#queues.delete(record.groupId);
+    } else if (record?.kind === "transaction" && record.body !== null) {
+      const { epoch, keepsEpoch, state } = record.body;
+      const ownEpoch = keepsEpoch ? epoch : epoch - 1;
+      this.#producers.set(record.producerId, state === "committing" ? ownEpoch : null);
+    } else if (record?.kind === "transaction") {
+      this.#producers.delete(record.producerId);
+    }
+  }
+
+  /** Returns the groups' positions. The offsets of a committed transaction count. */
+  positions(isCommitted: IsCommitted): OffsetRecord[] {
+    const positions = new Map(this.#offsets);
+    for (const { body, groupId, producerId } of this.#pending.values()) {
+      const offsets = isCommitted({ producerId, epoch: body.epoch }) ? body.offsets : [];
+      for (const { partition, topicId, ...position } of offsets) {
+        const place = { groupId, topicId, partition };
+        const committed = { ...position, progress: null };
+        positions.set(offsetKey(place), { kind: "offset", ...place, body: committed });
+      }
+    }
+    return [...positions.values()];
+  }
+}
+
+const offsetKey = (place: Pick<OffsetRecord, "groupId" | "partition" | "topicId">): string =>
+  `${place.topicId} ${place.partition} ${place.groupId}`;
+
+function store<T>(map: Map<string, T>, key: string, value: T | null): void {
+  if (value === null) {
+    map.delete(key);
+  } else {
+    map.set(key, value);
+  }
+}

@@ -1,0 +1,131 @@
+// A cut is the state of many partitions at one moment (ADR 29). All leaders pause their high
+// watermarks, and resume only when all have paused. No record of the cut can therefore be caused
+// by a record outside it.
+
+import type { MetadataImage } from "@millrace/controller";
+import { commonVersion, readBarrier, withTopics } from "@millrace/controller/internal";
+import type { NodeId, RequestOf, TopicId } from "@millrace/protocol";
+import { randomUuid } from "@millrace/runtime";
+import type { BrokerServices } from "../broker-services.js";
+import { type Mark, PAUSE_MS_MAX } from "./local-cut.js";
+
+export type CutServices = Pick<
+  BrokerServices,
+  "controller" | "cuts" | "nodeId" | "nodes" | "runtime"
+>;
+
+export interface Place {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+export interface CutOptions {
+  /** null: all topics, for a backup. */
+  readonly topicIds: readonly TopicId[] | null;
+  /** Pauses the other brokers even if a leader does not respond. */
+  readonly mayLackLeaders: boolean;
+}
+
+/** Brokers that know this `metadata.version` take part in cuts. */
+const CUTS_VERSION = 10;
+const RESPONSE_MS = 2_000;
+
+export const canTakeCuts = ({ brokers }: MetadataImage): boolean =>
+  brokers.size === 1 || commonVersion(brokers.values()) >= CUTS_VERSION;
+
+export const keyOf = ({ partition, topicId }: Place): string => `${topicId}/${partition}`;
+
+export class Cut {
+  readonly id: string;
+  /** The cut has every record that was acknowledged before this time. */
+  timeMs = 0;
+  /** This broker's metadata during the pause. */
+  image: MetadataImage;
+  readonly #broker: CutServices;
+  readonly #topicIds: readonly TopicId[] | null;
+  #marks = new Map<string, Mark>();
+  #nodeIds: readonly NodeId[] = [];
+
+  private constructor(broker: CutServices, topicIds: CutOptions["topicIds"], id: string) {
+    this.id = id;
+    this.image = broker.controller.image;
+    this.#broker = broker;
+    this.#topicIds = topicIds;
+  }
+
+  /** Makes one attempt. The caller checks `isWhole`, and must call `release`. */
+  static async take(broker: CutServices, options: CutOptions): Promise<Cut> {
+    const cut = new Cut(broker, options.topicIds, randomUuid(broker.runtime.random));
+    try {
+      await cut.#take(options.mayLackLeaders);
+    } catch (error) {
+      await cut.release();
+      throw error;
+    }
+    return cut;
+  }
+
+  /** Whether every partition has its mark. After `release`: whether all have kept their records. */
+  get isWhole(): boolean {
+    return this.#places().every((place) => this.#marks.has(keyOf(place)));
+  }
+
+  markOf(place: Place): Mark | undefined {
+    return this.#marks.get(keyOf(place));
+  }
+
+  /** Ends the holds. Only the marks of the logs that have kept the cut's records remain. */
+  async release(): Promise<void> {
+    const kept = new Set([...(await this.#ask("release")).values()].flat().map(keyOf));
+    this.#marks = new Map([...this.#marks].filter(([key]) => kept.has(key)));
+  }
+
+  async #take(mayLackLeaders: boolean): Promise<void> {
+    const { controller, runtime } = this.#broker;
+    const leaders = new Set(this.#places().map(({ leader }) => leader));
+    this.#nodeIds = [...leaders].filter((nodeId) => nodeId >= 0);
+    const ready = [...(await this.#ask("prepare")).keys()];
+    this.#nodeIds = ready.length === leaders.size || mayLackLeaders ? ready : [];
+    this.timeMs = runtime.clock.nowMs();
+    const paused = await this.#ask("pause", PAUSE_MS_MAX);
+    this.image = withTopics(controller.image, () => true);
+    const resumed = await this.#ask("resume");
+    // A leader that was deposed without knowing it lacks the records of its successor.
+    await readBarrier(controller);
+    const { topicsById } = controller.image;
+    for (const mark of [...resumed].flatMap(([nodeId, marks]) =>
+      paused.has(nodeId) ? marks : [],
+    )) {
+      const current = topicsById.get(mark.topicId)?.partitions[mark.partition];
+      if (current?.leaderEpoch === mark.leaderEpoch) {
+        this.#marks.set(keyOf(mark), mark);
+      }
+    }
+  }
+
+  #places(): readonly (Place & { readonly leader: NodeId })[] {
+    const { topicsById } = this.image;
+    const topicIds = this.#topicIds ?? [...topicsById.keys()];
+    return topicIds.flatMap((topicId) => topicsById.get(topicId)?.partitions ?? []);
+  }
+
+  /** Returns the marks of the brokers that respond in time. */
+  async #ask(
+    step: RequestOf<"takeCut">["step"],
+    timeoutMs = RESPONSE_MS,
+  ): Promise<Map<NodeId, readonly Mark[]>> {
+    const { cuts, nodeId: self, nodes } = this.#broker;
+    const request = { cutId: this.id, step, topicIds: step === "pause" ? this.#topicIds : null };
+    const options = { channel: "control", timeoutMs } as const;
+    const responses = new Map<NodeId, readonly Mark[]>();
+    const ask = async (nodeId: NodeId): Promise<void> => {
+      const marks =
+        nodeId === self
+          ? cuts.step(request)
+          : (await nodes.request(nodeId, "takeCut", request, options)).body.marks;
+      responses.set(nodeId, marks);
+    };
+    await Promise.allSettled(this.#nodeIds.map(ask));
+    return responses;
+  }
+}

@@ -1,0 +1,99 @@
+// One broker's part of one cut: the marks of the partitions that it leads, their pause, and their
+// holds.
+
+import type { ResponseOf } from "@millrace/protocol";
+import type { Clock, Timer } from "@millrace/runtime";
+import type { LogHold } from "../partitions/log-holds.js";
+import type { Partition } from "../partitions/partition.js";
+
+export type Mark = ResponseOf<"takeCut">["marks"][number];
+
+/** A broker ends its pause by itself after this time, and the cut fails. */
+export const PAUSE_MS_MAX = 500;
+/** The holds of a cut whose copy takes longer, or whose coordinator has died, break. */
+const HOLD_MS_MAX = 600_000;
+
+interface Part {
+  readonly mark: Mark;
+  readonly hold: LogHold;
+}
+
+export class LocalCut {
+  readonly isBackup: boolean;
+  readonly #parts = new Map<Partition, Part>();
+  readonly #timers: readonly Timer[];
+  #resumes: (() => void)[] | undefined;
+
+  /** Begins the pause. */
+  constructor(partitions: readonly Partition[], options: { clock: Clock; isBackup: boolean }) {
+    const { clock, isBackup } = options;
+    this.isBackup = isBackup;
+    // A new leader's high watermark may be below what its predecessor has acknowledged.
+    const led = partitions.filter(
+      ({ isLeading, leader }) => isLeading && (leader?.isCaughtUp ?? true),
+    );
+    this.#resumes = led.map((partition) => partition.pause());
+    for (const partition of led) {
+      const mark = markOf(partition);
+      this.#parts.set(partition, { mark, hold: partition.holds.add(mark.stableOffset) });
+    }
+    this.#timers = [
+      clock.setTimer(PAUSE_MS_MAX, () => this.#resumes && this.abandon()),
+      clock.setTimer(HOLD_MS_MAX, () => this.abandon()),
+    ];
+  }
+
+  /** The partitions that this cut still holds or has held. */
+  get partitions(): Iterable<Partition> {
+    return this.#parts.keys();
+  }
+
+  /** Ends the pause. Returns the marks, or none if the pause has not lasted until now. */
+  resume(): Mark[] {
+    const resumes = this.#resumes;
+    this.#resumes = undefined;
+    for (const resume of resumes ?? []) {
+      resume();
+    }
+    return resumes === undefined ? [] : this.#intactMarks();
+  }
+
+  /** The partition's records of this cut are copied. */
+  releasePartition(partition: Partition): void {
+    this.#parts.get(partition)?.hold.release();
+  }
+
+  /** Ends the cut. Returns the marks of the logs that have kept its records. */
+  release(): Mark[] {
+    const marks = this.#intactMarks();
+    this.abandon();
+    return marks;
+  }
+
+  abandon(): void {
+    this.resume();
+    for (const timer of this.#timers) {
+      timer.cancel();
+    }
+    for (const { hold } of this.#parts.values()) {
+      hold.break();
+    }
+  }
+
+  /** Another leader has no hold, and after an unclean election it has other records. */
+  #intactMarks(): Mark[] {
+    return [...this.#parts].flatMap(([{ isLeading, isRemoved, leaderEpoch }, { hold, mark }]) => {
+      const isLed = isLeading && !isRemoved && leaderEpoch === mark.leaderEpoch;
+      return isLed && !hold.isBroken ? [mark] : [];
+    });
+  }
+}
+
+const markOf = (partition: Partition): Mark => ({
+  topicId: partition.topicId,
+  partition: partition.partition,
+  leaderEpoch: partition.leaderEpoch,
+  startOffset: partition.logStartOffset,
+  stableOffset: partition.lastStableOffset,
+  endOffset: partition.highWatermark,
+});

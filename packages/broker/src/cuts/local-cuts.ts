@@ -1,0 +1,71 @@
+// The cuts in which this broker takes part.
+
+import type { RequestOf } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
+import type { PartitionSet } from "../partitions/partition-set.js";
+import { LocalCut, type Mark } from "./local-cut.js";
+
+/** Cuts that are never released must not pile up. */
+const CUTS_MAX = 64;
+/** Retention goes on after this time, so that a slow object store cannot fill the disk. */
+const RETENTION_WAIT_MS = 60_000;
+
+export class LocalCuts {
+  readonly #clock: Clock;
+  readonly #partitions: PartitionSet;
+  readonly #cuts = new Map<string, LocalCut>();
+
+  constructor(clock: Clock, partitions: PartitionSet) {
+    this.#clock = clock;
+    this.#partitions = partitions;
+  }
+
+  get(cutId: string): LocalCut | undefined {
+    return this.#cuts.get(cutId);
+  }
+
+  step({ cutId, step, topicIds }: RequestOf<"takeCut">): Mark[] {
+    const cut = this.#cuts.get(cutId);
+    if (step === "pause" && cut === undefined) {
+      this.#begin(cutId, topicIds && new Set(topicIds));
+    } else if (step === "resume") {
+      return cut?.resume() ?? [];
+    } else if (step === "release") {
+      this.#cuts.delete(cutId);
+      return cut?.release() ?? [];
+    }
+    return [];
+  }
+
+  /** Resolves when retention may run: no backup waits for records here, or one is too slow. */
+  async whenBackedUp(): Promise<void> {
+    const untilMs = this.#clock.monotonicMs() + RETENTION_WAIT_MS;
+    const cut = [...this.#cuts.values()].findLast(({ isBackup }) => isBackup);
+    for (const { holds } of cut?.partitions ?? []) {
+      await holds.whenFree(this.#clock, Math.max(0, untilMs - this.#clock.monotonicMs()));
+    }
+  }
+
+  close(): void {
+    this.#abandon(() => true);
+  }
+
+  #begin(cutId: string, topicIds: ReadonlySet<string> | null): void {
+    const isBackup = topicIds === null;
+    // A cluster makes one backup at a time, so an earlier one has lost its controller.
+    this.#abandon((cut) => (isBackup && cut.isBackup) || this.#cuts.size >= CUTS_MAX);
+    const partitions = [...this.#partitions].filter(
+      ({ topicId }) => topicIds?.has(topicId) ?? true,
+    );
+    this.#cuts.set(cutId, new LocalCut(partitions, { clock: this.#clock, isBackup }));
+  }
+
+  #abandon(isWanted: (cut: LocalCut) => boolean): void {
+    for (const [cutId, cut] of this.#cuts) {
+      if (isWanted(cut)) {
+        this.#cuts.delete(cutId);
+        cut.abandon();
+      }
+    }
+  }
+}

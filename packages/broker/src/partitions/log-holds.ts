@@ -1,0 +1,68 @@
+// Holds keep a log as it was at a cut, until a backup or a mirror has its copy. Compaction stays
+// below them. A trim waits briefly, and then breaks them, because no user waits for a slow copy.
+
+import type { Offset } from "@millrace/protocol";
+import type { Clock } from "@millrace/runtime";
+import { within } from "../within.js";
+
+export interface LogHold {
+  /** The log's last stable offset at the cut. No later record may replace an earlier one. */
+  readonly stableOffset: Offset;
+  /** The log may have lost records of the cut before the hold was released. */
+  readonly isBroken: boolean;
+  /** Only the first of `release` and `break` has an effect. */
+  release(): void;
+  break(): void;
+}
+
+export class LogHolds {
+  readonly #holds = new Set<LogHold>();
+  #onFree: (() => void)[] = [];
+
+  get isHeld(): boolean {
+    return this.#holds.size > 0;
+  }
+
+  /** The offset below which compaction must stay. */
+  get stableOffset(): Offset {
+    return Math.min(...Array.from(this.#holds, ({ stableOffset }) => stableOffset));
+  }
+
+  add(stableOffset: Offset): LogHold {
+    const hold = {
+      stableOffset,
+      isBroken: false,
+      release: (): void => this.#remove(hold),
+      break: (): void => {
+        hold.isBroken ||= this.#holds.has(hold);
+        this.#remove(hold);
+      },
+    };
+    this.#holds.add(hold);
+    return hold;
+  }
+
+  /** Resolves when no hold is left, or after `waitMs`. */
+  async whenFree(clock: Clock, waitMs: number): Promise<void> {
+    if (this.isHeld) {
+      const free = new Promise<void>((resolve) => this.#onFree.push(resolve));
+      await within(clock, waitMs, free).catch(() => undefined);
+    }
+  }
+
+  /** The caller is about to remove records. */
+  breakAll(): void {
+    for (const hold of this.#holds) {
+      hold.break();
+    }
+  }
+
+  #remove(hold: LogHold): void {
+    this.#holds.delete(hold);
+    if (!this.isHeld) {
+      for (const resolve of this.#onFree.splice(0)) {
+        resolve();
+      }
+    }
+  }
+}
