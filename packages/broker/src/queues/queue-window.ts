@@ -1,8 +1,13 @@
 // The unfinished records of one share group in one partition. Pure: times come in as arguments, by
 // the monotonic clock. An offset below `next` that is in no range is finished; one from `next` on
 // was never delivered.
+//
+// Two rules keep jobs, because an offset that drops out of the ranges counts as finished:
+//   1. The ranges are in order, do not overlap, and end before `next`.
+//   2. `next` passes an offset only by delivering or finishing it, or when the log has deleted it.
 
 import type { Offset } from "@millrace/protocol";
+import { assertInvariant } from "@millrace/storage/internal";
 import { firstIndexWhere } from "../first-index.js";
 
 /**
@@ -105,6 +110,9 @@ export class QueueWindow<Holder> {
    * range, or begins at `next`.
    */
   set({ first, last }: Span, state: RangeState<Holder> | undefined): void {
+    if (first > last || first > this.#next) {
+      assertInvariant(false, "a queue skips no offset", { first, last, next: this.#next });
+    }
     const changed = state && rangeOf(first, last, state);
     if (first === this.#next) {
       this.#next = last + 1;
@@ -165,6 +173,11 @@ export class QueueWindow<Holder> {
 
   #append(range: QueueRange<Holder>): void {
     const previous = this.#ranges.at(-1);
+    const { first, last } = range;
+    if ((previous?.last ?? -1) >= first || first > last || last >= this.#next) {
+      const details = { previous: previous?.last, first, last, next: this.#next };
+      assertInvariant(false, "a queue's ranges are in order, and end before next", details);
+    }
     const isSame =
       previous?.last === range.first - 1 &&
       previous.attempts === range.attempts &&

@@ -12,6 +12,7 @@ import type { ServerRuntime } from "@millrace/runtime";
 import { placeholderBatches } from "@millrace/storage/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { fault } from "../problems.js";
+import { assertEndsAt } from "./end-rules.js";
 
 export interface AppendOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "compute">;
@@ -69,6 +70,7 @@ export function appendBatches(
     nextOffset = lastOffset + 1;
   }
   continueAt(endOffset, 0);
+  assertEndsAt(partition, Math.max(nextOffset, endOffset));
 }
 
 const isCleaned = (header: BatchHeader): boolean =>

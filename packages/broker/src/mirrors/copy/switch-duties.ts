@@ -8,6 +8,7 @@ import { ledPartitions, partitionName, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { abortTransactions } from "./abort-transactions.js";
 import { appendBatches } from "./append-batches.js";
+import { assertSaved } from "./end-rules.js";
 import { LostRecords } from "./lost-records.js";
 
 export class SwitchDuties implements Worker {
@@ -43,6 +44,7 @@ export class SwitchDuties implements Worker {
     } else if (entry?.phase === "receiving") {
       await this.#receive(partition, entry, stop);
     } else if (entry?.phase === "cutting" && partition.log.logEndOffset > stop) {
+      assertSaved(this.#context.broker.controller.image, partition.topic, entry);
       // A tier states the outcome of its transactions. Those that the promotion aborted may have
       // committed here, so their records are copied again.
       const reopened = entry.aborted.filter((each) => each.partition === partition.partition);

@@ -12,7 +12,7 @@ import { checkTombstones } from "./check-tombstones.js";
 import { GroupFollower } from "./follow-groups.js";
 import { followTopics } from "./follow-topics.js";
 import { canFinish, Obstacles } from "./obstacles.js";
-import { Drain, finishPromotion, hasArrived } from "./promotion.js";
+import { Drain, finishPromotion, hasArrived, stopCopying } from "./promotion.js";
 import { advanceReversal, releaseOrphans } from "./reversal.js";
 import { Round } from "./round.js";
 
@@ -84,9 +84,7 @@ export function inboundPlan(source: Source, schemas: SchemaFollower | undefined)
     }
     const notes = storedNotes([...round.notes, ...tieringNotes(round.broker, view)]);
     if (isFinal && hasArrived(round, view)) {
-      const sources = round.topics("copying").map(({ topic }) => view.topics.get(topic.name));
-      const delayedRecords = sources.reduce((sum, topic) => sum + (topic?.delayedRecords ?? 0), 0);
-      await round.store({ state: isOnce ? "deleting" : "promoting", delayedRecords, notes });
+      await stopCopying(round, view, notes);
     } else if (notes.join() !== round.mirror.notes.join()) {
       await round.store({ notes });
     }

@@ -2,6 +2,7 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
+import { assertDrained } from "../copy/end-rules.js";
 import type { Source, SourceView } from "../remote/source.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
@@ -111,6 +112,28 @@ export function hasArrived(round: Round, view: SourceView): boolean {
     };
     return entry.divergence === null && ends.every(hasReached);
   });
+}
+
+/** Ends the copying of a mirror whose last records, schemas and groups have arrived. */
+export async function stopCopying(
+  round: Round,
+  view: SourceView,
+  notes: readonly string[],
+): Promise<void> {
+  const { isOnce } = round.mirror;
+  let delayedRecords = 0;
+  for (const { entry, topic } of round.topics("copying")) {
+    const source = view.topics.get(topic.name);
+    const ends = topic.partitions.map(
+      ({ partition }) => round.progressOf(topic.topicId, partition)?.endOffset,
+    );
+    const sourceEnds = isOnce
+      ? entry.stops
+      : source && allPartitions(source).map(({ endOffset }) => endOffset);
+    assertDrained(topic.name, ends, sourceEnds);
+    delayedRecords += source?.delayedRecords ?? 0;
+  }
+  await round.store({ state: isOnce ? "deleting" : "promoting", delayedRecords, notes });
 }
 
 /** Makes the topics of a stopped mirror writable, and ends the mirror when all are. */
