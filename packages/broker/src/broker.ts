@@ -78,7 +78,7 @@ export class Broker {
     this.#features = [
       clientsFeature(context, this.#connections, listener),
       mirrorsFeature(context, registry),
-      backupsFeature(context),
+      backupsFeature(context, registry),
       groupsFeature(context),
       schemaRegistryFeature(context, registry),
       queuesFeature(context),

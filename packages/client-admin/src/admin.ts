@@ -26,6 +26,12 @@ import { describeQueue, type QueuePartition } from "./queues.js";
 import { Quorum } from "./quorum.js";
 import { QuotaAdmin } from "./quotas.js";
 import * as replicas from "./replicas.js";
+import {
+  type RestoredTopic,
+  type RestoreTopicOptions,
+  restoreOptions,
+  restoreTopic,
+} from "./restore-topic.js";
 import { ScheduledAdmin } from "./scheduled.js";
 import { describeStats, type NodeStats, type NodeStatsOptions } from "./stats.js";
 import { TokenAdmin } from "./tokens.js";
@@ -97,6 +103,19 @@ export class Admin implements AsyncDisposable {
     const topic = readArgument(name, "name", takes.topicName);
     const given = readCallOptions(this.#context, options, takes.callOptions);
     return requireValue((await topicCalls.deleteTopics(this.#open, [topic], given)).get(topic));
+  }
+
+  /**
+   * Brings a topic back from the newest backup that has it, with its settings, its offsets and its
+   * groups' positions. It resolves when clients see the topic. The restore goes on in the cluster if
+   * the call ends earlier: the same call waits for it again, and `deleteTopic` cancels it.
+   * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `RESOURCE_NOT_FOUND` without a backup,
+   *   `CORRUPT_MESSAGE` for a damaged one, `INVALID_CONFIG` if backups are off
+   */
+  async restoreTopic(name: string, options: RestoreTopicOptions = {}): Promise<RestoredTopic> {
+    const topic = readArgument(name, "name", takes.topicName);
+    const given = readCallOptions(this.#context, options, restoreOptions);
+    return await restoreTopic(this.#open, topic, given);
   }
 
   /** Deletes several topics. Returns one result per name, in order. */

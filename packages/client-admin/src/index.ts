@@ -79,6 +79,7 @@ export type {
   PartitionName,
   PartitionReassignment,
 } from "./replicas.js";
+export type { RestoredTopic, RestoreProgress, RestoreTopicOptions } from "./restore-topic.js";
 export type {
   ListScheduledOptions,
   ScheduledAdmin,

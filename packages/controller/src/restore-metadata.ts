@@ -5,6 +5,7 @@ import { joined } from "@millrace/protocol/internal";
 import { type Compute, type Random, randomUuid, type ServerRuntime } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
+import { isRestoreRecord, visibleTopic } from "./backups/restore-entries.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
 import { freezeImage, imageRecords } from "./image/image-records.js";
 import { copyImage, emptyImage, type MetadataImage } from "./image/metadata-image.js";
@@ -28,10 +29,16 @@ import { isTokenRecord } from "./security/tokens.js";
 export const RESTORED_EPOCH_STEP = 1_000_000;
 const BATCH_BYTES = 1024 * 1024;
 
-/** Tokens stay out of a backup, because a restore must not revive a revoked one. */
+/**
+ * Tokens stay out of a backup, because a restore must not revive a revoked one. So does a topic that
+ * is being restored, because it is incomplete.
+ */
 export function exportMetadata(image: MetadataImage): Uint8Array[] {
-  return [...imageRecords(freezeImage(image))]
-    .filter((record) => !isBackupRecord(record) && !isTokenRecord(record))
+  const whole = withTopics(image, (name) => visibleTopic(image, name) !== undefined);
+  return [...imageRecords(freezeImage(whole))]
+    .filter(
+      (record) => !isBackupRecord(record) && !isRestoreRecord(record) && !isTokenRecord(record),
+    )
     .map(encodeMetadataRecord);
 }
 

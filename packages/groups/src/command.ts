@@ -102,6 +102,21 @@ interface Exchanges {
     },
     undefined,
   ];
+  /** `share`: the settings of a group that was a queue in the backup. */
+  readonly restoreOffsets: [
+    {
+      readonly groupId: string;
+      readonly share: QueueDefaults | undefined;
+      readonly topicId: TopicId;
+      readonly offsets: readonly {
+        readonly partition: number;
+        readonly offset: number;
+        readonly metadata: string | null;
+        readonly progress: Uint8Array | null;
+      }[];
+    },
+    undefined,
+  ];
   readonly list: [unknown, ResponseOf<"listGroups">];
   readonly describe: [{ readonly groupId: string }, GroupDescription];
   /** False: it takes further steps; ask again. */

@@ -152,6 +152,11 @@ export class GroupCoordinator {
     await this.#submit({ kind: "resetQueue", ...reset });
   }
 
+  /** @internal Sets the offsets of a topic that is being restored, unless the group has them. */
+  async restoreOffsets(restored: Omit<CommandOf<"restoreOffsets">, "kind">): Promise<void> {
+    await this.#submit({ kind: "restoreOffsets", ...restored });
+  }
+
   leave(request: RequestOf<"leaveGroup">): Promise<ResponseOf<"leaveGroup">> {
     return this.#submit({ kind: "leave", request });
   }

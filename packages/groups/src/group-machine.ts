@@ -33,6 +33,7 @@ import { deleteGroup, deleteOffsets, topicsRemoved } from "./offsets/deletion.js
 import { expireOffsets } from "./offsets/expiry.js";
 import { fetchOffsets } from "./offsets/fetch.js";
 import { commitLater, transactionEnded } from "./offsets/pending.js";
+import { restoreOffsets } from "./offsets/restore.js";
 import { describe, list } from "./operations/describe.js";
 import { queuePartitions, queueState, resetQueue } from "./queues/queue-state.js";
 import { applyRecord, type StateRecord } from "./state/apply.js";
@@ -69,6 +70,7 @@ const deciders: Deciders = {
   queueState,
   queuePartitions,
   resetQueue,
+  restoreOffsets,
   list,
   describe,
   delete: deleteGroup,

@@ -230,6 +230,12 @@ export const apis = {
     backups.describeBackupsResponse,
   ),
   startBackup: forClients(1071, backups.startBackupRequest, backups.startBackupResponse),
+  restoreTopic: forClients(1078, backups.restoreTopicRequest, backups.restoreTopicResponse),
+  describeRestore: forClients(
+    1079,
+    backups.describeRestoreRequest,
+    backups.describeRestoreResponse,
+  ),
   uploadPartitions: forNodes(
     1072,
     backups.uploadPartitionsRequest,

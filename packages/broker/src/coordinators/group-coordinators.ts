@@ -49,7 +49,9 @@ export class GroupCoordinators {
       machines: (shard, leaderEpoch) => this.#createMachines(shard, leaderEpoch),
       onLoaded: ({ groups }) =>
         groups.topicsRemoved(
-          [...groups.topicsWithOffsets()].filter((id) => this.#topics.get(id) === undefined),
+          [...groups.topicsWithOffsets()].filter(
+            (id) => !options.controller.image.topicsById.has(id),
+          ),
         ),
       commands: transactionCommands,
     });

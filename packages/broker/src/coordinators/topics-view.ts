@@ -2,6 +2,7 @@
 // the metadata.
 
 import type { ClusterMetadata, MetadataRecord, TopicImage } from "@millrace/controller";
+import { isRestoring, restoredTopicOf } from "@millrace/controller/internal";
 import type { GroupTopic, GroupTopics } from "@millrace/groups";
 import type { TopicId } from "@millrace/protocol";
 
@@ -36,8 +37,12 @@ export class TopicsView implements GroupTopics {
   follow(records: readonly MetadataRecord[]): TopicsChange | undefined {
     const changed = new Set<string>();
     const removed: TopicId[] = [];
-    for (const { kind, body } of records) {
-      if (kind === "partition") {
+    for (const record of records) {
+      const { kind, body } = record;
+      const restored = restoredTopicOf(record);
+      if (restored !== undefined && !isRestoring(this.#controller.image, restored)) {
+        changed.add(restored);
+      } else if (kind === "partition") {
         changed.add(body.topicId);
       } else if (kind === "removeTopic") {
         changed.add(body.topicId);
@@ -58,8 +63,10 @@ export class TopicsView implements GroupTopics {
 
   #topics(): ReadonlyMap<string, GroupTopic> {
     if (this.#byId === undefined) {
-      const { topicsById } = this.#controller.image;
-      this.#all = [...topicsById.values()].map(groupTopicOf);
+      const { image } = this.#controller;
+      this.#all = [...image.topicsById.values()]
+        .filter(({ topicId }) => !isRestoring(image, topicId))
+        .map(groupTopicOf);
       this.#byId = new Map(this.#all.map((topic) => [topic.topicId, topic]));
       this.#lastById = this.#byId;
     }

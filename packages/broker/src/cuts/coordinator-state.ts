@@ -17,6 +17,7 @@ type Stored<Kind extends GroupRecord["kind"]> = Extract<GroupRecord, { kind: Kin
 };
 export type OffsetRecord = Stored<"offset">;
 export type PendingRecord = Stored<"pending">;
+type QueueSettings = Stored<"group">["body"]["share"];
 
 /** A transaction, by the epoch of its records. */
 export interface TransactionName {
@@ -34,7 +35,7 @@ export function isAmong(commits: readonly TransactionName[]): IsCommitted {
 export class CoordinatorState {
   readonly #offsets = new Map<string, OffsetRecord>();
   readonly #pending = new Map<string, PendingRecord>();
-  readonly #queues = new Set<string>();
+  readonly #queues = new Map<string, QueueSettings>();
   /** The epoch of each producer's transaction that is committed but may lack markers, or null. */
   readonly #producers = new Map<ProducerId, ProducerEpoch | null>();
 
@@ -64,6 +65,11 @@ export class CoordinatorState {
     return this.#queues.has(groupId);
   }
 
+  /** Returns a queue's settings; undefined for another group. */
+  settingsOf(groupId: string): QueueSettings {
+    return this.#queues.get(groupId);
+  }
+
   /** Takes whole batches of any partition, each partition's in order. They are uncompressed. */
   apply(batches: Uint8Array): void {
     for (const { header, position } of batchHeaders(batches)) {
@@ -84,7 +90,7 @@ export class CoordinatorState {
       const id = `${record.producerId} ${record.groupId}`;
       store(this.#pending, id, record.body && (record as PendingRecord));
     } else if (record?.kind === "group" && record.body?.type === "share") {
-      this.#queues.add(record.groupId);
+      this.#queues.set(record.groupId, record.body.share);
     } else if (record?.kind === "group") {
       this.#queues.delete(record.groupId);
     } else if (record?.kind === "transaction" && record.body !== null) {

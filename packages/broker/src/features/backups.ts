@@ -2,6 +2,7 @@
 
 import { roundsOf } from "@millrace/controller/internal";
 import { uploaders } from "../handlers/cluster/backups.js";
+import type { RegistryHost } from "../registry/registry-host.js";
 import { remoteStorageUrl } from "../remote-storage-url.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
@@ -15,7 +16,7 @@ export async function loadBackups(): Promise<Backups> {
   return loaded;
 }
 
-export function backupsFeature(broker: FeatureContext): Feature {
+export function backupsFeature(broker: FeatureContext, registry: RegistryHost): Feature {
   const url = remoteStorageUrl(broker.config);
   if (url === undefined) {
     reportUnreachableTiers(broker);
@@ -26,6 +27,9 @@ export function backupsFeature(broker: FeatureContext): Feature {
     broker.runtime.stalls?.blocked({ operation: "backups" }, error),
   );
   uploaders.set(broker.shards, async (job) => (await service).uploader.upload(job));
+  broker.endpoints.set("restoreTopic", async (request, caller) =>
+    (await service).restores.begin(request, { caller, registry }),
+  );
   return {
     async metrics(text) {
       const { ageMs, problem, tiering } = await service;

@@ -1,6 +1,7 @@
 // Looks up the topic that a request's path names.
 
 import type { TopicImage } from "@millrace/controller";
+import { visibleTopic } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
@@ -11,10 +12,10 @@ export async function topicNamed(
   { controller, freshMetadata }: BrokerServices,
   name: string,
 ): Promise<TopicImage> {
-  if (!controller.image.topicsByName.has(name)) {
+  if (visibleTopic(controller.image, name) === undefined) {
     await freshMetadata.whenCurrent();
   }
-  const topic = controller.image.topicsByName.get(name);
+  const topic = visibleTopic(controller.image, name);
   if (topic === undefined) {
     throw new MillraceError(
       "UNKNOWN_TOPIC_OR_PARTITION",

@@ -1,7 +1,12 @@
 // The topics of a mirror, and the settings that travel with them.
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
-import { type Mirror, type MirroredTopic, mirroredTopics } from "@millrace/controller/internal";
+import {
+  isRestoring,
+  type Mirror,
+  type MirroredTopic,
+  mirroredTopics,
+} from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
 import type { BrokerServices } from "../broker-services.js";
 import { NO_HISTORY } from "../history/topic-history.js";
@@ -51,7 +56,8 @@ export const covers = (pattern: string, topic: string): boolean =>
 
 export const matchingTopics = (image: MetadataImage, pattern: string): TopicImage[] =>
   [...image.topicsById.values()].filter(
-    ({ isInternal, name }) => !isInternal && covers(pattern, name),
+    ({ isInternal, name, topicId }) =>
+      !isInternal && covers(pattern, name) && !isRestoring(image, topicId),
   );
 
 export interface OwnTopic {

@@ -11,6 +11,7 @@ import { hasSlept } from "./has-slept.js";
 import { Round } from "./round.js";
 import { ReadFaults } from "./tiering/read-faults.js";
 import { TieringService } from "./tiering/tiering-service.js";
+import { TopicRestores } from "./topic-restore/topic-restores.js";
 import { type BackupContext, problemText, Uploader } from "./uploader.js";
 import { WatchedStore } from "./watched-store.js";
 
@@ -30,6 +31,7 @@ const collection = { operation: "the deletion of expired backups" };
 export class BackupService {
   readonly uploader: Uploader;
   readonly tiering: TieringService;
+  readonly restores: TopicRestores;
   readonly #context: BackupContext;
   readonly #stop = createAbortController();
   readonly #startedMs: number;
@@ -60,6 +62,7 @@ export class BackupService {
     const faults = new ReadFaults(this.#context);
     this.uploader = new Uploader(this.#context, faults);
     this.tiering = new TieringService(this.#context, this.uploader, faults);
+    this.restores = new TopicRestores(this.#context);
     this.#startedMs = runtime.clock.nowMs();
     this.#running = this.#run();
   }
@@ -83,7 +86,13 @@ export class BackupService {
 
   async close(): Promise<void> {
     this.#stop.abort(new MillraceError("BROKER_NOT_AVAILABLE", "the broker is stopping"));
-    await Promise.all([this.#running, this.#work, this.uploader.whenIdle(), this.tiering.stopped]);
+    await Promise.all([
+      this.#running,
+      this.#work,
+      this.uploader.whenIdle(),
+      this.tiering.stopped,
+      this.restores.stopped,
+    ]);
   }
 
   async #run(): Promise<void> {

@@ -3,7 +3,13 @@
 // may hold two topics under one id. A former controller deletes less than the current one.
 
 import type { ClusterMetadata, MetadataImage } from "@millrace/controller";
-import { copyOf, type PartitionCopy, readBarrier, roundsOf } from "@millrace/controller/internal";
+import {
+  copyOf,
+  type PartitionCopy,
+  readBarrier,
+  roundsOf,
+  runningRestores,
+} from "@millrace/controller/internal";
 import { assertInvariant } from "@millrace/storage/internal";
 import { inParallel } from "../partitions/in-parallel.js";
 import { type Archive, isDamage, type ListedObject, type Place } from "./archive.js";
@@ -42,7 +48,8 @@ const liveCopies = (image: MetadataImage): PlacedCopy[] =>
   });
 
 /**
- * Does nothing unless a snapshot from before `expiredBeforeMs` can go.
+ * Does nothing unless a snapshot from before `expiredBeforeMs` can go. A backup stays while a
+ * topic is being restored from it.
  * @throws MillraceError `CORRUPT_MESSAGE` for a damaged snapshot, which may reach any object
  */
 export async function collectGarbage(
@@ -50,7 +57,8 @@ export async function collectGarbage(
   { controller, expiredBeforeMs }: { controller: ClusterMetadata; expiredBeforeMs: number },
 ): Promise<void> {
   const older = (await archive.snapshots()).slice(0, -SNAPSHOTS_MIN);
-  const firstKept = older.findIndex(({ timeMs }) => timeMs >= expiredBeforeMs);
+  const inUse = runningRestores(controller.image).map(([, { snapshot }]) => snapshot.key);
+  const firstKept = older.findIndex((it) => it.timeMs >= expiredBeforeMs || inUse.includes(it.key));
   const expired = firstKept < 0 ? older : older.slice(0, firstKept);
   if (expired.length === 0) {
     return;

@@ -25,6 +25,10 @@ interface Endpoints {
   /** Loads the mirrors' code at the first call. */
   mirrors: () => Promise<MirrorEndpoint>;
   registry: RegistryEndpoint;
+  restoreTopic: (
+    request: RequestOf<"restoreTopic">,
+    caller: Caller,
+  ) => Promise<ResponseOf<"restoreTopic">>;
 }
 
 export class FeatureEndpoints {

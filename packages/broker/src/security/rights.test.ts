@@ -233,6 +233,8 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   describeCluster: () => ({}),
   describeBackups: () => ({}),
   startBackup: () => ({ isFull: false }),
+  restoreTopic: () => ({ requestId: "r", topic: TOPIC, name: TOPIC, atMs: null }),
+  describeRestore: () => ({ topicId: "00000000-0000-4000-8000-000000000000" }),
   describeMirrors: () => ({}),
   alterMirror: () => apis.alterMirror.request.fromWire({ name: "none", action: "pause" }, ""),
   describeMirrorSource: () => ({ pattern: TOPIC }),

@@ -27,6 +27,7 @@ import {
   growInternalTopics,
 } from "./reassign-partitions.js";
 import { registerBroker } from "./register-broker.js";
+import { beginRestore, reportRestore } from "./restore-topic.js";
 import { alterGroupConfig, enableQueuesAndStreams } from "./share-groups.js";
 import { moveLogStart } from "./tiering.js";
 import { createToken, revokeToken } from "./tokens.js";
@@ -66,6 +67,8 @@ export const commands = {
   requestBackup,
   claimSnapshot,
   endBackup,
+  beginRestore,
+  reportRestore,
   allocateProducerIds,
 } as const;
 

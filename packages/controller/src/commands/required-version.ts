@@ -4,6 +4,7 @@
 
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { isBackupRecord } from "../backups/backup-entries.js";
+import { isRestoreRecord } from "../backups/restore-entries.js";
 import { GROUP_RESOURCE_PREFIX, QUEUES_RESOURCE } from "../image/group-config.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
@@ -22,6 +23,7 @@ const MIRRORS = 6;
 const QUEUES = 7;
 const BACKUPS = 8;
 const TIERING = 9;
+const ONE_HISTORY = 10;
 
 const any = (): boolean => true;
 
@@ -76,6 +78,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (isMirrorRecord(record)) {
     return { level: MIRRORS, subject: "a mirror" };
+  }
+  if (isRestoreRecord(record)) {
+    return { level: ONE_HISTORY, subject: "the restore of a topic" };
   }
   if (isBackupRecord(record)) {
     return { level: BACKUPS, subject: "a backup" };

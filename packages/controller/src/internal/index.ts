@@ -16,6 +16,18 @@ export {
   type Tier,
   type TieredCopy,
 } from "../backups/backup-entries.js";
+export {
+  isRestoring,
+  type PartName,
+  type RestorePart,
+  restoredTopicOf,
+  restorePartOf,
+  restorePartsOf,
+  restoresOf,
+  runningRestores,
+  type TopicRestore,
+  visibleTopic,
+} from "../backups/restore-entries.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export {

@@ -19,6 +19,7 @@ import {
   mirrorCredentials,
   topicHistory,
 } from "@millrace/protocol/internal";
+import { isRestoring } from "../backups/restore-entries.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import {
   decodeMetadataRecord,
@@ -148,6 +149,9 @@ export const deletedMirroredTopics = (image: MetadataImage): TopicId[] =>
 
 /** Returns why clients cannot change the topic's records; undefined if they can. */
 export function readOnlyReason(image: MetadataImage, topicId: TopicId): string | undefined {
+  if (isRestoring(image, topicId)) {
+    return `topic ${image.topicsById.get(topicId)?.name} is being restored; wait for its end`;
+  }
   const entry = mirroredTopics(image).get(topicId);
   if (entry === undefined || entry.phase === "writable") {
     return undefined;

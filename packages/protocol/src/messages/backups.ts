@@ -7,12 +7,13 @@ import {
   integer,
   map,
   nullable,
+  oneOf,
   optional,
   sparse,
   text,
   tuple,
 } from "../schema.js";
-import { count, int32, safeInteger, topicId } from "./fields.js";
+import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
 
 /** The most partitions in one `uploadPartitions` request. */
 export const UPLOADED_PARTITIONS_MAX = 1000;
@@ -38,6 +39,36 @@ export const startBackupRequest = map({
 export const startBackupResponse = map({
   /** The round has ended when `served` of `describeBackups` reaches this number. */
   request: integer(0),
+});
+
+export const restoreTopicRequest = map({
+  /** A repeated request with the same id begins no second restore. */
+  requestId: text(64),
+  /** The topic's name in the backup. */
+  topic: topicName,
+  /** The name of the new topic. */
+  name: topicName,
+  /** Selects the newest backup up to this time that has the topic; null: of any time. */
+  atMs: nullable(safeInteger),
+});
+
+export const restoreTopicResponse = map({
+  /** The new topic's id. */
+  topicId,
+  /** The time of the backup. */
+  timeMs: safeInteger,
+  /** What the topic will lack, or what the caller may not expect. */
+  warnings: array(text()),
+});
+
+export const describeRestoreRequest = map({ topicId });
+
+export const describeRestoreResponse = map({
+  state: oneOf("running", "done", "failed"),
+  doneBytes: integer(0),
+  totalBytes: integer(0),
+  /** Why the restore failed, or why it waits. */
+  problem: nullable(text()),
 });
 
 export const uploadPartitionsRequest = map({

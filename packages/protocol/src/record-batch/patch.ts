@@ -117,3 +117,13 @@ export function rewriteProducer(
 function patchCrc(bytes: Uint8Array, position: number, compute: Checksum): void {
   writeInt32(bytes, position + CRC_AT, computeBatchCrc(bytes, position, compute));
 }
+
+/** Gives the batch to another producer; writes a new CRC. */
+export function patchProducerId(
+  bytes: Uint8Array,
+  position: number,
+  { compute, producerId }: { readonly producerId: ProducerId; readonly compute: Checksum },
+): void {
+  writeInt64(bytes, position + PRODUCER_ID_AT, producerId);
+  patchCrc(bytes, position, compute);
+}

@@ -1,7 +1,7 @@
 // Topics in full: configuration with its sources, and every partition's state on this node.
 
 import { goalOf, type PartitionImage, type TopicImage } from "@millrace/controller";
-import { copyOf, readOnlyReason, roundsOf } from "@millrace/controller/internal";
+import { copyOf, readOnlyReason, roundsOf, visibleTopic } from "@millrace/controller/internal";
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { BrokerServices } from "../../broker-services.js";
@@ -18,14 +18,15 @@ export const describeTopics: NativeOperation<"describeTopics"> = {
   audit: "none",
   quota: "time",
   async handle(broker, request, call) {
-    const { topicsById, topicsByName } = broker.controller.image;
-    if (request.topics?.every((name) => topicsByName.has(name)) === false) {
+    const { image } = broker.controller;
+    const { topicsById } = image;
+    if (request.topics?.every((name) => visibleTopic(image, name)) === false) {
       await broker.freshMetadata.whenCurrent();
     }
     const wanted: readonly (TopicImage | string)[] =
       request.topics === null
         ? [...topicsById.values()].filter(({ name }) => call.access.shows("topic", name))
-        : [...new Set(request.topics)].map((name) => topicsByName.get(name) ?? name);
+        : [...new Set(request.topics)].map((name) => visibleTopic(image, name) ?? name);
     const items: Uint8Array[] = [];
     const steps = call.caller.steps();
     for (const topic of wanted) {

@@ -1,6 +1,7 @@
 // Where topics and their partitions are. Nothing is created by being asked for.
 
-import type { BrokerImage, TopicImage } from "@millrace/controller";
+import type { BrokerImage, MetadataImage, TopicImage } from "@millrace/controller";
+import { visibleTopic } from "@millrace/controller/internal";
 import {
   encodeCbor,
   errorCode,
@@ -100,10 +101,10 @@ function* itemsOf(
   // Each once, however often it is named: the response is as large as the cluster, not as the
   // question.
   for (const name of new Set(topics)) {
-    const topic = image.topicsByName.get(name);
+    const topic = visibleTopic(image, name);
     const forbidden = problemOf(topic, name, access);
     yield topic === undefined || forbidden !== undefined
-      ? encodeTopic(forbidden ? refused(name, forbidden) : unknownName(name))
+      ? encodeTopic(forbidden ? refused(name, forbidden) : unknownName(name, image))
       : broker.encodedTopics.of(topic);
   }
   for (const topicId of new Set(topicIds)) {
@@ -200,7 +201,10 @@ function refused(name: string, error: MillraceError): TopicAnswer {
   return { ...nothing, name, topicId: null, errorCode: errorCode(code), errorMessage: message };
 }
 
-function unknownName(name: string): TopicAnswer {
+function unknownName(name: string, { topicsByName }: MetadataImage): TopicAnswer {
+  const absence = topicsByName.has(name)
+    ? "the topic is being restored; wait for its end"
+    : "no topic of this name; create it first: millrace topics create NAME";
   const problem = topicNameProblem(name);
   const isLegal = problem === undefined;
   return {
@@ -208,9 +212,7 @@ function unknownName(name: string): TopicAnswer {
     name,
     topicId: null,
     errorCode: errorCode(isLegal ? "UNKNOWN_TOPIC_OR_PARTITION" : "INVALID_TOPIC_EXCEPTION"),
-    errorMessage: isLegal
-      ? "no topic of this name; create it first: millrace topics create NAME"
-      : `the topic name ${problem}`,
+    errorMessage: isLegal ? absence : `the topic name ${problem}`,
   };
 }
 

@@ -1,13 +1,14 @@
 // Kafka's requests name topics; the native ones have ids. Translated here, both ways.
 
 import type { TopicImage } from "@millrace/controller";
+import { visibleTopic } from "@millrace/controller/internal";
 import { errorCode, type TopicId } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 
 export const UNKNOWN_TOPIC = errorCode("UNKNOWN_TOPIC_OR_PARTITION");
 
 export const topicOf = (broker: BrokerServices, name: string): TopicImage | undefined =>
-  broker.controller.image.topicsByName.get(name);
+  visibleTopic(broker.controller.image, name);
 
 interface Entry {
   readonly topicId: TopicId;

@@ -38,4 +38,9 @@ export const topicsEntries: readonly CatalogueEntry[] = [
     summary: "permanently delete topics and all their records",
     load: async () => (await import("./topics-delete.js")).topicsDeleteCommand,
   },
+  {
+    path: ["topics", "restore"],
+    summary: "bring a topic back from the cluster's backups, with its groups' positions",
+    load: async () => (await import("./topics-restore.js")).topicsRestoreCommand,
+  },
 ];

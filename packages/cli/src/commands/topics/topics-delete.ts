@@ -15,8 +15,26 @@ import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { throwFirstFailure } from "./item-failures.js";
 
+const HINT_TIMEOUT_MS = 2_000;
+
 interface DeleteOptions extends ClientOptions, OutputOptions {
   readonly yes?: boolean;
+}
+
+/** Returns the time of each topic's last backup. It serves a hint, so a failure means none. */
+async function backupTimes(
+  admin: Admin,
+  names: readonly string[],
+  { signal }: CommandContext,
+): Promise<ReadonlyMap<string, number | undefined>> {
+  const options = { signal, timeoutMs: HINT_TIMEOUT_MS };
+  const times = new Map<string, number | undefined>();
+  const status = await admin.backups.status(options).catch(() => undefined);
+  const topics = status?.url ? await admin.describeTopics(names, options).catch(() => []) : [];
+  for (const topic of topics) {
+    times.set(topic.name, topic.ok ? topic.backup?.timeMs : undefined);
+  }
+  return times;
 }
 
 async function deleteTopics(
@@ -33,13 +51,21 @@ async function deleteTopics(
     return;
   }
   await withClient(context, options, async (client) => {
-    const results = await new Admin({ client }).deleteTopics(names, { signal });
+    const admin = new Admin({ client });
+    const backedUp = await backupTimes(admin, names, context);
+    const results = await admin.deleteTopics(names, { signal });
     const deleted = results.filter((item) => item.ok);
     if (options.json) {
       terminal.out(jsonText(deleted.map(({ ok: _ok, ...topic }) => topic)));
     } else {
       for (const topic of deleted) {
         terminal.out(`Deleted topic ${topic.name}.`);
+        const timeMs = backedUp.get(topic.name);
+        if (timeMs !== undefined) {
+          terminal.note(
+            `Until the backup of ${new Date(timeMs).toISOString()} expires, this brings it back: millrace topics restore ${topic.name}`,
+          );
+        }
       }
     }
     await throwFirstFailure(context, client, results);

@@ -89,7 +89,13 @@ export function TopicView({
       ) : (
         <Tab tab={tab} topic={data} onChange={reload} />
       )}
-      {isDeleting ? <DeleteTopic topic={topic} onClose={() => setDeleting(false)} /> : null}
+      {isDeleting ? (
+        <DeleteTopic
+          topic={topic}
+          backupMs={data.backup?.timeMs}
+          onClose={() => setDeleting(false)}
+        />
+      ) : null}
     </>
   );
 }
@@ -253,9 +259,12 @@ function OneRecord(place: {
 
 function DeleteTopic({
   topic,
+  backupMs,
   onClose,
 }: {
   readonly topic: string;
+  /** The time of the topic's last backup. */
+  readonly backupMs: number | undefined;
   readonly onClose: () => void;
 }): JSX.Element {
   const [typed, setTyped] = useState("");
@@ -267,7 +276,15 @@ function DeleteTopic({
   return (
     <Dialog title={`Delete ${topic}?`} onClose={onClose}>
       <Form action="Delete topic" look="danger" disabled={typed !== topic} onSubmit={remove}>
-        <p>All its records go with it, and they cannot be brought back.</p>
+        {backupMs === undefined ? (
+          <p>All its records go with it, and they cannot be brought back.</p>
+        ) : (
+          <p>
+            All its records go with it. Until its backups expire,{" "}
+            <code>millrace topics restore {topic}</code> brings back those from before{" "}
+            {new Date(backupMs).toLocaleString()}.
+          </p>
+        )}
         <Field label={`Type its name: ${topic}`}>
           <input
             spellcheck={false}

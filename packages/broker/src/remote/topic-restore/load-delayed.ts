@@ -1,0 +1,78 @@
+// Schedules the topic's delayed records again, in one partition of the schedule. They wait until
+// the topic is visible, so a repetition finds all that an earlier attempt has written.
+
+import {
+  type DecodedRecord,
+  RecordBatchBuilder,
+  type RecordInput,
+  type TopicId,
+  uuidToBytes,
+} from "@millrace/protocol";
+import { decodeEnvelope, dueTimeOf, encodeEnvelope } from "@millrace/protocol/internal";
+import type { IsCommitted } from "../../cuts/coordinator-state.js";
+import { inParallel } from "../../partitions/in-parallel.js";
+import { InternalProducer } from "../../partitions/internal-producer.js";
+import type { Part } from "./part.js";
+import { readWaiting } from "./stored-delays.js";
+
+const PAGE_RECORDS = 1_000;
+
+type Readdressed = Omit<RecordInput, "timestamp"> & { readonly key: Uint8Array };
+
+/** Returns a copy of an envelope for the new topic. Its key derives from the original's. */
+function readdressed(record: DecodedRecord, topicId: TopicId): Readdressed {
+  const envelope = decodeEnvelope(record.value as Uint8Array);
+  const timeMs = dueTimeOf(envelope, record.timestamp);
+  return {
+    key: uuidToBytes(topicId).map((byte, at) => byte ^ (record.key?.[at] ?? 0)),
+    value: encodeEnvelope({ ...envelope, topicId, isDelay: false, timeMs }),
+    headers: record.headers.map(({ key, value }) => ({
+      key,
+      value: value && new Uint8Array(value),
+    })),
+  };
+}
+
+/** Returns the records that wait for a topic in the running schedule. */
+async function waitingFor<T>(
+  { broker, partition }: Part,
+  topicId: TopicId,
+  use: (envelope: DecodedRecord) => T,
+) {
+  const scheduler = await broker.schedulers.of(partition.partition);
+  const query = { isWanted: (it: { topicId: TopicId }) => it.topicId === topicId };
+  const records = await scheduler.list({ ...query, limit: PAGE_RECORDS, after: undefined }, use);
+  for (let page = records; page.length > 0; records.push(...page)) {
+    page = await scheduler.list({ ...query, limit: PAGE_RECORDS, after: page.at(-1) }, use);
+  }
+  return records;
+}
+
+export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise<void> {
+  const { assertCurrent, broker, partition, restore, restoreId } = part;
+  const { clock, compute } = broker.runtime;
+  const sourceId = restore.source.topicId;
+  const use = (envelope: DecodedRecord): Readdressed => readdressed(envelope, restoreId);
+  const stored = await readWaiting(part, { isCommitted, use });
+  // The records that still wait for a deleted topic move, including those that the backup lacks.
+  const isDeleted = !broker.controller.image.topicsById.has(sourceId);
+  const orphans = isDeleted ? await waitingFor(part, sourceId, use) : [];
+  const wanted = new Map(
+    [...stored, ...orphans.map(({ content }) => content)].map((it) => [it.key.join(), it]),
+  );
+  await InternalProducer.whenReplicated(partition, partition.log.logEndOffset - 1);
+  const written = await waitingFor(part, restoreId, ({ key }) => key?.join());
+  const keys = new Set(written.map(({ content }) => content));
+  const missing = [...wanted.values()].filter(({ key }) => !keys.has(key.join()));
+  await inParallel(missing, async (record) => {
+    assertCurrent();
+    const builder = new RecordBatchBuilder({ initialBytes: 256 });
+    builder.append({ ...record, timestamp: clock.nowMs() });
+    await InternalProducer.write(partition, builder.build({ compute }));
+  });
+  // An old id must not report a cancellation while the record's copy waits.
+  const scheduler = await broker.schedulers.of(partition.partition);
+  await inParallel(orphans, async ({ offset }) => {
+    await scheduler.cancel(offset, () => undefined);
+  });
+}
