@@ -5,7 +5,7 @@ import { joined } from "@millrace/protocol/internal";
 import { type Compute, type Random, randomUuid, type ServerRuntime } from "@millrace/runtime";
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
-import { isRestoreRecord, visibleTopic } from "./backups/restore-entries.js";
+import { isRestoreRecord } from "./backups/restore-entries.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
 import { freezeImage, imageRecords } from "./image/image-records.js";
 import { copyImage, emptyImage, type MetadataImage } from "./image/metadata-image.js";
@@ -16,6 +16,7 @@ import {
 } from "./image/metadata-record.js";
 import { foundingRecords } from "./image/metadata-version.js";
 import { openMetadataLog } from "./log/metadata-log.js";
+import { visibleTopic } from "./mirrors/hidden-topics.js";
 import {
   isMirroredTopicRecord,
   isMirrorRecord,

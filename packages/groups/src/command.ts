@@ -107,6 +107,8 @@ interface Exchanges {
     {
       readonly groupId: string;
       readonly share: QueueDefaults | undefined;
+      /** The offsets replace those that the group has. Default false. */
+      readonly replaces?: boolean;
       readonly topicId: TopicId;
       readonly offsets: readonly {
         readonly partition: number;

@@ -127,6 +127,26 @@ it("continues when the conflicting subject is deleted here", () =>
     expect(await textOf(us, 1)).toContain("Order");
   }));
 
+it("stops at an id that exists here, and that the source hides from the mirror's login", () =>
+  withSites(async ({ eu, us }) => {
+    await register(us, "staff-value", avro("Staff"));
+    await send(eu, { value: prefix((await register(eu, "orders-value", avro("Order"))).id) });
+    const auth = { username: "mirror", password: "correct horse battery" };
+    const rule = { effect: "allow", patternType: "literal" } as const;
+    const all = { ...rule, operation: "all", resourceType: "everything", name: "" } as const;
+    await eu.admin.users.create("root", "the superuser's password");
+    await eu.admin.users.create(auth.username, auth.password);
+    await eu.admin.acls.add([
+      { ...all, principal: "ANONYMOUS" },
+      { ...all, principal: "root" },
+      { ...rule, principal: "mirror", operation: "read", resourceType: "topic", name: "orders" },
+    ]);
+    await eu.admin.acls.enforce();
+    await us.admin.mirrors.create("orders", { from: eu.address, auth });
+    await us.mirror(({ problems }) => problems.some(({ cause }) => cause === "login"));
+    expect(await us.read("orders")).toEqual([]);
+  }));
+
 it("promotes a topic beside conflicts that it does not use", () =>
   withSites(async ({ eu, us }) => {
     await register(us, "shipping-value", avro("Parcel"));

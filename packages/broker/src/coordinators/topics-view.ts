@@ -2,7 +2,7 @@
 // the metadata.
 
 import type { ClusterMetadata, MetadataRecord, TopicImage } from "@millrace/controller";
-import { isRestoring, restoredTopicOf } from "@millrace/controller/internal";
+import { isHidden, revealedTopicOf } from "@millrace/controller/internal";
 import type { GroupTopic, GroupTopics } from "@millrace/groups";
 import type { TopicId } from "@millrace/protocol";
 
@@ -39,9 +39,9 @@ export class TopicsView implements GroupTopics {
     const removed: TopicId[] = [];
     for (const record of records) {
       const { kind, body } = record;
-      const restored = restoredTopicOf(record);
-      if (restored !== undefined && !isRestoring(this.#controller.image, restored)) {
-        changed.add(restored);
+      const revealed = revealedTopicOf(this.#controller.image, record);
+      if (revealed !== undefined) {
+        changed.add(revealed);
       } else if (kind === "partition") {
         changed.add(body.topicId);
       } else if (kind === "removeTopic") {
@@ -65,7 +65,7 @@ export class TopicsView implements GroupTopics {
     if (this.#byId === undefined) {
       const { image } = this.#controller;
       this.#all = [...image.topicsById.values()]
-        .filter(({ topicId }) => !isRestoring(image, topicId))
+        .filter(({ topicId }) => !isHidden(image, topicId))
         .map(groupTopicOf);
       this.#byId = new Map(this.#all.map((topic) => [topic.topicId, topic]));
       this.#lastById = this.#byId;

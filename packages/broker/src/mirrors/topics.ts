@@ -2,7 +2,7 @@
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import {
-  isRestoring,
+  isHidden,
   type Mirror,
   type MirroredTopic,
   mirroredTopics,
@@ -57,7 +57,7 @@ export const covers = (pattern: string, topic: string): boolean =>
 export const matchingTopics = (image: MetadataImage, pattern: string): TopicImage[] =>
   [...image.topicsById.values()].filter(
     ({ isInternal, name, topicId }) =>
-      !isInternal && covers(pattern, name) && !isRestoring(image, topicId),
+      !isInternal && covers(pattern, name) && !isHidden(image, topicId),
   );
 
 export interface OwnTopic {
@@ -116,6 +116,7 @@ export const blankEntry: MirroredTopic = {
   contactMs: 0,
   lostTopic: null,
   lostRecords: 0,
+  startsHidden: false,
   history: NO_HISTORY,
   promotionKind: "unknown",
   restoredFrom: [],

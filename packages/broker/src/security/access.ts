@@ -9,7 +9,7 @@ import {
   parseAcls,
   storedAcls,
 } from "@millrace/controller";
-import { isRestoring } from "@millrace/controller/internal";
+import { isHidden } from "@millrace/controller/internal";
 import {
   type AclOperation,
   type AclResourceType,
@@ -156,10 +156,10 @@ export class Access {
       : this.problem(resource.type, resource.name);
   }
 
-  /** Whether the caller may know of it. A topic that is being restored is hidden from all. */
+  /** Whether the caller may know of it. A topic that is being restored or copied once is hidden from all. */
   shows(type: ResourceType, name = ""): boolean {
     const topicId = type === "topic" ? this.#image.topicsByName.get(name)?.topicId : undefined;
-    return !isRestoring(this.#image, topicId) && this.may("describe", type, name);
+    return !isHidden(this.#image, topicId) && this.may("describe", type, name);
   }
 
   /** Returns whether the ACLs allow an operation, for filtering a response. */

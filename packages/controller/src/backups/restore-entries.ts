@@ -12,7 +12,7 @@ import {
   oneOf,
   type TopicId,
 } from "@millrace/protocol";
-import { configResourceKey, type MetadataImage, type TopicImage } from "../image/metadata-image.js";
+import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { anyText, parseEntry } from "../security/stored-entry.js";
 
@@ -85,12 +85,6 @@ export const isRestoring = (image: MetadataImage, topicId: TopicId | undefined):
 /** Returns the restores that are under way, each with its new topic's id. */
 export const runningRestores = (image: MetadataImage): [TopicId, TopicRestore][] =>
   [...restoresOf(image)].filter(([topicId]) => isRestoring(image, topicId));
-
-/** Returns the topic that clients see under a name. */
-export function visibleTopic(image: MetadataImage, name: string): TopicImage | undefined {
-  const topic = image.topicsByName.get(name);
-  return isRestoring(image, topic?.topicId) ? undefined : topic;
-}
 
 const partsOf = (image: MetadataImage, restoreId: TopicId) =>
   image.configs.get(configResourceKey("cluster", PARTS_PREFIX + restoreId));

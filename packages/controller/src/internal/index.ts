@@ -20,13 +20,11 @@ export {
   isRestoring,
   type PartName,
   type RestorePart,
-  restoredTopicOf,
   restorePartOf,
   restorePartsOf,
   restoresOf,
   runningRestores,
   type TopicRestore,
-  visibleTopic,
 } from "../backups/restore-entries.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
@@ -40,6 +38,7 @@ export {
 } from "../image/group-config.js";
 export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 export { commonVersion } from "../image/metadata-version.js";
+export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {
   DELETED_ENTRIES_MAX,
   deletedMirroredTopics,

@@ -93,6 +93,8 @@ const topicSchema = map({
   contactMs: integer(),
   lostTopic: nullable(anyText),
   lostRecords: integer(),
+  /** Clients see the topic only when it is writable. */
+  startsHidden: optional(boolean, false),
   /** The history that the topic has from its source, or from a restore. */
   history: optional(topicHistory, { topicIds: [], branches: [] }),
   /** The kind of the branch that begins at `cuts`. */

@@ -1,4 +1,4 @@
-// The offsets of a topic that is being restored from a backup. No member can own its partitions
+// The offsets of a topic that is being restored or copied once. No member can own its partitions
 // yet, so a group takes them while it has members.
 
 import type { CommandOf, GroupDecision } from "../command.js";
@@ -8,12 +8,12 @@ import type { GroupState } from "../state/group-state.js";
 /** Keeps an offset that the group has, so that a late repetition takes no progress back. */
 export function restoreOffsets(
   { groups }: GroupState,
-  { groupId, offsets, share, topicId }: CommandOf<"restoreOffsets">,
+  { groupId, offsets, replaces = false, share, topicId }: CommandOf<"restoreOffsets">,
 ): GroupDecision<"restoreOffsets"> {
   const group = groups.get(groupId);
   const isSameKind = group === undefined || (group.share === undefined) === (share === undefined);
   const records = offsets
-    .filter(({ partition }) => group?.offsets.get(topicId)?.has(partition) !== true)
+    .filter(({ partition }) => replaces || group?.offsets.get(topicId)?.has(partition) !== true)
     .map(({ metadata, offset, partition, progress }): StateRecord => {
       // A queue's metadata is the claim of a leader, and the new topic has other leader epochs.
       const body = {

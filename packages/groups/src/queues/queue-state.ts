@@ -12,7 +12,7 @@ import { type CommittedOffset, type GroupState, memberCountOf } from "../state/g
 import { freeBytes, sizeOfOffset } from "../state/size.js";
 
 /** A mirrored queue skips no record of a partition that it had not read at the source. */
-const mirroredDefaults = {
+export const mirroredDefaults = {
   startTimestamp: EARLIEST_TIMESTAMP,
   isolationLevel: 1,
   startOnlyFor: null,

@@ -203,7 +203,7 @@ function refused(name: string, error: MillraceError): TopicAnswer {
 
 function unknownName(name: string, { topicsByName }: MetadataImage): TopicAnswer {
   const absence = topicsByName.has(name)
-    ? "the topic is being restored; wait for its end"
+    ? "the topic is being restored or copied; wait for its end"
     : "no topic of this name; create it first: millrace topics create NAME";
   const problem = topicNameProblem(name);
   const isLegal = problem === undefined;

@@ -1,9 +1,11 @@
 // Consumer groups: each request goes to the coordinator of its group on this node.
 
+import { isHidden } from "@millrace/controller/internal";
 import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../../broker-services.js";
+import { groupBy } from "../../group-by.js";
 import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
 import { groupText } from "../../requests/audit-texts.js";
 import {
@@ -107,6 +109,10 @@ export async function commitOffsets(
   transaction?: TransactionName,
 ): Promise<Answer<"offsetCommit">> {
   refuseRepeats(request.partitions);
+  const { image } = broker.controller;
+  if (call.caller.isNode && request.partitions.every(({ topicId }) => isHidden(image, topicId))) {
+    return await commitHidden(broker, request);
+  }
   const { allowed, refused } = byAccess(request.partitions, call);
   if (allowed.length === 0 && refused.length > 0) {
     return { body: { partitions: refused } };
@@ -115,6 +121,28 @@ export async function commitOffsets(
   const groups = broker.groups.of(request.groupId);
   const { partitions } = await groups.commit(commit, connectionOf(call), transaction);
   return { body: { partitions: [...partitions, ...refused] } };
+}
+
+/** No member has a hidden topic, so a mirror sets its offsets while the group has members. */
+async function commitHidden(
+  broker: BrokerServices,
+  { groupId, partitions }: RequestOf<"offsetCommit">,
+): Promise<Answer<"offsetCommit">> {
+  const groups = broker.groups.of(groupId);
+  // The request's bytes are lent.
+  const owned = partitions.map((each) => ({
+    ...each,
+    progress: each.progress && new Uint8Array(each.progress),
+  }));
+  for (const [topicId, offsets] of groupBy(owned, (each) => each.topicId)) {
+    await groups.restoreOffsets({ groupId, share: undefined, replaces: true, topicId, offsets });
+  }
+  const success = { errorCode: errorCode("NONE"), errorMessage: null };
+  return {
+    body: {
+      partitions: partitions.map(({ partition, topicId }) => ({ topicId, partition, ...success })),
+    },
+  };
 }
 
 interface Place {

@@ -1,9 +1,11 @@
 // Queues (share groups) in the native protocol. Heartbeats go to the group's coordinator; fetches
 // and acknowledgements go to the leaders of the partitions.
 
+import { isHidden } from "@millrace/controller/internal";
 import type { HeartbeatRequest } from "@millrace/groups";
+import { mirroredDefaults } from "@millrace/groups/internal";
 import { EARLIEST_TIMESTAMP, errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
 import { describeGroupQueues, describeLedQueues } from "../../queues/queue-figures.js";
@@ -175,6 +177,26 @@ export const queueState: NativeOperation<"queueState"> = {
       ...given,
       progress: given.progress && new Uint8Array(given.progress),
     };
-    return { body: await broker.groups.of(request.groupId).queueState({ ...request, position }) };
+    const { groupId, partition, step, topicId } = request;
+    const groups = broker.groups.of(groupId);
+    if (
+      step === queueStateSteps.replace &&
+      position &&
+      isHidden(broker.controller.image, topicId)
+    ) {
+      // No worker has a hidden topic, so a mirror sets its state while the queue has workers.
+      const offsets = [{ ...position, partition, metadata: null }];
+      await groups.restoreOffsets({
+        groupId,
+        share: mirroredDefaults,
+        replaces: true,
+        topicId,
+        offsets,
+      });
+      return {
+        body: await groups.queueState({ ...request, step: queueStateSteps.read, position: null }),
+      };
+    }
+    return { body: await groups.queueState({ ...request, position }) };
   },
 };

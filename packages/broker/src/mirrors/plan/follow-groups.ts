@@ -1,7 +1,7 @@
 // Copies the state of the source's groups and queues: offsets, progress and settings. Offsets are
 // equal in both clusters, so none is translated.
 
-import { groupConfig } from "@millrace/controller/internal";
+import { groupConfig, isHidden } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import { inParallel } from "../../partitions/in-parallel.js";
@@ -63,7 +63,11 @@ export class GroupFollower {
         });
         if (offsets.length > 0) {
           configured.add(group.groupId);
-          await this.#copy(round, group, offsets).catch((error: unknown) => {
+          await this.#copy(
+            round,
+            { ...group, groupId: idHere(round, group.groupId) },
+            offsets,
+          ).catch((error: unknown) => {
             throw explained(round, group.groupId, error);
           });
         }
@@ -79,7 +83,7 @@ export class GroupFollower {
   }
 
   async #copy(
-    { own }: Round,
+    { image, own }: Round,
     { groupId, isQueue }: SourceGroup,
     offsets: readonly GroupOffset[],
   ): Promise<void> {
@@ -97,7 +101,9 @@ export class GroupFollower {
       await (isQueue ? own.replaceQueue(groupId, changed) : own.commit(groupId, changed));
       this.#busy.delete(groupId);
     } catch (error) {
-      if (!isMillraceError(error) || error.code !== "NON_EMPTY_GROUP") {
+      // A coordinator accepts the offsets of a hidden topic as soon as it knows the topic.
+      const isEarly = changed.some(({ topicId }) => isHidden(image, topicId));
+      if (!isMillraceError(error) || error.code !== "NON_EMPTY_GROUP" || isEarly) {
         throw error;
       }
       this.#busy.add(groupId);
@@ -124,6 +130,14 @@ export class GroupFollower {
       this.#settings.set(groupId, settings);
     }
   }
+}
+
+/** The group that marks the dead letters of a topic with a long name ends with the topic's id. */
+function idHere(round: Round, groupId: string): string {
+  const [, prefix, topicId] = /^(millrace-dead-letters-.*~)([\w-]+)$/.exec(groupId) ?? [];
+  const own =
+    prefix && round.topics("copying").find(({ entry }) => entry.sourceTopicId === topicId);
+  return own ? prefix + own.topic.topicId : groupId;
 }
 
 const explained = ({ mirror }: Round, groupId: string, error: unknown): unknown =>

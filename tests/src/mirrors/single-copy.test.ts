@@ -1,0 +1,53 @@
+import { loadMirrors } from "@millrace/broker/internal";
+import { Consumer, QueueConsumer } from "@millrace/client-consumer";
+import { describe, expect, it } from "vitest";
+import { numbered, World } from "../backups/world.js";
+import { withSites } from "./sites.js";
+
+await loadMirrors();
+
+const workers = {
+  queue: (options) => new QueueConsumer({ ...options, topics: "emails", mode: "queue" }),
+  group: (options) => new Consumer({ ...options, topics: "emails", from: "earliest" }),
+};
+
+describe.each(Object.entries(workers))("a running %s", (_, create) => {
+  it.each([1, 3])("repeats no finished job when its topic is copied back to %i brokers", (nodes) =>
+    World.run(
+      async (world) => {
+        const { prod, simulation } = world;
+        await prod.admin.createTopic("emails", { partitions: 1 });
+        const seen: string[] = [];
+        const worker = create({ client: prod.client, group: "mailers" });
+        const running = worker.run((job) => void seen.push(job.text()));
+        await prod.write("emails", numbered(3));
+        await simulation.sleep(10_000);
+        await prod.admin.backups.create();
+        await prod.admin.deleteTopic("emails");
+
+        const { site } = await world.restore({ topic: "emails" });
+        await site.write("emails", ["open"]);
+        const options = { from: site.address, once: true, bytesPerSecond: 50 };
+        await prod.admin.mirrors.create("emails", options);
+        await prod.write("emails", ["new"]);
+        await simulation.sleep(20_000);
+        await worker.close();
+        await running;
+        expect(seen).toEqual([...numbered(3), "open", "new"]);
+      },
+      { nodes },
+    ),
+  );
+});
+
+it("shows an incomplete copy when its mirror is deleted", () =>
+  withSites(async ({ eu, us }) => {
+    await eu.write("orders", numbered(50));
+    const options = { from: eu.address, once: true, bytesPerSecond: 10, timeoutMs: 3_000 };
+    await expect(us.admin.mirrors.create("orders", options)).rejects.toMatchObject({
+      code: "REQUEST_TIMED_OUT",
+    });
+    expect(await us.admin.listTopics()).toEqual([]);
+    await us.admin.mirrors.delete("orders");
+    await us.write("orders", ["mine"]);
+  }));
