@@ -1,5 +1,6 @@
 import { QueueConsumer } from "@millrace/client-consumer";
 import { Producer } from "@millrace/client-producer";
+import { Transactions } from "@millrace/client-producer/transactions";
 import { encodeOffsetProgress } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { cutLink, type Site } from "../sim/mirrors/site.js";
@@ -110,4 +111,26 @@ it("passes the records that a stream application has purged", () =>
     heal();
     await us.admin.mirrors.promote("tally.*");
     expect((await us.read("tally.by-shop")).slice(-2)).toEqual(await eu.read("tally.by-shop"));
+  }));
+
+it("ends a transaction whose marker a stream application has purged", () =>
+  withSites(async ({ eu, us, simulation }) => {
+    const topics = ["tally.by-shop", "tally.topology", "tally.changelog"];
+    for (const topic of topics) {
+      await eu.admin.createTopic(topic, { partitions: 1, config: { "retention.ms": -1 } });
+    }
+    await new Transactions(eu.client).run(async (tx) => {
+      await tx.send({ topic: "tally.by-shop", value: "processed" });
+      await tx.send({ topic: "orders", value: "processed" });
+    });
+    // At this rate only the transaction's first batch arrives.
+    await us.admin.mirrors.create("tally.*", { from: eu.address, bytesPerSecond: 1 });
+    await simulation.sleep(3_000);
+    expect(await us.endOffsets("tally.by-shop")).toEqual([1]);
+    await eu.write("tally.by-shop", ["processed", "waiting"]);
+    await eu.admin.deleteRecords("tally.by-shop", [{ partition: 0, beforeOffset: 3 }]);
+    await us.admin.mirrors.alter("tally.*", { bytesPerSecond: 0 });
+    await us.caughtUp();
+    expect(await us.read("tally.by-shop")).toEqual(await eu.read("tally.by-shop"));
+    expect(await us.read("tally.by-shop")).toHaveLength(1);
   }));
