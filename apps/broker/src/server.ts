@@ -28,6 +28,7 @@ import { checkSettings } from "./settings/server-settings.js";
 import { plainConfig, readSettingFile } from "./settings/setting-files.js";
 import { parseTopicsFile, type TopicSpec } from "./settings/topics-file.js";
 import { softwareVersion } from "./software-version.js";
+import { assertRestoreFinished } from "./unfinished-restore.js";
 
 /**
  * Starts a server and resolves when it serves.
@@ -98,6 +99,7 @@ export async function startServerNode(
 ): Promise<RunningServer & Pick<Node, "health" | "metrics">> {
   const runtime: ServerRuntime = createNodeRuntime({ logger });
   const configWithoutTls = await nodeConfig(options);
+  assertRestoreFinished(configWithoutTls.dataDirectory);
   const tlsFiles = await openTls(options, runtime);
   const config: NodeConfig = {
     ...configWithoutTls,

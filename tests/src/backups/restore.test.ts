@@ -106,12 +106,7 @@ describe("a restore", () => {
         const shortfall = { topic: "orders", offset: 2, reason: expect.stringContaining(key) };
         expect(await world.damage()).toMatchObject([shortfall]);
         await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
-        expect(
-          simulation
-            .node("new1-1")
-            .disk.paths()
-            .filter((it) => /^\/data\/./.test(it)),
-        ).toEqual([]);
+        expect(simulation.node("new1-1").disk.paths()).toContain("/data/restore-plan.json");
 
         const { report, site } = await world.restore({ allowsDamage: true });
         expect(report).toMatchObject({ missing: [shortfall], loweredOffsets: 1 });

@@ -12,6 +12,7 @@ import {
   values,
   withHistory,
 } from "../tiering/fixtures.js";
+import { openTransaction } from "./open-transaction.js";
 import { numbered, valuesOf, World } from "./world.js";
 
 const smallChunks = { "remote.storage.chunk.bytes": "1024" };
@@ -152,18 +153,14 @@ describe("a restored topic", () => {
 
   it("has committed transactions, and neither aborted nor open ones", () =>
     World.run(async (world) => {
-      const { prod, simulation } = world;
+      const { prod } = world;
       await using client = clientOf(world);
       await prod.admin.createTopic(TOPIC, { partitions: 1 });
-      const write = (value, then = () => undefined) =>
-        client.transaction(async (tx) => {
-          tx.send({ topic: TOPIC, value });
-          await simulation.sleep(500);
-          await then();
-        });
-      await write("committed");
-      await write("aborted", () => Promise.reject(new Error("no"))).catch(() => undefined);
-      await write("open", () => prod.admin.backups.create());
+      await client.transaction((tx) => void tx.send({ topic: TOPIC, value: "committed" }));
+      await (await openTransaction(prod, TOPIC, "aborted"))(false);
+      const end = await openTransaction(prod, TOPIC, "open");
+      await prod.admin.backups.create();
+      await end(true);
 
       await prod.admin.restoreTopic(TOPIC, { as: "old" });
       await client.transaction((tx) => void tx.send({ topic: "old", value: "new" }));

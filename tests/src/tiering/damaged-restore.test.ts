@@ -14,17 +14,21 @@ import { runInProcess } from "../cli/in-process.js";
 import { quick, TOPIC, tiered, values, withHistory } from "./fixtures.js";
 import { smallChunks, withLostObject } from "./lost-objects.js";
 
+async function loseChunks(world: World, content: RegExp): Promise<void> {
+  for (const key of await world.keysOf(TOPIC, "log")) {
+    if (content.test(new TextDecoder().decode(world.store.objects.get(key)))) {
+      world.store.objects.delete(key);
+    }
+  }
+}
+
 it("lacks only the records of the lost chunks, and keeps the offsets", () =>
   World.run(async (world) => {
-    const { prod, store } = world;
+    const { prod } = world;
     await withHistory(world);
     await prod.admin.backups.create();
     const lines = await prod.read(TOPIC);
-    for (const key of await world.keysOf(TOPIC, "log")) {
-      if (/v(0|30|59)\./.test(new TextDecoder().decode(store.objects.get(key)))) {
-        store.objects.delete(key);
-      }
-    }
+    await loseChunks(world, /v(0|30|59)\./);
     await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
 
     const { report, site } = await world.restore({ allowsDamage: true });
@@ -37,9 +41,14 @@ it("lacks only the records of the lost chunks, and keeps the offsets", () =>
     expect(await site.endOffsets(TOPIC)).toEqual([60]);
   }, quick()));
 
-it("continues after the chunks of a lost page", () =>
+it("rebuilds a lost page, or continues after its chunks if one of them is lost, too", () =>
   World.run(async (world) => {
     const { count, endOffset, offset } = await withLostObject(world, "page");
+    expect((await world.restore()).report).toMatchObject({
+      missing: [],
+      rebuiltManifests: [expect.stringContaining(".manifest")],
+    });
+    await loseChunks(world, new RegExp(`v${offset}\\.`));
     await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
     const { report, site } = await world.restore({ allowsDamage: true });
     expect(report.missing).toMatchObject([{ offset, endOffset }]);
@@ -47,7 +56,7 @@ it("continues after the chunks of a lost page", () =>
     expect(valuesOf(await site.read(TOPIC))).toEqual(kept);
   }, smallChunks));
 
-it("takes an older backup's manifest for a lost one", () =>
+it("takes an older backup's manifest for a lost one that cannot be rebuilt", () =>
   World.run(async (world) => {
     const { prod, store } = world;
     await withHistory(world);
@@ -63,6 +72,7 @@ it("takes an older backup's manifest for a lost one", () =>
         store.objects.delete(key);
       }
     }
+    await loseChunks(world, /v65\./);
     await expect(world.restore()).rejects.toMatchObject({ code: "CORRUPT_MESSAGE" });
     const { report, site } = await world.restore({ allowsDamage: true });
     expect(report.missing).toEqual([

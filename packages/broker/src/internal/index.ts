@@ -9,3 +9,4 @@ export { verifierToKeep } from "../handlers/security/users.js";
 export type { Backup, Shortfall } from "../remote/backups.js";
 export type { RestoreReport } from "../remote/restore/restore.js";
 export { remoteStorageUrl, remoteStorageUrlKey } from "../remote-storage-url.js";
+export { RESTORE_PLAN_FILE } from "../restore-plan-file.js";

@@ -174,6 +174,18 @@ export class Archive {
     return bytes;
   }
 
+  /** Reads an object that no manifest describes. A missing one has no bytes. */
+  async readUnverified(place: Place, name: string, range?: ByteRange): Promise<Uint8Array> {
+    try {
+      return await this.#get(this.keyOf(place, name), range);
+    } catch (error) {
+      if (isDamage(error)) {
+        return new Uint8Array(0);
+      }
+      throw error;
+    }
+  }
+
   /** Lists the objects of all partitions. Files that Millrace did not write are left out. */
   async *objects(): AsyncIterable<ListedObject> {
     const pattern = /^logs\/[\w-]+\/(\w+)\/([\w-]+)\/(\d+)\/((\d{12})-\w+\.(?:log|manifest))$/;

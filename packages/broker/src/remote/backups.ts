@@ -14,8 +14,8 @@ import {
   type SnapshotName,
 } from "./archive.js";
 import { hasBlocks } from "./blocks.js";
-import { readManifest } from "./chunk-list.js";
-import type { Chunk, Manifest, Page, Snapshot, SnapshotPartition } from "./formats.js";
+import type { Chunk, Page, Snapshot, SnapshotPartition } from "./formats.js";
+import { type FoundManifest, findManifest } from "./rebuild-manifest.js";
 import { PARALLEL_TRANSFERS } from "./uploader.js";
 
 export interface BackupQuery {
@@ -44,6 +44,8 @@ export interface Shortfall {
   readonly endOffset?: number;
   /** The partition's upload was incomplete, so the backup cannot tell whether records followed. */
   readonly isIncomplete?: boolean;
+  /** Only a manifest is damaged. Its chunks are intact, so a restore loses nothing. */
+  readonly isHarmless?: boolean;
   readonly reason: string;
 }
 
@@ -116,13 +118,15 @@ export interface CopyReader {
   readonly consume: (chunk: Chunk, bytes: Uint8Array) => Promise<void> | void;
   /** Receives a damaged or missing part of a tier, and returns whether to continue after it. */
   readonly skip: (lost: Chunk | Page) => Promise<boolean> | boolean;
+  /** Receives the damage of a manifest or page whose chunks were all found without it. */
+  readonly onRebuilt?: (damage: Error) => void;
 }
 
 /** Reads a partition's chunks in order, up to the first damage that is not skipped. */
 export async function readCopy(
   backup: Backup,
   entry: SnapshotPartition,
-  { consume, skip }: CopyReader,
+  { consume, onRebuilt, skip }: CopyReader,
 ): Promise<Shortfall[]> {
   const { copy, partition, topicId } = entry;
   if (!copy?.manifest) {
@@ -144,9 +148,12 @@ export async function readCopy(
   // A tiered log's start moves before its chunks are dropped.
   const remains = ({ endOffset, startOffset }: Chunk | Page): boolean =>
     endOffset > copy.startOffset && startOffset < (entry.cutOffset ?? copy.endOffset);
-  const readAll = async ({ chunks, pages }: Manifest): Promise<void> => {
+  const readAll = async ({ chunks, damage: cause, pages }: FoundManifest): Promise<void> => {
+    if (cause !== undefined) {
+      onRebuilt?.(cause);
+    }
     for (const page of pages.filter(remains)) {
-      const manifest = await readManifest(archive, place, page).catch((error: unknown) =>
+      const manifest = await findManifest(archive, place, page).catch((error: unknown) =>
         skipOrThrow(page, error),
       );
       if (manifest !== undefined) {
@@ -165,7 +172,7 @@ export async function readCopy(
     }
   };
   try {
-    await readAll(await readManifest(archive, place, copy.manifest));
+    await readAll(await findManifest(archive, place));
   } catch (error) {
     if (!isDamage(error)) {
       throw error;
@@ -175,7 +182,7 @@ export async function readCopy(
   return damage;
 }
 
-/** Downloads every object of the backup, and returns what a restore would lack. */
+/** Downloads every object of the backup, and returns the damage. */
 export async function verifyBackup(
   backup: Backup,
   onBytes: (count: number) => void = () => undefined,
@@ -183,7 +190,13 @@ export async function verifyBackup(
   const damage: Shortfall[][] = [];
   const reader: CopyReader = { consume: (_chunk, { length }) => onBytes(length), skip: () => true };
   const verify = async (entry: SnapshotPartition): Promise<void> => {
-    damage.push(await readCopy(backup, entry, reader));
+    const onRebuilt = (cause: Error): void => {
+      const offset = entry.copy?.startOffset ?? 0;
+      damage.push([
+        shortfall(backup, entry, { offset, isHarmless: true, reason: reasonOf(cause) }),
+      ]);
+    };
+    damage.push(await readCopy(backup, entry, { ...reader, onRebuilt }));
   };
   await inParallel(backup.snapshot.partitions, verify, PARALLEL_TRANSFERS);
   return damage.flat();

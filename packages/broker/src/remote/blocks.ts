@@ -7,7 +7,7 @@ import type { AbortedBatches } from "../partitions/whole-log.js";
 import type { Archive } from "./archive.js";
 import type { Block, Chunk } from "./formats.js";
 
-const BLOCK_BYTES = 4 * 1024 * 1024;
+export const BLOCK_BYTES = 4 * 1024 * 1024;
 
 export type ChunkIndex = Pick<Chunk, "blocks" | "maxTimestamp" | "newestMs">;
 

@@ -8,7 +8,8 @@ import type { Partition } from "../partitions/partition.js";
 import { type Archive, isDamage, type Place } from "./archive.js";
 import { chunksOf } from "./chunk-list.js";
 import { damaged } from "./formats.js";
-import type { UploadContext } from "./upload.js";
+import { findManifest } from "./rebuild-manifest.js";
+import { Upload, type UploadContext } from "./upload.js";
 
 const CHECK_INTERVAL_MS = 3_600_000;
 
@@ -16,6 +17,7 @@ interface Loss {
   /** The first offset that the lost object may have covered. */
   readonly offset: Offset;
   readonly error: MillraceError;
+  readonly isManifest?: boolean;
 }
 
 /** Reads the manifests, and looks for their chunks in a listing. It downloads no chunk. */
@@ -35,9 +37,55 @@ async function lossesOf(archive: Archive, copy: PartitionCopy & Place): Promise<
     if (!isDamage(error)) {
       throw error;
     }
-    losses.push({ offset, error: error as MillraceError });
+    losses.push({ offset, error: error as MillraceError, isManifest: true });
   }
   return losses;
+}
+
+/**
+ * Commits a new manifest for the chunks of a damaged one. It serves a tier, which no disk can replace.
+ * @throws MillraceError `CORRUPT_MESSAGE` if a chunk is lost, too
+ */
+async function replaceManifest(
+  partition: Partition,
+  copy: PartitionCopy & Place,
+  context: UploadContext,
+): Promise<void> {
+  const { archive } = context;
+  const upload = new Upload(partition, context, copy);
+  const { chunks, pages } = await findManifest(archive, copy);
+  for (const page of [
+    ...pages.filter(({ endOffset }) => endOffset > copy.startOffset),
+    undefined,
+  ]) {
+    for (const chunk of page ? (await findManifest(archive, copy, page)).chunks : chunks) {
+      await upload.list.adopt(chunk);
+    }
+  }
+  await upload.commit();
+}
+
+/** Returns what the partition's copy lacks, after it has replaced a tier's damaged manifest. */
+async function check(partition: Partition, context: UploadContext): Promise<Loss[]> {
+  const { archive, broker, generation } = context;
+  const id = { topicId: partition.topicId, partition: partition.partition };
+  const current = () => {
+    const copy = copyOf(broker.controller.image, id);
+    return copy?.generation === generation && copy.manifest ? { ...copy, ...id } : undefined;
+  };
+  const copy = current();
+  const losses = copy ? await lossesOf(archive, copy) : [];
+  const last = losses.at(-1);
+  if (!(copy && last?.isManifest && partition.wholeLog.isRemote(partition.logStartOffset))) {
+    return losses;
+  }
+  const fields = { topic: partition.topic, ...id, problem: reasonOf(last.error) };
+  broker.runtime.logger.error(
+    fields,
+    "a tier's manifest is damaged; rebuilding it from its chunks",
+  );
+  await replaceManifest(partition, copy, context);
+  return await lossesOf(archive, current() ?? copy);
 }
 
 export class CopyChecks {
@@ -54,28 +102,30 @@ export class CopyChecks {
     context: UploadContext,
     upload: (context: UploadContext) => Promise<void>,
   ): Promise<void> {
-    const { archive, broker, generation, scope } = context;
-    const { log, topic, topicId, wholeLog } = partition;
+    const { broker, scope } = context;
+    const { log, topic, wholeLog } = partition;
     const { image } = broker.controller;
     const now = { atMs: broker.runtime.clock.monotonicMs(), requested: roundsOf(image).requested };
     const last = this.#passed.get(log);
     const isDue = last?.requested !== now.requested || now.atMs - last.atMs >= CHECK_INTERVAL_MS;
     if (scope === "backlog" || !isDue) {
-      return await upload(context);
+      return await upload(context).catch((error: unknown) => {
+        if (isDamage(error)) {
+          this.#passed.delete(log);
+        }
+        throw error;
+      });
     }
-    const id = { topicId, partition: partition.partition };
-    const copy = copyOf(image, id);
-    const hasObjects = copy?.generation === generation && copy.manifest !== null;
-    const losses = hasObjects ? await lossesOf(archive, { ...copy, ...id }) : [];
+    this.#passed.delete(log);
+    const losses = await check(partition, context);
     const curable = losses.find(({ offset }) => !wholeLog.isRemote(offset));
     if (curable !== undefined) {
-      const fields = { topic, partition: id.partition, problem: reasonOf(curable.error) };
+      const fields = { topic, partition: partition.partition, problem: reasonOf(curable.error) };
       broker.runtime.logger.error(fields, "a backup is damaged; uploading the partition again");
     }
     await upload(curable === undefined ? context : { ...context, scope: "full" });
     const final = losses.find(({ offset }) => wholeLog.isRemote(offset));
     if (final !== undefined) {
-      this.#passed.delete(log);
       throw final.error;
     }
     this.#passed.set(log, now);

@@ -129,7 +129,11 @@ export class ChunkList {
   }
 
   async append(bytes: Uint8Array, fields: Omit<Chunk, keyof ObjectRef>): Promise<void> {
-    const chunk = { ...(await this.#write("log", bytes)), ...fields };
+    await this.adopt({ ...(await this.#write("log", bytes)), ...fields });
+  }
+
+  /** Appends a chunk that the store has already. */
+  async adopt(chunk: Chunk): Promise<void> {
     this.recent.push(chunk);
     if (this.recent.length >= 2 * PAGE_CHUNKS && (!this.#isTiered || hasBlocks(chunk))) {
       this.#pages.push(await this.#writePage(this.recent.splice(0, PAGE_CHUNKS)));

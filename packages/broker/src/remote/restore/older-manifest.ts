@@ -1,11 +1,11 @@
-// Finds a substitute for a partition's damaged manifest. The chunks of an older backup are still
-// there, and they are usually most of the partition.
+// Finds a substitute for a damaged manifest that cannot be rebuilt. The chunks of an older backup are
+// still there, and they are usually most of the partition.
 
 import { reasonOf } from "@millrace/protocol";
 import { isDamage } from "../archive.js";
 import type { Backup, Shortfall } from "../backups.js";
-import { readManifest } from "../chunk-list.js";
 import type { SnapshotPartition } from "../formats.js";
+import { findManifest } from "../rebuild-manifest.js";
 
 export interface Substitute {
   readonly entry: SnapshotPartition;
@@ -25,14 +25,11 @@ async function manifestDamage(
   { copy, partition, topicId }: SnapshotPartition,
 ): Promise<Error | undefined> {
   return copy?.manifest
-    ? await readManifest(archive, { ...copy, topicId, partition }, copy.manifest).then(
-        () => undefined,
-        damageOnly,
-      )
+    ? await findManifest(archive, { ...copy, topicId, partition }).then(() => undefined, damageOnly)
     : undefined;
 }
 
-/** Returns undefined if the manifest is intact, or if no older backup has any of its records. */
+/** Returns undefined if the manifest is usable, or if no older backup has any of its records. */
 export async function olderManifest(
   backup: Backup,
   entry: SnapshotPartition,

@@ -1,6 +1,11 @@
 // Writes the data directory of a new single-node cluster from a backup.
 
-import { type MetadataImage, type TopicImage, topicConfig } from "@millrace/controller";
+import {
+  METADATA_TOPIC,
+  type MetadataImage,
+  type TopicImage,
+  topicConfig,
+} from "@millrace/controller";
 import {
   mirroredTopics,
   mirrorsOf,
@@ -8,11 +13,18 @@ import {
   restoreMetadata,
   withTopics,
 } from "@millrace/controller/internal";
-import { MillraceError, readBatchHeader } from "@millrace/protocol";
-import { joinPath, type ServerRuntime } from "@millrace/runtime";
-import { LogManager, parseLogConfig } from "@millrace/storage";
+import {
+  batchHeaders,
+  MillraceError,
+  type Offset,
+  readBatchHeader,
+  reasonOf,
+} from "@millrace/protocol";
+import type { ServerRuntime } from "@millrace/runtime";
+import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { topicDefaultKeys } from "../../topic-default-keys.js";
+import { isDamage } from "../archive.js";
 import {
   type Backup,
   incompleteOf,
@@ -28,6 +40,7 @@ import { beforeCut } from "./before-cut.js";
 import { GapFiller } from "./gap-filler.js";
 import { olderManifest } from "./older-manifest.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
+import { RestoreDirectory } from "./restore-directory.js";
 import { RestoredHistory } from "./restored-history.js";
 
 /** A single broker with the old values of these keys would refuse writes. */
@@ -35,15 +48,17 @@ const REPLICATION_KEYS: readonly string[] = ["default.replication.factor", "min.
 
 export interface RestoreOptions {
   readonly runtime: ServerRuntime;
-  /** A new or empty directory. */
+  /** A new or empty directory, or that of an unfinished restore. */
   readonly path: string;
+  /** The time by which the backup was chosen. A repetition with the same one keeps its backup. */
+  readonly atMs?: number | undefined;
   /** The new broker's id. Default 0. */
   readonly nodeId?: number | undefined;
   /** Restores only this topic, beside the internal ones. */
   readonly topic?: string | undefined;
   /**
    * A tiered partition skips its damaged chunks and pages, and an older backup's manifest replaces
-   * a damaged one. Any other damage ends a partition. Default: damage fails the restore.
+   * one that cannot be rebuilt. Any other damage ends a partition. Default: a loss fails the restore.
    */
   readonly allowsDamage?: boolean | undefined;
   /** Receives the bytes so far after each chunk. An exception ends the restore. */
@@ -58,7 +73,11 @@ export interface RestoreReport {
   readonly isOneMoment: boolean;
   readonly topics: readonly string[];
   readonly sizeBytes: number;
+  /** The restore continued an earlier attempt. */
+  readonly isResumed: boolean;
   readonly missing: readonly Shortfall[];
+  /** The damage of the manifests that were rebuilt from their chunks, without a loss. */
+  readonly rebuiltManifests: readonly string[];
   readonly abortedTransactions: number;
   /** The groups' offsets that were beyond the end of a restored log. */
   readonly loweredOffsets: number;
@@ -68,43 +87,50 @@ export interface RestoreReport {
 }
 
 /**
- * A failed restore leaves the directory empty.
+ * A failed restore keeps what it has downloaded, and the same call continues it.
  * @throws MillraceError `INVALID_ARGUMENT` (the directory is not empty), `CORRUPT_MESSAGE`
  */
 export async function restoreBackup(
-  backup: Backup,
+  found: Backup,
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   const { nodeId, path, runtime } = options;
-  const { fileSystem } = runtime;
-  const contents = async () =>
-    (await fileSystem.readDirectory(path)).filter(({ name }) => name !== "lost+found");
-  await fileSystem.createDirectory(path);
-  if ((await contents()).length > 0) {
-    const message = `cannot restore into ${path}, which is not empty: name a new directory`;
-    throw new MillraceError("INVALID_ARGUMENT", message);
-  }
+  const directory = new RestoreDirectory(runtime.fileSystem, path);
+  const { backup, isResumed } = await directory.begin(found, options);
   const logs = await LogManager.open({ runtime, path, nodeId });
   try {
-    const report = await new Restore(backup, logs, options).run();
+    const report = await new Restore(backup, { directory, logs }, options).run();
     await logs.close();
-    return report;
+    await directory.finish();
+    return { ...report, isResumed };
   } catch (error) {
     // The first error is the one to report.
+    await (isDamage(error) ? directory.releaseBackup() : undefined)?.catch(() => undefined);
     await logs.close().catch(() => undefined);
-    for (const { kind, name } of await contents()) {
-      const entry = joinPath(path, name);
-      await (kind === "directory"
-        ? fileSystem.removeDirectory(entry)
-        : fileSystem.removeFile(entry));
-    }
     throw error;
   }
+}
+
+/** Returns the batches from an offset on. An earlier attempt may have ended within a chunk. */
+function batchesFrom(batches: Uint8Array, offset: Offset): Uint8Array {
+  for (const { header, position } of batchHeaders(batches)) {
+    if (header.lastOffset >= offset) {
+      return batches.subarray(position);
+    }
+  }
+  return batches.subarray(batches.length);
+}
+
+interface Target {
+  readonly directory: RestoreDirectory;
+  readonly logs: LogManager;
 }
 
 class Restore {
   readonly #backup: Backup;
   readonly #logs: LogManager;
+  readonly #directory: RestoreDirectory;
+  readonly #rebuilt: string[] = [];
   readonly #options: RestoreOptions;
   readonly #image: MetadataImage;
   readonly #entries: readonly SnapshotPartition[];
@@ -115,10 +141,11 @@ class Restore {
   #doneBytes = 0;
   #hasFailed = false;
 
-  constructor(backup: Backup, logs: LogManager, options: RestoreOptions) {
+  constructor(backup: Backup, { directory, logs }: Target, options: RestoreOptions) {
     const { topic } = options;
     this.#backup = backup;
     this.#logs = logs;
+    this.#directory = directory;
     this.#options = options;
     this.#image =
       topic === undefined ? backup.image : withTopics(backup.image, (name) => name === topic);
@@ -128,7 +155,9 @@ class Restore {
     this.#totalBytes = sizeOf(this.#entries);
   }
 
-  async run(): Promise<RestoreReport> {
+  async run(): Promise<Omit<RestoreReport, "isResumed">> {
+    const metadata = this.#logs.getLog(METADATA_TOPIC, 0);
+    await (metadata && this.#logs.deleteLog(metadata));
     const { runtime } = this.#options;
     const { name, snapshot } = this.#backup;
     const topics = [...this.#image.topicsById.values()];
@@ -161,6 +190,7 @@ class Restore {
       topics: topics.filter(({ isInternal }) => !isInternal).map((topic) => topic.name),
       sizeBytes: this.#doneBytes,
       missing: [...incompleteOf(this.#backup, this.#entries), ...this.#damage],
+      rebuiltManifests: this.#rebuilt,
       ...repairs,
       droppedMirrors: this.#droppedMirrors(),
       settings: Object.fromEntries(
@@ -183,29 +213,46 @@ class Restore {
   }
 
   async #restoreLog(topic: TopicImage, entry: SnapshotPartition): Promise<void> {
-    const { copy, partition, topicId } = entry;
-    const id = { topic: topic.name, topicId, partition };
-    const log = await this.#logs.createLog(id, this.#configOf(topic.name));
+    const { copy, partition } = entry;
+    const log = await this.#openLog(topic, entry);
     const leaderEpoch = (topic.partitions[partition]?.leaderEpoch ?? 0) + RESTORED_EPOCH_STEP;
     const { allowsDamage = false, onProgress, runtime } = this.#options;
     const gaps = new GapFiller(log, leaderEpoch, runtime.compute);
     const older = allowsDamage ? await olderManifest(this.#backup, entry) : undefined;
-    let isEmpty = true;
-    const damage = await readCopy(this.#backup, older?.entry ?? entry, {
-      consume: async (chunk, bytes) => {
-        const batches = beforeCut(batchesOf(chunk, bytes), entry);
-        const { baseOffset } = readBatchHeader(batches, 0);
-        if (isEmpty && baseOffset > 0) {
-          await log.truncateFullyAndStartAt(baseOffset);
-        }
-        isEmpty = false;
-        await flushed(log, log.appendAsFollower(batches, { leaderEpoch }));
-        gaps.noteOutcomes(chunk, bytes);
-        this.#doneBytes += batches.length;
-        onProgress?.(this.#doneBytes, this.#totalBytes);
+    const source = older?.entry ?? entry;
+    let isEmpty = log.logEndOffset === log.logStartOffset;
+    this.#doneBytes += log.sizeBytes;
+    const rest = source.copy && {
+      ...source.copy,
+      startOffset: Math.max(source.copy.startOffset, isEmpty ? 0 : log.logEndOffset),
+    };
+    const damage = await readCopy(
+      this.#backup,
+      { ...source, copy: rest },
+      {
+        consume: async (chunk, bytes) => {
+          const whole = beforeCut(batchesOf(chunk, bytes), entry);
+          const batches = isEmpty ? whole : batchesFrom(whole, log.logEndOffset);
+          if (batches.length === 0) {
+            return;
+          }
+          const { baseOffset } = readBatchHeader(batches, 0);
+          if (isEmpty && baseOffset > 0) {
+            await log.truncateFullyAndStartAt(baseOffset);
+          }
+          isEmpty = false;
+          await flushed(log, log.appendAsFollower(batches, { leaderEpoch }));
+          gaps.noteOutcomes(chunk, bytes);
+          this.#doneBytes += batches.length;
+          onProgress?.(this.#doneBytes, this.#totalBytes);
+        },
+        skip: async (lost) => {
+          await (allowsDamage && this.#directory.markDamaged(log));
+          return allowsDamage && (await gaps.fill(lost));
+        },
+        onRebuilt: (cause) => void this.#rebuilt.push(reasonOf(cause)),
       },
-      skip: (lost) => allowsDamage && gaps.fill(lost),
-    });
+    );
     if (older !== undefined) {
       damage.push({ topic: topic.name, partition, ...older.loss });
     }
@@ -217,6 +264,7 @@ class Restore {
       const message = `cannot restore ${topic.name}-${partition} at offset ${first.offset}: ${first.reason}. ${remedy}, or accept the loss with --allow-damage`;
       throw new MillraceError("CORRUPT_MESSAGE", message);
     }
+    await (first && this.#directory.markDamaged(log));
     this.#damage.push(...damage);
     const startOffset = copy?.startOffset ?? 0;
     if (startOffset > log.logStartOffset) {
@@ -228,6 +276,30 @@ class Restore {
     const isAtCut = log.logEndOffset >= (entry.cutOffset ?? Number.POSITIVE_INFINITY);
     this.#restored.push({ log, leaderEpoch, isInternal, isAtCut, endOffset: log.logEndOffset });
     this.#history.note(log, log.logEndOffset);
+  }
+
+  /** Returns a new log, or what an earlier attempt has of the backup's records and nothing else. */
+  async #openLog(topic: TopicImage, entry: SnapshotPartition): Promise<Log> {
+    const { copy, cutOffset = Number.POSITIVE_INFINITY, partition, topicId } = entry;
+    const config = this.#configOf(topic.name);
+    const endOffset = Math.min(copy?.endOffset ?? 0, cutOffset);
+    const log = this.#logs.getLog(topic.name, partition);
+    if (
+      log?.state === "online" &&
+      log.logStartOffset < endOffset &&
+      !this.#directory.isDamaged(log)
+    ) {
+      log.updateConfig(config);
+      // The records of the repair lie behind the backup's.
+      await (log.logEndOffset > endOffset && log.truncateTo(endOffset));
+      // Only the chunk that began a transaction tells its outcome, if its marker is lost.
+      const isUndecided = log.logEndOffset < endOffset && log.producers.transactions.open.size > 0;
+      if (!(isUndecided && this.#options.allowsDamage)) {
+        return log;
+      }
+    }
+    await (log && this.#logs.deleteLog(log));
+    return await this.#logs.createLog({ topic: topic.name, topicId, partition }, config);
   }
 
   #configOf(topic: string): ReturnType<typeof parseLogConfig> {

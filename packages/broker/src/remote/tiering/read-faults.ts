@@ -15,14 +15,22 @@ const repair = (log: WholeLog) => ({
   subject: subjectOf(log),
 });
 
+interface Damage {
+  readonly offset: Offset;
+  readonly leaderEpoch: number;
+  readonly problem: string;
+  /** The copy's manifest, if it or one of its pages is the damaged object. A backup replaces it. */
+  readonly manifest: string | undefined;
+}
+
+const isReplaced = (log: WholeLog, { manifest }: Damage): boolean =>
+  manifest !== undefined && manifest !== log.copy?.manifest?.name;
+
 export class ReadFaults {
   readonly counts = { damaged: 0, unavailable: 0 };
   readonly #context: BackupContext;
   /** The damage that was last found in each log. */
-  readonly #damaged = new Map<
-    WholeLog,
-    { readonly offset: Offset; readonly leaderEpoch: number; readonly problem: string }
-  >();
+  readonly #damaged = new Map<WholeLog, Damage>();
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -50,7 +58,8 @@ export class ReadFaults {
         logger.error({ subject: subjectOf(log), offset, error }, "tiered records are damaged");
       }
       const problem = `${message}; put the object back and read the offset again, or delete its records`;
-      this.#damaged.set(log, { offset, leaderEpoch: log.leaderEpoch, problem });
+      const manifest = reasonOf(error).includes(".manifest ") ? read.manifest : undefined;
+      this.#damaged.set(log, { offset, leaderEpoch: log.leaderEpoch, problem, manifest });
       stalls?.blocked(repair(log), problem);
       // The disk serves its own offsets, whatever the store has lost.
       const { logStartOffset } = log.local;
@@ -71,13 +80,16 @@ export class ReadFaults {
   }
 
   damageOf(log: WholeLog): string | undefined {
-    return this.#damaged.get(log)?.problem;
+    const damage = this.#damaged.get(log);
+    return damage === undefined || isReplaced(log, damage) ? undefined : damage.problem;
   }
 
-  /** Ends the reports about deleted records, and about partitions that have a new leader. */
+  /** Ends the reports about deleted records and replaced manifests, and about partitions that have a new leader. */
   review(): void {
-    for (const [log, { leaderEpoch, offset }] of this.#damaged) {
+    for (const [log, damage] of this.#damaged) {
+      const { leaderEpoch, offset } = damage;
       if (
+        isReplaced(log, damage) ||
         !log.isRemote(offset) ||
         log.local.state === "offline" ||
         log.leaderEpoch !== leaderEpoch

@@ -20,6 +20,7 @@ import type { CommandContext } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
 import type { ClientOptions } from "../../options.js";
 import { escapeControls } from "../../terminal/text.js";
+import { PatientStore } from "./patient-store.js";
 
 export interface Source {
   readonly store: ObjectStore;
@@ -95,7 +96,7 @@ async function requireDirectory(path: string): Promise<void> {
 }
 
 export async function withSource<T>(
-  { signal }: CommandContext,
+  { signal, terminal }: CommandContext,
   url: string,
   work: (source: Source) => Promise<T>,
 ): Promise<T> {
@@ -107,7 +108,14 @@ export async function withSource<T>(
     if (storeUrl.startsWith("file:")) {
       await requireDirectory(fileURLToPath(storeUrl));
     }
-    return await work({ store, runtime });
+    const onOutage = ({ message }: ObjectStoreError): void =>
+      terminal.note(`The object store fails; retrying: ${escapeControls(message)}`);
+    // A directory's failure is no short fault.
+    const isDirectory = storeUrl.startsWith("file:");
+    return await work({
+      store: isDirectory ? store : new PatientStore(store, { signal, onOutage }),
+      runtime,
+    });
   } catch (error) {
     signal.throwIfAborted();
     throw error instanceof ObjectStoreError ? new CliError(escapeControls(error.message)) : error;
@@ -116,6 +124,9 @@ export async function withSource<T>(
 
 export function shortfallText(shortfall: Shortfall): string {
   const { endOffset, isIncomplete, offset, partition, reason, topic } = shortfall;
+  if (shortfall.isHarmless) {
+    return escapeControls(`${topic}-${partition} can be restored whole, although ${reason}`);
+  }
   if (isIncomplete) {
     return escapeControls(
       `${topic}-${partition} is incomplete, and ends before offset ${offset}: ${reason}`,

@@ -42,7 +42,7 @@ async function verify(context: CommandContext, given: string | undefined, option
       progress.update(doneBytes);
     }).finally(() => progress.stop());
     const { timeMs } = backup.name;
-    const hasTierDamage = damaged.some((it) => isInTier(backup, it));
+    const hasTierDamage = damaged.some((it) => !it.isHarmless && isInTier(backup, it));
     return { timeMs, sizeBytes: total, damaged, incomplete: incompleteOf(backup), hasTierDamage };
   });
   const subject = `The backup of ${timeText(result.timeMs)}`;
@@ -51,7 +51,7 @@ async function verify(context: CommandContext, given: string | undefined, option
   const lines = faults.length === 0 ? [intact] : faults.map(shortfallText);
   terminal.out(options.json ? jsonText(result) : lines.join("\n"));
   if (faults.length > 0) {
-    const renewal = `millrace backup now${result.damaged.length > 0 ? " --full" : ""} makes a new one`;
+    const renewal = `millrace backup now${result.damaged.some((it) => !it.isHarmless) ? " --full" : ""} makes a new one`;
     const hint = result.hasTierDamage
       ? `${renewal}, but cannot replace tiered records that have left the disks: put their objects back, or delete them with millrace topics trim.`
       : `${renewal}.`;

@@ -45,7 +45,11 @@ function describe({ terminal }: CommandContext, report: RestoreReport, path: str
     report.isOneMoment
       ? "All partitions end at one moment, so transactions are whole."
       : "The backup is no single moment: a transaction may be restored in part, and stream applications may need `millrace streams reset`.",
+    ...(report.isResumed
+      ? ["The restore continued an earlier attempt, with that one's backup."]
+      : []),
     ...report.missing.map(shortfallText),
+    ...report.rebuiltManifests.map((damage) => `A manifest was rebuilt without a loss: ${damage}.`),
     ...(aborted > 0 ? [`Open transactions were aborted: ${aborted}.`] : []),
     ...(lowered > 0 ? [`Group offsets were lowered to a partition's end: ${lowered}.`] : []),
     ...droppedMirrors.map((name) => `The mirror ${name} is not restored; its topics are writable.`),
@@ -77,6 +81,7 @@ async function restore(context: CommandContext, url: string, options: Options): 
       return await restoreBackup(backup, {
         runtime,
         path,
+        atMs,
         nodeId: options.nodeId,
         topic,
         allowsDamage,
@@ -92,6 +97,9 @@ async function restore(context: CommandContext, url: string, options: Options): 
     // The usual hint for damage is about a broker's own logs.
     const isDamage = isMillraceError(error) && error.code === "CORRUPT_MESSAGE";
     const hint = "millrace backup list shows the older backups.";
+    if (progress !== undefined && !isDamage) {
+      terminal.note("The restore is unfinished. Repeat the command to continue it.");
+    }
     throw isDamage ? new CliError(escapeControls(error.reason), { hint }) : error;
   } finally {
     await restoreOwner();
@@ -102,7 +110,10 @@ export function restoreCommand(context: CommandContext): Command {
   const command = new Command("restore")
     .description("write a new data directory from a backup")
     .addArgument(new Argument("<url>", "s3://BUCKET/PREFIX or a directory"))
-    .requiredOption("--data-dir <dir>", "a new or empty directory")
+    .requiredOption(
+      "--data-dir <dir>",
+      "a new or empty directory, or that of an unfinished restore",
+    )
     .option("--topic <name>", "only this topic, from the newest backup that has it")
     .option("--node-id <id>", "the new broker's id (default: 0)", parseNodeId)
     .addOption(atOption())

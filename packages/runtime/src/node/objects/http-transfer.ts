@@ -1,7 +1,7 @@
 // One HTTP request with large bodies. `fetch` copies both bodies several times on the event loop,
 // which delays the broker's clients. Redirects are not followed.
 
-import { request as httpRequest, type IncomingMessage } from "node:http";
+import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
 
 /** A larger `Content-Length` is not trusted before its bytes have arrived. */
@@ -13,24 +13,39 @@ export interface Transfer {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | undefined;
   readonly signal: AbortSignal;
+  /** The connection is closed after this time without a byte in either direction. */
+  readonly silenceMs: number;
 }
 
 export interface TransferResult {
   readonly status: number;
+  readonly headers: IncomingHttpHeaders;
   readonly bytes: Uint8Array;
 }
 
 /** @throws Error if the connection fails or ends early; after an abort, the signal's reason */
-export async function transfer({ body, url, ...options }: Transfer): Promise<TransferResult> {
+export async function transfer({
+  body,
+  silenceMs,
+  url,
+  ...options
+}: Transfer): Promise<TransferResult> {
   const send = url.protocol === "https:" ? httpsRequest : httpRequest;
+  let silence: Error | undefined;
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      send(url, options, resolve).on("error", reject).end(body);
+      const request = send(url, { ...options, timeout: silenceMs }, resolve).on("error", reject);
+      request.on("timeout", () => {
+        silence = new Error(`the connection was silent for ${silenceMs} ms`);
+        request.destroy(silence);
+      });
+      request.end(body);
     });
-    return { status: response.statusCode ?? 0, bytes: await readBody(response) };
+    const { headers, statusCode: status = 0 } = response;
+    return { status, headers, bytes: await readBody(response) };
   } catch (error) {
     options.signal.throwIfAborted();
-    throw error;
+    throw silence ?? error;
   }
 }
 

@@ -131,6 +131,43 @@ describe("the S3 client", () => {
     await expect(s3(url, { signal }).get("a")).rejects.toMatchObject(unavailable);
   });
 
+  it("gives a silent request, and a download that stalls, a new connection", async () => {
+    const stalled: Reply = (response) =>
+      response.writeHead(200, { "content-length": 9 }).write("a");
+    const { requests, url } = await serve(() => undefined, stalled, [200, "whole"]);
+    expect(new TextDecoder().decode(await s3(url, { silenceMs: 300 }).get("a"))).toBe("whole");
+    expect(new Set(requests.map(({ socket }) => socket)).size).toBe(requests.length);
+  });
+
+  it("signs with the store's time after it has refused this machine's", async () => {
+    const skewed: Reply = (response) =>
+      response
+        .writeHead(403, { date: "Tue, 01 Jan 2041 10:00:00 GMT" })
+        .end("<Error><Code>RequestTimeTooSkewed</Code></Error>");
+    const { requests, url } = await serve(skewed, [200, ""]);
+    await s3(url).get("a");
+    expect(requests[1]?.headers["x-amz-date"]).toMatch(/^20410101T10/);
+  });
+
+  it("names the bucket's region, and a proxy that it does not use", async () => {
+    const moved: Reply = (response) =>
+      response
+        .writeHead(301, { "x-amz-bucket-region": "eu-west-1" })
+        .end("<Error><Code>PermanentRedirect</Code></Error>");
+    const { url } = await serve(moved, (response) => response.destroy());
+    await expect(s3(url).get("a")).rejects.toThrow("?region=eu-west-1");
+    const environment = { AWS_ACCESS_KEY_ID: "k", AWS_SECRET_ACCESS_KEY: "s", HTTPS_PROXY: url };
+    const store = openObjectStore(`s3://b?endpoint=${url}`, { environment });
+    await expect(store.get("a")).rejects.toThrow("HTTPS_PROXY");
+  });
+
+  it("puts the bucket into an endpoint's host name on request", () => {
+    expect(bucketUrl("b", "r", "https://s3.example.com/", "virtual")).toBe(
+      "https://b.s3.example.com",
+    );
+    expect(() => bucketUrl("b", "r", "http://127.0.0.1:1", "virtual")).toThrow("host name");
+  });
+
   it("follows continuation tokens, and refuses a listing that is cut", async () => {
     const more = "<IsTruncated>true</IsTruncated>";
     const token = "<NextContinuationToken>1+&amp;&#x3D;</NextContinuationToken>";

@@ -10,7 +10,8 @@ import { createNodeRandom } from "../node-random.js";
 import { type Environment, fromProviderChain, fromVariables } from "./s3-credentials.js";
 import { S3ObjectStore } from "./s3-object-store.js";
 
-const PARAMETERS: readonly string[] = ["endpoint", "region", "credentials"];
+const PARAMETERS: readonly string[] = ["endpoint", "region", "credentials", "addressing"];
+const PROXY_VARIABLES = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy"];
 
 export interface OpenOptions {
   readonly signal?: AbortSignalLike | undefined;
@@ -40,12 +41,17 @@ export function openObjectStore(text: string, options: OpenOptions = {}): Object
   if (source !== null && source !== "aws") {
     throw invalid("the parameter credentials takes only the value aws");
   }
+  const addressing = searchParams.get("addressing") ?? undefined;
+  if (addressing !== undefined && addressing !== "virtual" && addressing !== "path") {
+    throw invalid("the parameter addressing takes the values virtual and path");
+  }
   const setting = (name: string, ...variables: string[]): string | undefined =>
     [searchParams.get(name), ...variables.map((it) => environment[it])].find(Boolean) ?? undefined;
   const region = setting("region", "AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1";
   const endpoint = setting("endpoint", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
   return new S3ObjectStore({
-    bucketUrl: bucketUrl(bucket, region, endpoint),
+    bucketUrl: bucketUrl(bucket, region, endpoint, addressing),
+    proxyVariable: PROXY_VARIABLES.find((name) => environment[name]),
     prefix: pathname.length > 1 ? checkPrefix(pathname.slice(1)) : "",
     region,
     credentials: source === "aws" ? fromProviderChain(region) : fromVariables(environment),
@@ -66,14 +72,28 @@ function directoryOf(url: string): string {
   }
 }
 
-/** Amazon's certificates do not cover a bucket name with dots, so such a name goes in the path. */
-export function bucketUrl(bucket: string, region: string, endpoint: string | undefined): string {
+/**
+ * By default only Amazon gets the bucket in the host name, and only a name without dots, because its
+ * certificates cover no other.
+ */
+export function bucketUrl(
+  bucket: string,
+  region: string,
+  endpoint: string | undefined,
+  addressing?: "virtual" | "path",
+): string {
   if (endpoint === undefined) {
     const host = `s3.${region}.amazonaws.com`;
-    return bucket.includes(".") ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
+    const isInPath = addressing === undefined ? bucket.includes(".") : addressing === "path";
+    return isInPath ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
   }
   if (!/^https?:\/\/[^@?#]+$/.test(endpoint) || !URL.canParse(endpoint)) {
     throw invalid("expected an endpoint such as https://HOST:PORT");
   }
-  return `${endpoint.replace(/\/$/, "")}/${bucket}`;
+  const base = endpoint.replace(/\/$/, "");
+  const url = addressing === "virtual" ? base.replace("://", `://${bucket}.`) : `${base}/${bucket}`;
+  if (!URL.canParse(url)) {
+    throw invalid("addressing=virtual needs an endpoint with a host name, not an IP address");
+  }
+  return url;
 }

@@ -14,9 +14,9 @@ import {
 } from "../../object-store.js";
 import type { AbortSignalLike } from "../../platform.js";
 import { nodeClock } from "../node-clock.js";
-import { type TransferResult, transfer } from "./http-transfer.js";
+import { type Transfer, type TransferResult, transfer } from "./http-transfer.js";
 import type { CredentialSource } from "./s3-credentials.js";
-import { parseListing, responseError } from "./s3-responses.js";
+import { parseListing, responseError, skewedTimeOf } from "./s3-responses.js";
 
 export interface S3Options {
   /** The bucket's address, without a final slash. */
@@ -28,6 +28,10 @@ export interface S3Options {
   readonly signal?: AbortSignalLike | undefined;
   /** The limit for one request with all its attempts. Default two minutes. */
   readonly timeoutMs?: number;
+  /** The silence after which a first attempt is given up. It doubles with each. Default 10 seconds. */
+  readonly silenceMs?: number;
+  /** A variable of the environment that names a proxy. The client does not use it. */
+  readonly proxyVariable?: string | undefined;
   /** The keys in one page of a listing. Default 1,000, which is S3's limit. */
   readonly pageKeys?: number;
 }
@@ -60,6 +64,8 @@ export class S3ObjectStore implements ObjectStore {
   readonly #options: S3Options;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
   readonly #inFlight = new Set<AbortController>();
+  /** How far the store's clock is ahead of this machine's. Signatures use the store's time. */
+  #skewMs = 0;
 
   constructor(options: S3Options) {
     this.#options = options;
@@ -121,9 +127,9 @@ export class S3ObjectStore implements ObjectStore {
     return `${this.#options.bucketUrl}/${checkKey(this.#options.prefix + key)}`;
   }
 
-  /** Repeats a request that was throttled or lost, with exponential backoff. */
+  /** Repeats a request that was throttled, lost or silent, with exponential backoff. */
   async #send(request: S3Request): Promise<TransferResult> {
-    const { signal, timeoutMs = 120_000 } = this.#options;
+    const { signal, silenceMs = 10_000, timeoutMs = 120_000 } = this.#options;
     const controller = new AbortController();
     const timer = nodeClock.setTimer(timeoutMs, () =>
       controller.abort(new Error(`no response within ${timeoutMs} ms`)),
@@ -135,7 +141,10 @@ export class S3ObjectStore implements ObjectStore {
     try {
       for (let attempt = 1; ; attempt++) {
         try {
-          return await this.#attempt(request, controller.signal);
+          return await this.#attempt(request, {
+            signal: controller.signal,
+            silenceMs: silenceMs * 2 ** (attempt - 1),
+          });
         } catch (error) {
           const isTransient = error instanceof ObjectStoreError && error.code === "UNAVAILABLE";
           if (!isTransient || attempt === ATTEMPTS || controller.signal.aborted) {
@@ -150,20 +159,36 @@ export class S3ObjectStore implements ObjectStore {
     }
   }
 
-  async #attempt({ body, ...request }: S3Request, signal: AbortSignal): Promise<TransferResult> {
-    const { credentials, region } = this.#options;
+  async #attempt(
+    { body, ...request }: S3Request,
+    limits: Pick<Transfer, "signal" | "silenceMs">,
+  ): Promise<TransferResult> {
+    const { credentials, proxyVariable, region } = this.#options;
     const action = `cannot ${request.method} ${request.url.split("?")[0]}`;
     const login = { ...(await credentials()), region, service: "s3", cache: this.#signingKeys };
-    const { headers, method, url } = await new AwsV4Signer({ ...request, ...login }).sign();
-    const signed = { method, url, headers: Object.fromEntries(headers), body, signal };
-    const { bytes, status } = await transfer(signed).catch((cause: unknown) => {
+    const datetime = new Date(Date.now() + this.#skewMs).toISOString().replace(/[:-]|\.\d+/g, "");
+    const { headers, method, url } = await new AwsV4Signer({
+      ...request,
+      ...login,
+      datetime,
+    }).sign();
+    const signed = { method, url, headers: Object.fromEntries(headers), body, ...limits };
+    const response = await transfer(signed).catch((cause: unknown) => {
       // A host with several addresses fails with an AggregateError, which has only a code.
       const { code, message } = toError(cause) as NodeJS.ErrnoException;
-      throw new ObjectStoreError("UNAVAILABLE", `${action}: ${message || code}`, { cause });
+      const hint = proxyVariable
+        ? `. Millrace ignores ${proxyVariable}: allow direct connections to the store`
+        : "";
+      throw new ObjectStoreError("UNAVAILABLE", `${action}: ${message || code}${hint}`, { cause });
     });
+    const { bytes, status } = response;
     if (status >= 300 && !(status === RANGE_NOT_SATISFIABLE && headers.has("range"))) {
-      throw responseError(action, status, decoder.decode(bytes.subarray(0, 8192)));
+      const xml = decoder.decode(bytes.subarray(0, 8192));
+      const failure = { status, headers: response.headers, xml };
+      const storeTimeMs = skewedTimeOf(failure);
+      this.#skewMs = storeTimeMs === undefined ? this.#skewMs : storeTimeMs - Date.now();
+      throw responseError(action, failure, region);
     }
-    return { status, bytes };
+    return response;
   }
 }

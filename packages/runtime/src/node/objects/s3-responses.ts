@@ -1,5 +1,6 @@
 // Reads the two XML documents that S3 sends: an error, and a page of a listing.
 
+import type { IncomingHttpHeaders } from "node:http";
 import {
   ObjectStoreError,
   type ObjectStoreErrorCode,
@@ -40,11 +41,45 @@ function codeOf(status: number, name: string): ObjectStoreErrorCode {
   return isTransient ? "UNAVAILABLE" : "INVALID_REQUEST";
 }
 
+export interface Failure {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly xml: string;
+}
+
+/** Returns the store's time if it has refused the request's. */
+export function skewedTimeOf({ headers, xml }: Failure): number | undefined {
+  const timeMs = Date.parse(element(xml, "ServerTime") ?? headers.date ?? "");
+  return element(xml, "Code") === "RequestTimeTooSkewed" && timeMs > 0 ? timeMs : undefined;
+}
+
+function remedyOf({ headers, xml }: Failure, ownRegion: string): string | undefined {
+  const region = String(headers["x-amz-bucket-region"] ?? element(xml, "Region") ?? ownRegion);
+  const endpoint = element(xml, "Endpoint");
+  if (region !== ownRegion && /^[\w-]{1,64}$/.test(region)) {
+    return `the bucket is in the region ${region}, not ${ownRegion}: add ?region=${region} to the URL`;
+  }
+  if (endpoint !== undefined) {
+    return `the bucket is at ${endpoint.slice(0, 300)}: set ?region= or ?endpoint= in the URL`;
+  }
+  if (/virtual.host|path.style|SecondLevelDomainForbidden/i.test(xml)) {
+    return "if the store wants the bucket in the host name, add addressing=virtual to the URL";
+  }
+  return element(xml, "Code") === "RequestTimeTooSkewed" ? "set this machine's clock" : undefined;
+}
+
 /** Only `NoSuchKey` means a missing object: a missing bucket or a proxy's 404 does not. */
-export function responseError(action: string, status: number, xml: string): ObjectStoreError {
+export function responseError(action: string, failure: Failure, region: string): ObjectStoreError {
+  const { status, xml } = failure;
   const name = element(xml, "Code") ?? "";
   const detail = [`HTTP ${status}`, name, element(xml, "Message")?.slice(0, 300)].filter(Boolean);
-  return new ObjectStoreError(codeOf(status, name), `${action}: ${detail.join(", ")}`);
+  const remedy = remedyOf(failure, region);
+  // The next attempt is signed with the store's time.
+  const code = skewedTimeOf(failure) === undefined ? codeOf(status, name) : "UNAVAILABLE";
+  return new ObjectStoreError(
+    code,
+    `${action}: ${detail.join(", ")}${remedy ? ` (${remedy})` : ""}`,
+  );
 }
 
 export interface ListingPage {

@@ -1,0 +1,90 @@
+// An object store for long jobs: it repeats a request while the store is throttled or away.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type ByteRange,
+  type ObjectStore,
+  ObjectStoreError,
+  type StoredObject,
+} from "@millrace/runtime";
+
+const PATIENCE_MS = 300_000;
+/** Until the first response, a fault is more likely a wrong URL than a short outage. */
+const FIRST_PATIENCE_MS = 15_000;
+const FIRST_PAUSE_MS = 250;
+const PAUSE_MS_MAX = 10_000;
+
+export interface Patience {
+  readonly signal: AbortSignal;
+  /** Receives the first failure of an outage. */
+  readonly onOutage: (error: ObjectStoreError) => void;
+}
+
+const isRefused = ({ cause }: ObjectStoreError): boolean =>
+  ["ECONNREFUSED", "ENOTFOUND"].includes((cause as NodeJS.ErrnoException | undefined)?.code ?? "");
+
+export class PatientStore implements ObjectStore {
+  readonly #store: ObjectStore;
+  readonly #patience: Patience;
+  #hasResponded = false;
+  #isAway = false;
+
+  constructor(store: ObjectStore, patience: Patience) {
+    this.#store = store;
+    this.#patience = patience;
+  }
+
+  put(key: string, bytes: Uint8Array): Promise<void> {
+    return this.#repeat(() => this.#store.put(key, bytes));
+  }
+
+  get(key: string, range?: ByteRange): Promise<Uint8Array> {
+    return this.#repeat(() => this.#store.get(key, range));
+  }
+
+  /** A listing that fails begins again, so it is collected first. */
+  async *list(prefix: string): AsyncIterable<StoredObject> {
+    yield* await this.#repeat(async () => {
+      const objects: StoredObject[] = [];
+      for await (const object of this.#store.list(prefix)) {
+        objects.push(object);
+      }
+      return objects;
+    });
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#repeat(() => this.#store.delete(key));
+  }
+
+  async #repeat<T>(request: () => Promise<T>): Promise<T> {
+    const { onOutage, signal } = this.#patience;
+    const startedAtMs = performance.now();
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      try {
+        const response = await request();
+        this.#hasResponded = true;
+        this.#isAway = false;
+        return response;
+      } catch (error) {
+        if (signal.aborted || !this.#isWorthWaiting(error, performance.now() - startedAtMs)) {
+          throw error;
+        }
+        if (!this.#isAway) {
+          this.#isAway = true;
+          onOutage(error);
+        }
+      }
+      await sleep(pauseMs, undefined, { signal });
+    }
+  }
+
+  #isWorthWaiting(error: unknown, waitedMs: number): error is ObjectStoreError {
+    if (!(error instanceof ObjectStoreError) || error.code !== "UNAVAILABLE") {
+      return false;
+    }
+    return this.#hasResponded
+      ? waitedMs < PATIENCE_MS
+      : waitedMs < FIRST_PATIENCE_MS && !isRefused(error);
+  }
+}
