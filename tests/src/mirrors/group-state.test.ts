@@ -119,9 +119,9 @@ it("ends a transaction whose marker a stream application has purged", () =>
     for (const topic of topics) {
       await eu.admin.createTopic(topic, { partitions: 1, config: { "retention.ms": -1 } });
     }
-    await new Transactions(eu.client).run(async (tx) => {
-      await tx.send({ topic: "tally.by-shop", value: "processed" });
-      await tx.send({ topic: "orders", value: "processed" });
+    await new Transactions(eu.client).run((tx) => {
+      tx.send({ topic: "tally.by-shop", value: "processed" });
+      tx.send({ topic: "orders", value: "processed" });
     });
     // At this rate only the transaction's first batch arrives.
     await us.admin.mirrors.create("tally.*", { from: eu.address, bytesPerSecond: 1 });
