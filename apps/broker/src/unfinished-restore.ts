@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { RESTORE_PLAN_FILE } from "@millrace/broker/internal";
 import { MillraceError } from "@millrace/protocol";
 
-/** @throws MillraceError `INVALID_CONFIG` */
+/** @throws MillraceError `INVALID_ARGUMENT` */
 export function assertRestoreFinished(dataDirectory: string): void {
   if (existsSync(join(dataDirectory, RESTORE_PLAN_FILE))) {
     const message = `the restore into ${dataDirectory} is unfinished: repeat the millrace restore command, which continues it`;
-    throw new MillraceError("INVALID_CONFIG", message);
+    throw new MillraceError("INVALID_ARGUMENT", message);
   }
 }

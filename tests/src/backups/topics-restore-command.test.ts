@@ -45,6 +45,8 @@ it("follows the hint of topics delete, and brings a permanently deleted schema b
   expect(stdout).toContain("Restored topic invoices");
   expect((await broker.records("invoices")).map((record) => record.text())).toEqual(["saved"]);
   expect(await (await registry("/subjects/invoices-value/versions/1")).json()).toEqual(before);
+  const again = await run(["topics", "restore", "invoices"]);
+  expect(again.error).toMatchObject({ code: "TOPIC_ALREADY_EXISTS", hint: undefined });
 });
 
 it("needs the rights to alter the cluster, to create the topic and to read the original", async () => {

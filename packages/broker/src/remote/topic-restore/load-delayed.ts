@@ -16,6 +16,7 @@ import type { Part } from "./part.js";
 import { readWaiting } from "./stored-delays.js";
 
 const PAGE_RECORDS = 1_000;
+const POLL_MS = 100;
 
 type Readdressed = Omit<RecordInput, "timestamp"> & { readonly key: Uint8Array };
 
@@ -54,13 +55,17 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
   const sourceId = restore.source.topicId;
   const use = (envelope: DecodedRecord): Readdressed => readdressed(envelope, restoreId);
   const stored = await readWaiting(part, { isCommitted, use });
+  // An open transaction hides the later records, among them those of an earlier attempt.
+  for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {
+    assertCurrent();
+    await clock.sleep(POLL_MS);
+  }
   // The records that still wait for a deleted topic move, including those that the backup lacks.
   const isDeleted = !broker.controller.image.topicsById.has(sourceId);
   const orphans = isDeleted ? await waitingFor(part, sourceId, use) : [];
   const wanted = new Map(
     [...stored, ...orphans.map(({ content }) => content)].map((it) => [it.key.join(), it]),
   );
-  await InternalProducer.whenReplicated(partition, partition.log.logEndOffset - 1);
   const written = await waitingFor(part, restoreId, ({ key }) => key?.join());
   const keys = new Set(written.map(({ content }) => content));
   const missing = [...wanted.values()].filter(({ key }) => !keys.has(key.join()));

@@ -60,6 +60,10 @@ async function restore(context: CommandContext, topic: string, options: Options)
         describe(context, topic, restored);
       }
     } catch (error) {
+      // The usual hint for an existing topic is about its creation.
+      if (isMillraceError(error) && error.code === "TOPIC_ALREADY_EXISTS") {
+        throw new CliError(escapeControls(error.reason), { code: error.code });
+      }
       // The usual hint for damage is about a broker's own logs.
       if (isMillraceError(error) && error.code === "CORRUPT_MESSAGE") {
         const hint = "millrace backup list shows the older backups.";
