@@ -199,6 +199,7 @@ describe("a restored topic", () => {
         await using client = clientOf(world);
         await prod.admin.createTopic(TOPIC, { partitions: 3 });
         let isRunning = true;
+        let committed = 0;
         const traffic = (async () => {
           for (let number = 0; isRunning; number++) {
             await client.transaction((tx) => {
@@ -207,10 +208,11 @@ describe("a restored topic", () => {
                 tx.send({ topic: TOPIC, partition, value: String(number), ...delay });
               }
             });
+            committed++;
           }
         })();
         const times = [];
-        await simulation.sleep(500);
+        await prod.until(() => committed > 5);
         while (times.length < 2) {
           times.push((await prod.admin.backups.create()).timeMs);
         }

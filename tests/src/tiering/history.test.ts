@@ -149,7 +149,9 @@ describe("the history", () => {
       await withHistory(world);
       await prod.admin.backups.create();
       const saved = new Map(store.objects);
-      for (const key of await world.keysOf(TOPIC, "manifest")) {
+      // Without this chunk the manifest cannot be rebuilt.
+      const [chunk] = await world.keysOf(TOPIC, "log");
+      for (const key of [chunk, ...(await world.keysOf(TOPIC, "manifest"))]) {
         store.objects.delete(key);
       }
       await expect(prod.admin.backups.create({ full: true })).rejects.toThrow("is missing");
