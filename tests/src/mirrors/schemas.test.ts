@@ -83,7 +83,6 @@ it.each([
     await us.admin.mirrors.create("orders", { from: eu.address, ...options });
     await us.admin.mirrors.promote("orders");
     expect(await registryOf(us).subjects()).toEqual(expected);
-    expect((await register(us, "later", avro("Later"))).id).toBe(6);
   }),
 );
 
@@ -169,6 +168,16 @@ it("gives the target's later schemas ids that the source does not issue", () =>
     us.host.hosts[0].crash({}, 100);
     await us.caughtUp();
     expect((await register(us, "staff-value", avro("Staff", "age"))).id).toBe(own.id + 1);
+  }));
+
+it("issues no id twice if the source registers a schema after a planned promotion", () =>
+  withSites(async ({ eu, us }) => {
+    await register(eu, "orders-value", avro("Order"));
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.admin.mirrors.promote("orders");
+    const late = await register(eu, "orders-value", avro("Order", "fee"));
+    const next = await register(us, "orders-value", avro("Order", "refund"));
+    expect(next.id - late.id).toBeGreaterThan(1_000_000);
   }));
 
 it("issues no id twice after a disaster, and merges both sides on the way back", () =>

@@ -3,6 +3,7 @@
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import { assertDrained } from "../copy/end-rules.js";
+import { isKafka } from "../remote/settings.js";
 import type { Source, SourceView } from "../remote/source.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
@@ -133,7 +134,10 @@ export async function stopCopying(
     assertDrained(topic.name, ends, sourceEnds);
     delayedRecords += source?.delayedRecords ?? 0;
   }
-  await round.store({ state: isOnce ? "deleting" : "promoting", delayedRecords, notes });
+  // The block does not stop the source's registry, which may go on issuing ids.
+  const leavesSchemaGap = !isOnce && !isKafka(round.mirror.address);
+  const state = isOnce ? "deleting" : "promoting";
+  await round.store({ state, delayedRecords, notes }, { leavesSchemaGap });
 }
 
 /** Makes the topics of a stopped mirror writable, and ends the mirror when all are. */
