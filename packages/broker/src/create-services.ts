@@ -95,6 +95,7 @@ export function createServices(
   const shards = new ShardHosts({ runtime, controller, partitions, nodes });
   const producerIds = new ProducerIds(controller);
   const groups = new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards });
+  const schedulers = new Schedulers({ runtime, controller, partitions, nodes, producerIds });
   const stats = new NodeStats(
     {
       figures,
@@ -137,8 +138,8 @@ export function createServices(
     groups,
     shards,
     queues: new Queues({ runtime, controller, partitions, nodes, config, groups }),
-    schedulers: new Schedulers({ runtime, controller, partitions, nodes, producerIds }),
-    cuts: new LocalCuts(runtime.clock, partitions),
+    schedulers,
+    cuts: new LocalCuts(runtime.clock, partitions, schedulers),
     endpoints: new FeatureEndpoints(),
     responses,
     figures,

@@ -87,7 +87,7 @@ export interface MirrorDescription {
   readonly bytesPerSecond: number;
   /** A planned promotion has made the source's topics read-only. */
   readonly isSourceBlocked: boolean;
-  /** The delayed records that a planned promotion has left at the source. */
+  /** The delayed records that a planned promotion has left at a source without cuts. */
   readonly delayedRecords: number;
   readonly topics: readonly {
     readonly name: string;
@@ -95,7 +95,7 @@ export interface MirrorDescription {
     readonly lagRecords: number | null;
     /** The time since the topic was last known to be complete; null: unknown. */
     readonly lagMs: number | null;
-    /** The topic that holds the `lostRecords` which a reversal cut off. */
+    /** The topic that holds the `lostRecords` which a reversal or a consistent promotion cut off. */
     readonly lostTopic: string | null;
     readonly lostRecords: number;
   }[];
@@ -111,7 +111,7 @@ export interface MirrorDescription {
       | "deleted"
       | "conflict"
       | "other";
-    /** The first affected topic or partition, `"groups"`, `"schemas"`, `"promotion"`, or empty. */
+    /** The first affected topic or partition, `"groups"`, `"schemas"`, `"cuts"`, `"promotion"`, or empty. */
     readonly subject: string;
     readonly message: string;
   }[];
@@ -121,6 +121,8 @@ export interface MirrorDescription {
   readonly failure?: string | undefined;
   /** The differences from the source that stop nothing, such as a pattern without topics. */
   readonly notes?: readonly string[] | undefined;
+  /** The source's time to which a consistent promotion would return, or has; absent: it cannot. */
+  readonly cutTimeMs?: number | undefined;
 }
 
 /** The result of a promotion. */

@@ -102,7 +102,11 @@ const createOptions = {
   last: count,
   once: optional(trueOrFalse),
 };
-const promoteOptions = { ...waitOptions, now: optional(trueOrFalse) };
+const promoteOptions = {
+  ...waitOptions,
+  now: optional(trueOrFalse),
+  consistent: optional(trueOrFalse),
+};
 const reverseOptions = { ...alterOptions, ...waitOptions, from: address };
 
 function connectionOf({ auth, bytesPerSecond, tls }: AlterMirrorOptions): Omit<Change, "action"> {
@@ -205,16 +209,31 @@ export class MirrorAdmin {
 
   /**
    * Makes the mirror's topics writable. It first blocks the source and waits for its last records;
-   * with `now` it does neither.
+   * with `now` it does neither. `consistent`, beside `now`, returns to the newest moment of the
+   * source that has arrived whole, and keeps later records in each topic's `lostTopic`.
    * @throws MillraceError `POLICY_VIOLATION`, also if the promotion is cancelled or cannot finish
    */
   async promote(
     name: string,
-    options: MirrorWaitOptions & { readonly now?: boolean | undefined } = {},
+    options: MirrorWaitOptions & {
+      readonly now?: boolean | undefined;
+      readonly consistent?: boolean | undefined;
+    } = {},
   ): Promise<MirrorPromotion> {
-    const { now = false, ...given } = readCallOptions(this.#context(), options, promoteOptions);
+    const {
+      consistent,
+      now = false,
+      ...given
+    } = readCallOptions(this.#context(), options, promoteOptions);
+    if (consistent === true && !now) {
+      const message =
+        "consistent needs now: a planned promotion loses nothing, so it is consistent";
+      throw new MillraceError("INVALID_ARGUMENT", message);
+    }
     const topics = now ? ((await this.#find(name, given))?.topics ?? []) : [];
-    await this.#change(name, given, { action: now ? "promoteNow" : "promote" });
+    await this.#change(name, given, {
+      action: consistent ? "promoteConsistent" : now ? "promoteNow" : "promote",
+    });
     const isBusy = ({ state }: MirrorDescription) => state === "draining" || state === "promoting";
     const mirror = await this.#waitWhile(name, given, isBusy);
     if (mirror?.state !== "promoted") {

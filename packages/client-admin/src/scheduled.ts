@@ -23,7 +23,7 @@ import { type AdminContext, type Attempt, type CallOptions, call } from "./item-
 
 /** A delayed record that waits for its time. */
 export interface ScheduledRecord {
-  /** The id that `send` returned. */
+  /** The id that `send` returned. After a switch-over it differs, and both ids name the record. */
   readonly id: string;
   readonly topic: string;
   readonly partition: number;
@@ -57,7 +57,10 @@ export interface ListScheduledOptions extends CallOptions {
 
 const isId = (value: unknown): boolean =>
   typeof value === "string" && parseScheduleId(value) !== undefined;
-const scheduleId = rule<string>('the id of a delayed record, such as "2-17"', isId);
+const scheduleId = rule<string>(
+  'the id of a delayed record, such as "2-17-9f86d081884c7d65"',
+  isId,
+);
 
 const listOptions = {
   ...callOptions,
@@ -146,8 +149,8 @@ export class ScheduledAdmin {
       }
     }
     const records = pages.flatMap((page, partition) =>
-      page.records.map(({ offset, ...record }) => ({
-        id: scheduleIdOf(partition, offset),
+      page.records.map(({ offset, token, ...record }) => ({
+        id: scheduleIdOf({ partition, offset, token }),
         ...record,
       })),
     );
@@ -164,6 +167,7 @@ export class ScheduledAdmin {
     const place = parseScheduleId(readArgument(id, "id", scheduleId)) ?? {
       partition: 0,
       offset: 0,
+      token: "",
     };
     const context = this.#context();
     let isInDoubt = false;

@@ -10,6 +10,7 @@ import * as fetchMessages from "./messages/fetch.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
 import * as history from "./messages/history.js";
+import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
@@ -247,6 +248,26 @@ export const apis = {
     backups.describeLocalStartResponse,
   ),
   takeCut: forNodes(1090, cuts.takeCutRequest, cuts.takeCutResponse),
+  takeMirrorCut: forClients(
+    1091,
+    mirrorCuts.takeMirrorCutRequest,
+    mirrorCuts.takeMirrorCutResponse,
+  ),
+  readMirrorCut: forClients(
+    1092,
+    mirrorCuts.readMirrorCutRequest,
+    mirrorCuts.readMirrorCutResponse,
+  ),
+  readMirrorSchedule: forClients(
+    1093,
+    mirrorCuts.readMirrorScheduleRequest,
+    mirrorCuts.readMirrorScheduleResponse,
+  ),
+  followSchedule: forNodes(
+    1094,
+    mirrorCuts.followScheduleRequest,
+    mirrorCuts.followScheduleResponse,
+  ),
   raft: forNodes(1002, nodes.raftRequest, nodes.raftResponse, "request"),
   reportStalls: forNodes(1004, nodes.reportStallsRequest, nodes.reportStallsResponse),
   coordinateTxn: forNodes(

@@ -26,6 +26,7 @@ import * as groupRecords from "./messages/group-records.js";
 import * as groups from "./messages/groups.js";
 import * as hello from "./messages/hello.js";
 import * as history from "./messages/history.js";
+import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
@@ -104,6 +105,7 @@ function modules(): MessageModule[] {
     mirrors,
     backups,
     cuts,
+    "mirror-cuts": mirrorCuts,
     users,
     tokens,
     acls,

@@ -1,5 +1,5 @@
-// The envelope in which a delayed record waits in `__millrace_scheduled`. Its key is random, its
-// headers are the record's own, and its value has this layout (big-endian):
+// The envelope in which a delayed record waits in `__millrace_scheduled`. Its key is described in
+// schedule-id.ts, its headers are the record's own, and its value has this layout (big-endian):
 //
 //    0  version    uint8, 0       21  isDelay    uint8        30  keyLength    int32, -1: null
 //    1  topicId    16 bytes       22  timeMs     int64        34  valueLength  int32, -1: null
@@ -80,17 +80,6 @@ export const dueTimeOf = (
   { isDelay, timeMs }: Pick<Envelope, "isDelay" | "timeMs">,
   appendedAtMs: TimestampMs,
 ): TimestampMs => (isDelay ? appendedAtMs + timeMs : timeMs);
-
-/** Returns the id that users see of a delayed record: the place of its envelope. */
-export const scheduleIdOf = (partition: number, offset: number): string => `${partition}-${offset}`;
-
-/** Returns the envelope's place, or undefined if the text is no id. */
-export function parseScheduleId(id: string): { partition: number; offset: number } | undefined {
-  const [, partition, offset] = /^(\d{1,4})-(\d{1,15})$/.exec(id) ?? [];
-  return offset === undefined
-    ? undefined
-    : { partition: Number(partition), offset: Number(offset) };
-}
 
 /** The header that holds a record's expiry, as decimal milliseconds since 1970. */
 export const EXPIRY_HEADER = "__expires.at";

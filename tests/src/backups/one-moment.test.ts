@@ -1,30 +1,13 @@
 // A backup is one moment of the whole cluster, so a restore equals a power cut.
 
 import { loadBackups } from "@millrace/broker/internal";
-import { Millrace } from "millrace";
 import { expect, it } from "vitest";
 import { withMethod } from "../sim/cluster/planted-bugs.js";
 import { Site } from "../sim/mirrors/site.js";
+import { clientOf, finishShop, repeat, startShop } from "./shop.js";
 import { numbered, valuesOf, World } from "./world.js";
 
 const backups = await loadBackups();
-
-const clientOf = ({ client, host }: Site) =>
-  new Millrace({ runtime: client.runtime, bootstrap: host.urls });
-
-/** Repeats a step until the returned function is called. */
-function repeat(step: (count: number) => Promise<unknown>): () => Promise<void> {
-  let isOver = false;
-  const running = (async () => {
-    for (let count = 0; !isOver; count++) {
-      await step(count);
-    }
-  })();
-  return () => {
-    isOver = true;
-    return running;
-  };
-}
 
 /** Makes backups while the traffic goes on, and restores each. */
 async function restoresOf(world: World, stop: () => Promise<unknown>, count = 3) {
@@ -66,39 +49,11 @@ it.each([1, 3])("has no record without its cause, with %i replicas", (replicatio
 it.each([1, 3])("keeps transactions whole, with their positions and delays, on %i", (nodes) =>
   World.run(
     async (world) => {
-      const client = clientOf(world.prod);
-      for (const topic of ["orders", "invoices", "reminders"]) {
-        await world.prod.admin.createTopic(topic, { partitions: 3 });
-      }
-      const invoice = (own: Millrace, signal: AbortSignal) =>
-        own.consumer({ group: "billing", topics: "orders", from: "earliest" }).run(
-          (order, tx) => {
-            tx.send({ topic: "invoices", value: order.value });
-            tx.send({ topic: "reminders", value: order.value, delayMs: 150 });
-          },
-          { transactional: true, concurrency: 8, signal },
-        );
-      const ending = new AbortController();
-      const running = invoice(client, ending.signal);
-      const producer = client.producer();
-      const stopOrders = repeat(async (count) => {
-        await producer.send({ topic: "orders", partition: count % 3, value: `v${count}` });
-        await world.simulation.sleep(15);
-      });
-      await world.prod.until(async () => (await world.prod.endOffsets("reminders")).some(Boolean));
-      const stop = () => Promise.all([stopOrders(), ending.abort(), running]);
+      const stop = await startShop(world.simulation, world.prod);
       for (const { site } of await restoresOf(world, stop)) {
-        const resumed = new AbortController();
-        const resuming = invoice(clientOf(site), resumed.signal);
-        const read = async (topic: string) => valuesOf(await site.read(topic)).sort();
-        const orders = await read("orders");
-        await site.until(async () => (await read("reminders")).length >= orders.length);
-        await world.simulation.sleep(1000);
-        resumed.abort();
-        await resuming;
+        const { invoices, orders, reminders } = await finishShop(world.simulation, site);
         expect(orders.length).toBeGreaterThan(5);
-        expect(await read("invoices")).toEqual(orders);
-        expect(await read("reminders")).toEqual(orders);
+        expect({ invoices, reminders }).toEqual({ invoices: orders, reminders: orders });
       }
     },
     { nodes },

@@ -1,5 +1,4 @@
 import { QueueConsumer } from "@millrace/client-consumer";
-import { Producer } from "@millrace/client-producer";
 import { decodeOffsetProgress, encodeCbor } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
@@ -147,23 +146,6 @@ it("continues a queue after a promotion, with exactly its unfinished jobs", () =
     },
     { us: { nodes: 3 } },
   ));
-
-it("counts the delayed records that stay at the source, and delivers them after the return", () =>
-  withSites(async ({ eu, us, simulation }) => {
-    const producer = new Producer({ client: eu.client });
-    const later = (value: string) => producer.send({ topic: "orders", value, delayMs: 30_000 });
-    const { id = "" } = await later("moved");
-    await later("kept");
-    await producer.close();
-    await us.admin.mirrors.create("orders", { from: eu.address });
-    expect((await us.admin.mirrors.promote("orders")).mirror.delayedRecords).toBe(2);
-    await simulation.sleep(35_000);
-    expect(await eu.admin.scheduled.cancel(id)).toBe(true);
-    await eu.admin.mirrors.reverse("orders", { from: us.address });
-    expect((await eu.admin.mirrors.promote("orders")).mirror.delayedRecords).toBe(0);
-    await simulation.sleep(2_000);
-    expect(await eu.read("orders")).toEqual([expect.stringContaining("=kept")]);
-  }));
 
 it("rewinds a group that has finished lost records beyond its offset", () =>
   withSites(async ({ eu, us }) => {

@@ -5,6 +5,8 @@ import type { ResponseOf } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
 import type { LogHold } from "../partitions/log-holds.js";
 import type { Partition } from "../partitions/partition.js";
+import type { Scheduler } from "../scheduling/scheduler.js";
+import { type UnfinishedWork, unfinishedWork } from "./unfinished-work.js";
 
 export type Mark = ResponseOf<"takeCut">["marks"][number];
 
@@ -18,20 +20,33 @@ interface Part {
   readonly hold: LogHold;
 }
 
+export interface LocalCutOptions {
+  readonly clock: Clock;
+  /** null: all topics, for a backup. */
+  readonly topicIds: ReadonlySet<string> | null;
+  readonly schedulers: readonly Scheduler[];
+}
+
 export class LocalCut {
-  readonly isBackup: boolean;
+  /** Empty for a backup. */
+  readonly unfinished: UnfinishedWork;
+  readonly #topicIds: LocalCutOptions["topicIds"];
   readonly #parts = new Map<Partition, Part>();
   readonly #timers: readonly Timer[];
   #resumes: (() => void)[] | undefined;
 
   /** Begins the pause. */
-  constructor(partitions: readonly Partition[], options: { clock: Clock; isBackup: boolean }) {
-    const { clock, isBackup } = options;
-    this.isBackup = isBackup;
+  constructor(partitions: readonly Partition[], { clock, schedulers, topicIds }: LocalCutOptions) {
+    this.#topicIds = topicIds;
+    const { isBackup } = this;
+    const loading = isBackup
+      ? []
+      : schedulers.filter((it) => !it.isLoaded).map((it) => it.partition);
     // A new leader's high watermark may be below what its predecessor has acknowledged.
-    const led = partitions.filter(
-      ({ isLeading, leader }) => isLeading && (leader?.isCaughtUp ?? true),
-    );
+    const led = partitions
+      .filter((it) => this.hasTopic(it.topicId) && !loading.includes(it))
+      .filter(({ isLeading, leader }) => isLeading && (leader?.isCaughtUp ?? true));
+    this.unfinished = unfinishedWork(isBackup ? [] : led, schedulers);
     this.#resumes = led.map((partition) => partition.pause());
     for (const partition of led) {
       const mark = markOf(partition);
@@ -46,6 +61,18 @@ export class LocalCut {
   /** The partitions that this cut still holds or has held. */
   get partitions(): Iterable<Partition> {
     return this.#parts.keys();
+  }
+
+  get isBackup(): boolean {
+    return this.#topicIds === null;
+  }
+
+  hasTopic(topicId: string): boolean {
+    return this.#topicIds?.has(topicId) ?? true;
+  }
+
+  markOf(partition: Partition): Mark | undefined {
+    return this.#parts.get(partition)?.mark;
   }
 
   /** Ends the pause. Returns the marks, or none if the pause has not lasted until now. */

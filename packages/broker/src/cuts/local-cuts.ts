@@ -3,6 +3,7 @@
 import type { RequestOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
 import type { PartitionSet } from "../partitions/partition-set.js";
+import type { Schedulers } from "../scheduling/schedulers.js";
 import { LocalCut, type Mark } from "./local-cut.js";
 
 /** Cuts that are never released must not pile up. */
@@ -13,9 +14,11 @@ const RETENTION_WAIT_MS = 60_000;
 export class LocalCuts {
   readonly #clock: Clock;
   readonly #partitions: PartitionSet;
+  readonly #schedulers: Schedulers;
   readonly #cuts = new Map<string, LocalCut>();
 
-  constructor(clock: Clock, partitions: PartitionSet) {
+  constructor(clock: Clock, partitions: PartitionSet, schedulers: Schedulers) {
+    this.#schedulers = schedulers;
     this.#clock = clock;
     this.#partitions = partitions;
   }
@@ -53,11 +56,9 @@ export class LocalCuts {
   #begin(cutId: string, topicIds: ReadonlySet<string> | null): void {
     const isBackup = topicIds === null;
     // A cluster makes one backup at a time, so an earlier one has lost its controller.
-    this.#abandon((cut) => (isBackup && cut.isBackup) || this.#cuts.size >= CUTS_MAX);
-    const partitions = [...this.#partitions].filter(
-      ({ topicId }) => topicIds?.has(topicId) ?? true,
-    );
-    this.#cuts.set(cutId, new LocalCut(partitions, { clock: this.#clock, isBackup }));
+    this.#abandon((cut) => (cut.isBackup ? isBackup : this.#cuts.size >= CUTS_MAX));
+    const options = { clock: this.#clock, topicIds, schedulers: this.#schedulers.all() };
+    this.#cuts.set(cutId, new LocalCut([...this.#partitions], options));
   }
 
   #abandon(isWanted: (cut: LocalCut) => boolean): void {

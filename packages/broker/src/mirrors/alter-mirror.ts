@@ -5,6 +5,7 @@ import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
 import { isMillraceError, MillraceError, type RequestOf } from "@millrace/protocol";
 import { removeMirror } from "./as-source.js";
 import { createMirror, describeRemote, reverseMirror } from "./begin-mirror.js";
+import { rewindableCut } from "./cuts/stored-cut.js";
 import { emptySelection } from "./notes.js";
 import { isKafka } from "./remote/settings.js";
 import { isReversing, topicsOf, withSchemaScope } from "./topics.js";
@@ -71,7 +72,8 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
   const { groups = mirror.copiesGroups, schemas } = action === "alter" ? request : ({} as Request);
   const changed = {
     ...withSchemaScope(mirror, schemas),
-    state: nextState(image, mirror, action),
+    state: nextState(image, mirror, action === "promoteConsistent" ? "promoteNow" : action),
+    cutStep: action === "promoteConsistent" ? await rewindStep(services, mirror) : mirror.cutStep,
     copiesGroups: groups,
     failure: null,
     bytesPerSecond: bytesPerSecond ?? mirror.bytesPerSecond,
@@ -87,6 +89,31 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
   const leavesSchemaGap =
     changed.state === "promoting" && mirror.state !== "promoting" && !isKafka(mirror.address);
   await own.store(changed, { topics, leavesSchemaGap });
+}
+
+/** @throws MillraceError `POLICY_VIOLATION` if the mirror cannot return to a cut */
+async function rewindStep(
+  { broker, cuts }: MirrorServices,
+  mirror: Mirror,
+): Promise<Mirror["cutStep"]> {
+  const refusal = (reason: string): MillraceError =>
+    new MillraceError(
+      "POLICY_VIOLATION",
+      `cannot promote the mirror ${mirror.name} consistently: ${reason}`,
+    );
+  if (mirror.cutStep === "rewind" || mirror.cutTimeMs !== null) {
+    return mirror.cutStep;
+  }
+  if (mirror.state === "promoting" || mirror.state === "promoted") {
+    throw refusal("it was promoted without --consistent");
+  }
+  const { cut } = await cuts.read(mirror.name);
+  if (rewindableCut(cut, broker.controller.image, mirror) === undefined) {
+    throw refusal(
+      "it has no cut of its source. Cuts need this release on all brokers of both clusters, a Millrace source that is no mirror itself, and a mirror that has caught up. Promote it with --now alone, and reset its stream applications",
+    );
+  }
+  return "rewind";
 }
 
 /** @throws MillraceError `POLICY_VIOLATION` if the mirror's state refuses the action */
@@ -105,7 +132,7 @@ function nextState(image: MetadataImage, mirror: Mirror, action: Request["action
   if (isEnding && mirror.isOutbound) {
     throw refusal("outbound; delete it once its lag is 0");
   }
-  if (isEnding && isReversing(image, mirror)) {
+  if (isEnding && state !== mirror.state && isReversing(image, mirror)) {
     throw refusal("reversing; wait until it runs");
   }
   // A planned promotion asks the source for new topics first.

@@ -13,6 +13,7 @@ import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protoc
 import type { BrokerServices } from "../broker-services.js";
 import { historyOf } from "../history/topic-history.js";
 import type { Access } from "../security/access.js";
+import { OwnSchedule } from "./cuts/own-schedule.js";
 import {
   blankEntry,
   blankMirror,
@@ -87,6 +88,7 @@ function describeTopic(
           sourceTopicId,
           cuts,
           aborted,
+          handOver: entry.handOver,
           schemas: schemaScope(mirror),
         }
       : null,
@@ -103,7 +105,7 @@ function describeTopic(
 /** The block is stored as a mirror in the state "blocked", so that it is listed and can be deleted. */
 export async function blockSource(
   services: MirrorServices,
-  { clusterId, name, pattern, revision, topicIds }: RequestOf<"blockMirrorSource">,
+  { clusterId, handOver, name, pattern, revision, topicIds }: RequestOf<"blockMirrorSource">,
 ): Promise<void> {
   const { broker, own } = services;
   await broker.freshMetadata.whenCurrent();
@@ -111,6 +113,10 @@ export async function blockSource(
   const existing = mirrorsOf(image).get(name);
   const isOwn = existing?.state === "blocked" && existing.remoteClusterId === clusterId;
   if (isOwn && existing.remoteRevision > revision) {
+    return;
+  }
+  if (handOver.length > 0) {
+    await (isOwn ? new OwnSchedule(services, topicIds).handOver(handOver) : undefined);
     return;
   }
   if (topicIds.length === 0) {

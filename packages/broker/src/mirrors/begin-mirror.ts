@@ -195,6 +195,7 @@ export async function reverseMirror(
       starts: allPartitions(source).map(({ startOffset }) => startOffset),
       cuts: promotion.cuts,
       aborted: promotion.aborted,
+      handOver: promotion.handOver,
       ...reversedHistory(
         broker,
         { topicId: topic.topicId, before },

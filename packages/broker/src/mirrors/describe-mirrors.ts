@@ -5,6 +5,7 @@ import type { Mirror } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import { groupBy } from "../group-by.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
+import { rewindableCut, type StoredCut } from "./cuts/stored-cut.js";
 import { emptySelection } from "./notes.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { causes, type Problem } from "./problems.js";
@@ -21,7 +22,10 @@ const longestMs = (partitions: readonly PartitionProgress[]): number =>
 export function describeMirror(
   image: MetadataImage,
   mirror: Mirror,
-  allReports: readonly MirrorProgress[],
+  {
+    cut,
+    reports: allReports,
+  }: { readonly reports: readonly MirrorProgress[]; readonly cut: StoredCut | undefined },
 ): Description {
   const { address, bytesPerSecond, isOutbound, isSourceBlocked, name, pattern, state } = mirror;
   const reports = allReports.filter((report) => report.name === name);
@@ -39,6 +43,7 @@ export function describeMirror(
     return { name: topic.name, lagRecords, lagMs, lostTopic, lostRecords };
   });
   const problems = reports.flatMap((report) => report.problems);
+  const isEnding = state === "promoting" || state === "deleting";
   const isEmpty = topics.length === 0 && state !== "promoted" && state !== "blocked";
   return {
     name,
@@ -48,10 +53,11 @@ export function describeMirror(
     bytesPerSecond,
     isSourceBlocked,
     delayedRecords: mirror.delayedRecords,
-    state: isReversing(image, mirror) ? "reversing" : state === "deleting" ? "promoting" : state,
+    state: isEnding ? "promoting" : isReversing(image, mirror) ? "reversing" : state,
     topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)),
     problems: groupBy(problems, ({ message }) => message).map(([, same]) => same[0] as Problem),
     schemas: schemaScope(mirror),
+    cutTimeMs: mirror.cutTimeMs ?? rewindableCut(cut, image, mirror)?.timeMs,
     failure: mirror.failure ?? undefined,
     notes: isEmpty && problems.length === 0 ? [emptySelection(mirror)] : mirror.notes,
   };

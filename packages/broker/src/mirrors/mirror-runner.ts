@@ -8,6 +8,8 @@ import { Copier } from "./copy/copier.js";
 import { Exporter } from "./copy/exporter.js";
 import { unknownLag } from "./copy/lag.js";
 import { SwitchDuties } from "./copy/switch-duties.js";
+import { CutFollower } from "./cuts/cut-follower.js";
+import { CutKeeper } from "./cuts/cut-keeper.js";
 import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
 import { pause } from "./pacing.js";
 import { followTarget } from "./plan/follow-target.js";
@@ -57,9 +59,16 @@ export class MirrorRunner {
       const { registry } = source;
       const schemas =
         settings.copiesSchemas && registry ? new SchemaFollower(context, registry) : undefined;
-      const planner = new Planner(context, inboundPlan(source, schemas));
+      const cutFollower = new CutFollower(context, source);
+      const planner = new Planner(context, inboundPlan(source, { cutFollower, schemas }));
       this.#remote = source;
-      this.#workers = [planner, new Copier(context, source, schemas), new SwitchDuties(context)];
+      this.#workers = [
+        planner,
+        new Copier(context, source, schemas),
+        new SwitchDuties(context),
+        cutFollower,
+        new CutKeeper(context),
+      ];
     }
     this.#loops = [
       ...this.#workers.map((worker) => this.#repeat((mirror) => worker.step(mirror))),

@@ -9,29 +9,37 @@ import type { MirrorEndpoint } from "../requests/feature-endpoints.js";
 import type { Access } from "../security/access.js";
 import { alterMirror } from "./alter-mirror.js";
 import { blockSource, describeSource } from "./as-source.js";
+import { CutStore } from "./cuts/cut-store.js";
+import { SourceCuts } from "./cuts/source-cuts.js";
 import { addMirrorMetrics, describeMirror } from "./describe-mirrors.js";
 import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
 import { OwnCluster } from "./own-cluster.js";
 import type { MirrorServices } from "./worker.js";
 
 export class MirrorService implements MirrorEndpoint {
+  readonly sourceCuts: SourceCuts;
   readonly #services: MirrorServices;
   readonly #runners = new Map<string, MirrorRunner>();
   readonly #stopping = new Set<Promise<void>>();
   readonly #unsubscribe: () => void;
 
   constructor(broker: BrokerServices, registry: RegistryHost) {
-    this.#services = { broker, registry, own: new OwnCluster(broker) };
+    this.#services = { broker, registry, own: new OwnCluster(broker), cuts: new CutStore(broker) };
+    this.sourceCuts = new SourceCuts(broker);
     this.#unsubscribe = broker.controller.subscribe(() => this.#followMetadata());
     this.#followMetadata();
   }
 
   async describe(): Promise<ResponseOf<"describeMirrors">> {
-    const { broker, own } = this.#services;
+    const { broker, cuts, own } = this.#services;
     const reports = await own.progress();
     const { image } = broker.controller;
     const mirrors = [...mirrorsOf(image).values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return { mirrors: mirrors.map((mirror) => describeMirror(image, mirror, reports)) };
+    return {
+      mirrors: mirrors.map((mirror) =>
+        describeMirror(image, mirror, { reports, cut: cuts.known(mirror.name)?.cut }),
+      ),
+    };
   }
 
   alter(request: RequestOf<"alterMirror">): Promise<void> {

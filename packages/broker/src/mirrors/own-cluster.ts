@@ -1,21 +1,33 @@
 // The requests that a mirror sends to the brokers of its own cluster, including this one.
 
 import { type Answer, errorFromItem } from "@millrace/client-core";
+import type { TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror } from "@millrace/controller/internal";
-import type { NodeId, RequestOf, ResponseOf, TopicId } from "@millrace/protocol";
+import {
+  batchHeaders,
+  EARLIEST_TIMESTAMP,
+  type NodeId,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
 import { joined, queueStateSteps } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../handlers/base/handler.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { inParallel } from "../partitions/in-parallel.js";
+import type { Isolation } from "../partitions/partition.js";
 import { enableQueuesAndStreams } from "../queues/enable-queues-and-streams.js";
 import { type Caller, createCaller } from "../requests/caller.js";
 import { createCall } from "../requests/operation.js";
 
 const TIMEOUT_MS = 5_000;
+const READ_BYTES = 1024 * 1024;
 
 type OwnApi =
+  | "deleteGroups"
   | "fetch"
+  | "followSchedule"
   | "listGroups"
   | "listOffsets"
   | "mirrorProgress"
@@ -65,7 +77,7 @@ export class OwnCluster {
   async request<N extends OwnApi>(nodeId: NodeId, api: N, body: RequestOf<N>): Promise<Answer<N>> {
     const broker = this.#broker;
     if (nodeId !== broker.nodeId) {
-      const channel = api === "fetch" ? "catch-up" : "control";
+      const channel = api === "fetch" || api === "followSchedule" ? "catch-up" : "control";
       return await broker.nodes.request(nodeId, api, body, { channel, timeoutMs: TIMEOUT_MS });
     }
     const access = broker.callers.access(this.caller, {});
@@ -83,6 +95,59 @@ export class OwnCluster {
       this.liveBrokers.map((nodeId) => this.request(nodeId, "mirrorProgress", {})),
     );
     return answers.flatMap((each) => (each.status === "fulfilled" ? each.value.body.mirrors : []));
+  }
+
+  /**
+   * Reads batches from the partition's leader, from `offset` or from the log's later start.
+   * @throws Error if the leader has nothing there yet
+   */
+  async read(
+    { name, partitions, topicId }: TopicImage,
+    partition: number,
+    offset: number,
+    isolationLevel: Isolation,
+  ): Promise<{ readonly records: Uint8Array; readonly nextOffset: number }> {
+    const leader = partitions[partition]?.leader ?? -1;
+    const place = { topicId, partition, currentLeaderEpoch: -1 };
+    const listed = await this.request(leader, "listOffsets", {
+      isolationLevel: 0,
+      partitions: [{ ...place, timestamp: EARLIEST_TIMESTAMP }],
+    });
+    demandSuccess(listed.body.partitions);
+    const fetchOffset = Math.max(offset, listed.body.partitions[0]?.offset ?? 0);
+    const unused = { lastFetchedEpoch: -1, flushedOffset: -1, logStartOffset: -1 };
+    const { body, records } = await this.request(leader, "fetch", {
+      replicaId: -1,
+      sessionId: 0,
+      sessionEpoch: -1,
+      forgotten: [],
+      rack: null,
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: READ_BYTES,
+      isolationLevel,
+      partitions: [{ ...place, ...unused, fetchOffset, maxBytes: READ_BYTES }],
+    });
+    demandSuccess(body.partitions);
+    const lastOffset = [...batchHeaders(records)].at(-1)?.header.lastOffset ?? fetchOffset - 1;
+    if (lastOffset < offset) {
+      throw new Error(`${name}-${partition} cannot be read at offset ${offset} yet`);
+    }
+    return { records, nextOffset: lastOffset + 1 };
+  }
+
+  /** Lists the groups of all live brokers. */
+  async groups(): Promise<ResponseOf<"listGroups">["groups"]> {
+    const lists = this.liveBrokers.map((nodeId) => this.request(nodeId, "listGroups", {}));
+    return (await Promise.all(lists)).flatMap(({ body }) => body.groups);
+  }
+
+  /** @throws MillraceError `NON_EMPTY_GROUP` while the group has members */
+  async deleteGroup(groupId: string): Promise<void> {
+    const nodeId = await this.#broker.groups.locate(groupId);
+    demandSuccess(
+      (await this.request(nodeId, "deleteGroups", { groupIds: [groupId] })).body.groups,
+    );
   }
 
   /** Returns all committed offsets of a group. */

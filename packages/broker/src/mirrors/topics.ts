@@ -116,6 +116,7 @@ export const blankEntry: MirroredTopic = {
   contactMs: 0,
   lostTopic: null,
   lostRecords: 0,
+  handOver: [],
   startsHidden: false,
   history: NO_HISTORY,
   promotionKind: "unknown",
@@ -143,6 +144,9 @@ export const blankMirror: Mirror = {
   failure: null,
   notes: [],
   delayedRecords: 0,
+  cutStep: "none",
+  cutTimeMs: null,
+  committing: [],
 };
 
 /** @throws MillraceError if the topic's records came from that cluster */

@@ -6,12 +6,14 @@ import type { BrokerServices } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
 import type { RegistryHost } from "../registry/registry-host.js";
 import type { Lag } from "./copy/lag.js";
+import type { CutStore } from "./cuts/cut-store.js";
 import type { OwnCluster } from "./own-cluster.js";
 import type { Problems } from "./problems.js";
 
 export interface MirrorServices {
   readonly broker: BrokerServices;
   readonly own: OwnCluster;
+  readonly cuts: CutStore;
   readonly registry: RegistryHost;
 }
 

@@ -15,7 +15,15 @@ export interface LogHold {
   break(): void;
 }
 
+/** The cut to which a mirror's copy may be rewound. */
+export interface RewindPoint {
+  readonly startOffset: Offset;
+  readonly stableOffset: Offset;
+}
+
 export class LogHolds {
+  /** No trim, compaction or tier passes it. Nothing waits for it, because the mirror moves it. */
+  rewindPoint: RewindPoint | undefined;
   readonly #holds = new Set<LogHold>();
   #onFree: (() => void)[] = [];
 
@@ -25,7 +33,8 @@ export class LogHolds {
 
   /** The offset below which compaction must stay. */
   get stableOffset(): Offset {
-    return Math.min(...Array.from(this.#holds, ({ stableOffset }) => stableOffset));
+    const rewound = this.rewindPoint?.stableOffset ?? Number.POSITIVE_INFINITY;
+    return Math.min(rewound, ...Array.from(this.#holds, ({ stableOffset }) => stableOffset));
   }
 
   add(stableOffset: Offset): LogHold {

@@ -197,6 +197,12 @@ export class Partition {
     return Math.min(this.highWatermark, Math.max(firstOpenOffset, this.logStartOffset));
   }
 
+  /** Below it no transaction can change its outcome, not even by the rewind of a mirror. */
+  get finalOffset(): number {
+    const { lastStableOffset } = this;
+    return Math.min(lastStableOffset, this.holds.rewindPoint?.stableOffset ?? lastStableOffset);
+  }
+
   /** Readers see everything below: only what is committed, or all records. */
   readableEnd(isolation: Isolation): number {
     return isolation === COMMITTED ? this.lastStableOffset : this.highWatermark;

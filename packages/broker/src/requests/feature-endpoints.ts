@@ -6,6 +6,10 @@ import type { Access } from "../security/access.js";
 import type { Caller } from "./caller.js";
 
 export interface MirrorEndpoint {
+  readonly sourceCuts: {
+    take(pattern: string, access: Access): Promise<ResponseOf<"takeMirrorCut">>;
+    read(request: RequestOf<"readMirrorCut">, access: Access): Promise<ResponseOf<"readMirrorCut">>;
+  };
   describe(): Promise<ResponseOf<"describeMirrors">>;
   alter(request: RequestOf<"alterMirror">): Promise<void>;
   describeSource(

@@ -2,7 +2,7 @@
 // announces each batch in the schedule before it sends it as an idempotent producer. A new leader
 // repeats an announced batch that has no tombstones, and the target recognizes the repetition.
 
-import { readBarrier, readOnlyReason } from "@millrace/controller/internal";
+import { mirroredTopics, readBarrier, readOnlyReason } from "@millrace/controller/internal";
 import {
   type DecodedRecord,
   isMillraceError,
@@ -69,16 +69,35 @@ export class Lane implements Target {
   }
 
   get hasWork(): boolean {
-    return this.#dueFrom < this.#due.length || this.#unfinished() !== undefined;
+    return this.#dueFrom < this.#due.length || this.inFlight !== undefined;
   }
 
   /** The time of the oldest record that is due and not delivered; undefined for none. */
   get overdueSinceMs(): number | undefined {
-    const offset = this.#unfinished()?.offsets[0] ?? this.#due[this.#dueFrom];
-    return this.#context.waiting.get(offset ?? -1)?.dueAtMs;
+    const offset = this.inFlight?.offsets[0] ?? this.#due[this.#dueFrom];
+    return this.isDormant ? undefined : this.#context.waiting.get(offset ?? -1)?.dueAtMs;
+  }
+
+  /** Whether its topic is a mirror's copy, whose source delivers the records until a promotion. */
+  get isDormant(): boolean {
+    const { image } = this.#context.services.controller;
+    const phase = mirroredTopics(image).get(this.topicId)?.phase ?? "writable";
+    return phase !== "writable" && phase !== "blocked" && image.topicsById.has(this.topicId);
+  }
+
+  /** The announced batch, while its records wait. */
+  get inFlight(): Delivery | undefined {
+    const { last } = this;
+    return this.#context.waiting.get(last?.offsets[0] ?? -1) === undefined ? undefined : last;
   }
 
   addDue(offset: Offset): void {
+    // A dormant lane takes none of its due records, and its mirror removes them.
+    if (this.#due.length - this.#dueFrom > 2 * this.waitingCount) {
+      const { waiting } = this.#context;
+      this.#due = this.#due.slice(this.#dueFrom).filter((it) => waiting.get(it) !== undefined);
+      this.#dueFrom = 0;
+    }
     this.#due.push(offset);
   }
 
@@ -100,7 +119,7 @@ export class Lane implements Target {
     const { counts, log, services } = this.#context;
     const topic = await this.#topicName();
     await this.#leaveForeignId();
-    const delivery = this.#unfinished() ?? (await this.#announceNext(topic));
+    const delivery = this.inFlight ?? (await this.#announceNext(topic));
     const offsets = delivery?.offsets ?? [];
     const records = await log.read(offsets, openEnvelope);
     if (topic !== undefined && delivery !== undefined) {
@@ -122,11 +141,6 @@ export class Lane implements Target {
     }
   }
 
-  #unfinished(): Delivery | undefined {
-    const { last } = this;
-    return this.#context.waiting.get(last?.offsets[0] ?? -1) === undefined ? undefined : last;
-  }
-
   /** A restored schedule has the old cluster's producer ids, which every target refuses. */
   async #leaveForeignId(): Promise<void> {
     const { controller, producerIds } = this.#context.services;
@@ -139,7 +153,7 @@ export class Lane implements Target {
       await readBarrier(controller);
     }
     if (isForeign()) {
-      const offsets = this.#unfinished()?.offsets ?? [];
+      const offsets = this.inFlight?.offsets ?? [];
       await this.#announce({ producerId: await producerIds.allocate(), baseSequence: 0, offsets });
     }
   }

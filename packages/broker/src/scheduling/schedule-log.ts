@@ -64,13 +64,15 @@ export interface ScheduledEnvelope {
 
 export interface ScheduleListener {
   scheduled(target: Target, record: ScheduledEnvelope): void;
-  finished(offset: Offset): void;
+  /** `key` is a view of the batch. */
+  finished(offset: Offset, key: Uint8Array): void;
   delivering(target: Target, delivery: Delivery): void;
   checkpointed(checkpoint: Checkpoint): void;
 }
 
 const OFFSET_HEADER = "offset";
 const REPLAY_BYTES = 1024 * 1024;
+const WRITE_BYTES = 512 * 1024;
 const LOOKUP_BYTES = 16 * 1024;
 const RETRY_MS = 200;
 
@@ -152,6 +154,21 @@ export class ScheduleLog {
     );
   }
 
+  /** Stores any number of records, in as many batches as they need. */
+  async writeAll(records: readonly Omit<RecordInput, "timestamp">[]): Promise<void> {
+    let from = 0;
+    let batchBytes = 0;
+    for (const [index, record] of records.entries()) {
+      const bytes = RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 });
+      if (batchBytes + bytes > WRITE_BYTES) {
+        await this.#write(records.slice(from, index));
+        [from, batchBytes] = [index, 0];
+      }
+      batchBytes += bytes;
+    }
+    await this.#write(records.slice(from));
+  }
+
   /**
    * Resolves when the records are replicated. A failed write may still take effect, so it is
    * repeated until it is certain.
@@ -209,17 +226,17 @@ export async function replayBatches(
 function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
   const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
+  const key = bytes.subarray(keyStart, keyStart + keyLength);
   if (keyLength !== ENVELOPE_KEY_BYTES) {
     if (value !== null) {
-      replayOwnRecord(bytes.subarray(keyStart, keyStart + keyLength), value, listener);
+      replayOwnRecord(key, value, listener);
     }
   } else if (value === null) {
     const [header] = readRecordHeaders({ bytes, start: valueStart, end, offset });
-    listener.finished(Number(decoder.decode(header?.value ?? new Uint8Array(0))));
+    listener.finished(Number(decoder.decode(header?.value ?? new Uint8Array(0))), key);
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);
-    const key = bytes.subarray(keyStart, keyStart + keyLength);
     listener.scheduled(envelope, { offset, key, dueAtMs, sizeBytes: end - record.start });
   }
 }

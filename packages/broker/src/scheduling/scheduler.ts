@@ -2,10 +2,12 @@
 // index, and starts the lanes whose records are due by this node's wall clock.
 
 import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
+import { copyOriginOf, idTokenOf, tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import type { Partition } from "../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
 import { Lane, openEnvelope, type ScheduleCounts, type SchedulerServices } from "./lane.js";
+import { ScheduleCopies } from "./schedule-copies.js";
 import { type ScheduleListener, ScheduleLog, type Target } from "./schedule-log.js";
 import { type WaitingRecord, WaitingRecords } from "./waiting-records.js";
 
@@ -17,8 +19,12 @@ const RUNNING_LANES_MAX = 32;
 const RETRY_MS = 200;
 /** A checkpoint follows each tombstone within this time, long before compaction removes it. */
 const CHECKPOINT_MS = 300_000;
+/** A mirror's request waits this long for an open transaction in the schedule. */
+const READ_WAIT_MS = 4_000;
+const READ_POLL_MS = 10;
 
 export class Scheduler {
+  readonly copies: ScheduleCopies;
   readonly #services: SchedulerServices;
   readonly #counts: ScheduleCounts;
   readonly #log: ScheduleLog;
@@ -30,6 +36,8 @@ export class Scheduler {
   readonly #ready = new Set<Lane>();
   /** The lanes that are delivering, or pausing after a failure. */
   readonly #busy = new Set<Lane>();
+  /** The lanes that have work and wait for a promotion. */
+  readonly #dormant = new Set<Lane>();
   readonly #unwatch: () => void;
   /** The log's end when this leadership began. Nothing is delivered before all of that is read. */
   readonly #loadEnd: Offset;
@@ -47,6 +55,13 @@ export class Scheduler {
     this.#services = services;
     this.#counts = counts;
     this.#log = new ScheduleLog(partition, services.runtime);
+    this.copies = new ScheduleCopies({
+      services,
+      log: this.#log,
+      waiting: this.#waiting,
+      laneAt: (offset) => this.#laneAt(offset),
+      whenRead: () => this.#whenRead(),
+    });
     this.#loadEnd = partition.log.logEndOffset;
     this.#unwatch = partition.watch(() => this.#follow());
     this.#follow();
@@ -54,6 +69,15 @@ export class Scheduler {
 
   get isLed(): boolean {
     return this.#log.isLed;
+  }
+
+  get partition(): Partition {
+    return this.#log.partition;
+  }
+
+  /** Whether the index and the lanes know all that earlier leaders have written. */
+  get isLoaded(): boolean {
+    return this.#isLoaded;
   }
 
   /** The lanes, with their numbers of waiting records. */
@@ -100,13 +124,51 @@ export class Scheduler {
     });
   }
 
+  /** Returns the tokens of the envelopes at these offsets. */
+  async tokensAt(offsets: readonly Offset[]): Promise<string[]> {
+    return [...(await this.#log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
+  }
+
+  /** Starts the lanes whose topics were promoted or deleted. */
+  wake(): void {
+    for (const lane of this.#dormant) {
+      if (!lane.isDormant) {
+        this.#dormant.delete(lane);
+        this.#ready.add(lane);
+      }
+    }
+    this.#startLanes();
+  }
+
   /**
    * Resolves to true when the record will never be delivered, and to false if no such record waits.
    * @param authorize throws if the caller may not cancel this record
    */
-  async cancel(
-    offset: Offset,
+  cancel(
+    { offset, token }: { readonly offset: Offset; readonly token: string | null },
     authorize: (target: Target, key: Uint8Array | null) => void,
+  ): Promise<boolean> {
+    return this.cancelAt(
+      this.copies.offsetOf(token ?? "") ?? offset,
+      (lane, { envelopeKey, key }) => {
+        if (!isNamedBy(envelopeKey, token)) {
+          return false;
+        }
+        authorize(lane, key);
+        if (lane.isDormant && copyOriginOf(envelopeKey) !== undefined) {
+          const message =
+            "the delayed record's topic is a read-only copy: cancel the record at the source";
+          throw new MillraceError("POLICY_VIOLATION", message);
+        }
+        return true;
+      },
+    );
+  }
+
+  /** As `cancel`, for the envelope at an offset, if `accepts` agrees. */
+  async cancelAt(
+    offset: Offset,
+    accepts: (lane: Lane, record: ReturnType<typeof openEnvelope>) => boolean,
   ): Promise<boolean> {
     const { lastStableOffset, highWatermark } = this.#log.partition;
     if (offset >= Math.min(lastStableOffset, this.#position) && offset < highWatermark) {
@@ -115,10 +177,9 @@ export class Scheduler {
     const lane = this.#laneAt(offset);
     const records = await this.#log.read(lane === undefined ? [] : [offset], openEnvelope);
     const record = records.get(offset);
-    if (lane === undefined || record === undefined) {
+    if (lane === undefined || record === undefined || !accepts(lane, record)) {
       return false;
     }
-    authorize(lane, record.key);
     if (this.#laneAt(offset) === undefined || lane.isDelivering(offset)) {
       return false;
     }
@@ -155,16 +216,18 @@ export class Scheduler {
   }
 
   readonly #listener: ScheduleListener = {
-    scheduled: (target, { dueAtMs, offset, sizeBytes }) => {
+    scheduled: (target, { dueAtMs, key, offset, sizeBytes }) => {
       // A read that failed half way is repeated.
       if (offset > this.#newestOffset) {
         const lane = this.#numberOf(target);
         this.#newestOffset = offset;
         this.#waiting.add({ offset, dueAtMs, sizeBytes, lane });
         (this.#lanes[lane - 1] as Lane).waitingCount += 1;
+        this.copies.scheduled(offset, key);
       }
     },
-    finished: (offset) => {
+    finished: (offset, key) => {
+      this.copies.finished(offset, key);
       this.#laneAt(offset)?.remove(offset);
       this.#checkpointLater();
     },
@@ -226,6 +289,19 @@ export class Scheduler {
     this.#finishLoading();
   }
 
+  async #whenRead(): Promise<void> {
+    const { clock } = this.#services.runtime;
+    const untilMs = clock.monotonicMs() + READ_WAIT_MS;
+    const { logEndOffset } = this.partition.log;
+    while (this.#position < logEndOffset) {
+      if (!this.isLed || clock.monotonicMs() >= untilMs) {
+        const message = "the schedule waits for an open transaction, or for its replicas";
+        throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
+      }
+      await clock.sleep(READ_POLL_MS);
+    }
+  }
+
   #finishLoading(): void {
     const end = Math.min(this.#loadEnd, this.#log.partition.log.logEndOffset);
     if (this.#isLoaded || this.#position < end) {
@@ -278,7 +354,11 @@ export class Scheduler {
         return;
       }
       this.#ready.delete(lane);
-      void this.#deliver(lane);
+      if (lane.isDormant) {
+        this.#dormant.add(lane);
+      } else if (!this.#busy.has(lane)) {
+        void this.#deliver(lane);
+      }
     }
   }
 
@@ -308,3 +388,7 @@ export class Scheduler {
     this.#startLanes();
   }
 }
+
+/** A client that knows no tokens means the record that was sent to this cluster. */
+const isNamedBy = (key: Uint8Array, token: string | null): boolean =>
+  token === null ? copyOriginOf(key) === undefined : token === idTokenOf(key);

@@ -81,6 +81,8 @@ export class Schedulers {
       if (!scheduler.isLed || this.#isClosed) {
         scheduler.stop();
         this.#led.delete(number);
+      } else {
+        scheduler.wake();
       }
     }
     if (this.topicId === undefined || this.#isClosed) {

@@ -82,6 +82,7 @@ type NodeApi =
   | "mirrorProgress"
   | "uploadPartitions"
   | "takeCut"
+  | "followSchedule"
   | "describeLocalStart"
   | "coordinateTxn"
   | "queueState"
@@ -176,7 +177,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   describeQueue: ({ topicId }) => ({ groupId: GROUP, partitions: [{ topicId, partition: 0 }] }),
   prepareSchedule: ({ topicId }) => ({ topicId }),
   listScheduled: ({ topicId }) => ({ partition: 0, topicId, after: null, limit: 1 }),
-  cancelScheduled: () => ({ partition: 0, offset: 0 }),
+  cancelScheduled: () => ({ partition: 0, offset: 0, token: null }),
   consumerGroupDescribe: () => ({ groupIds: [GROUP] }),
   deleteGroups: () => ({ groupIds: [GROUP] }),
   createTopics: () => ({
@@ -238,6 +239,14 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   describeMirrors: () => ({}),
   alterMirror: () => apis.alterMirror.request.fromWire({ name: "none", action: "pause" }, ""),
   describeMirrorSource: () => ({ pattern: TOPIC }),
+  takeMirrorCut: () => ({ pattern: TOPIC }),
+  readMirrorCut: () => ({ cutId: "c", isRelease: false }),
+  readMirrorSchedule: ({ topicId }) => ({
+    partition: 0,
+    topicIds: [topicId],
+    offset: 0,
+    end: { stableOffset: 0, endOffset: 0, undecided: [] },
+  }),
   blockMirrorSource: () => ({
     name: "m",
     pattern: TOPIC,
@@ -594,7 +603,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(16);
+      expect(forNodes).toHaveLength(17);
     }));
 });
 

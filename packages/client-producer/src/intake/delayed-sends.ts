@@ -2,7 +2,7 @@
 // of any record.
 
 import type { MillraceError } from "@millrace/protocol";
-import { scheduleIdOf } from "@millrace/protocol/internal";
+import { scheduleIdOf, tokenOf } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { RecordMetadata } from "../producer-record.js";
 import type { Envelopes } from "./envelopes.js";
@@ -62,7 +62,8 @@ export class DelayedSends {
       const resolve = (stored: RecordMetadata): void => {
         const { isDelay, timeMs } = schedule;
         const timestamp = isDelay ? stored.timestamp + timeMs : timeMs;
-        const id = stored.offset < 0 ? undefined : scheduleIdOf(stored.partition, stored.offset);
+        const token = tokenOf(envelope.key as Uint8Array);
+        const id = stored.offset < 0 ? undefined : scheduleIdOf({ ...stored, token });
         call.resolve({ ...stored, topic, partition, offset: -1, timestamp, id });
       };
       const reject = (error: MillraceError): void => {

@@ -9,7 +9,12 @@ import {
   type RecordInput,
   type TopicId,
 } from "@millrace/protocol";
-import { ENVELOPE_KEY_BYTES, encodeEnvelope, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import {
+  ENVELOPE_KEY_BYTES,
+  encodeEnvelope,
+  SCHEDULED_TOPIC,
+  sentKey,
+} from "@millrace/protocol/internal";
 import { type AbortSignalLike, createTextEncoder } from "@millrace/runtime";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
@@ -79,7 +84,7 @@ export class Envelopes {
       // One partition of the schedule has all records of a target, which keeps them in order.
       partition:
         ((murmur2(encoder.encode(name)) >>> 0) + partition) % target.schedule.partitions.length,
-      key: client.runtime.random.fill(new Uint8Array(ENVELOPE_KEY_BYTES)),
+      key: sentKey(client.runtime.random.fill(new Uint8Array(ENVELOPE_KEY_BYTES))),
       value: encodeEnvelope({ topicId, partition, ...schedule, key, value }),
       headers,
       timestamp: record.timestamp,

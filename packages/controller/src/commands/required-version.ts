@@ -8,7 +8,11 @@ import { isRestoreRecord } from "../backups/restore-entries.js";
 import { GROUP_RESOURCE_PREFIX, QUEUES_RESOURCE } from "../image/group-config.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { CONSUMER_OFFSETS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
+import {
+  CONSUMER_OFFSETS_TOPIC,
+  MIRROR_CUTS_TOPIC,
+  SCHEMAS_TOPIC,
+} from "../image/metadata-topic.js";
 import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/metadata-version.js";
 import { isMirrorRecord } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
@@ -75,6 +79,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   const { kind, body } = record;
   if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
     return { level: SCHEMA_REGISTRY, subject: "the schema registry" };
+  }
+  if (kind === "topic" && body.isInternal && body.name === MIRROR_CUTS_TOPIC) {
+    return { level: ONE_HISTORY, subject: "a mirror's cut" };
   }
   if (isMirrorRecord(record)) {
     return { level: MIRRORS, subject: "a mirror" };

@@ -12,3 +12,6 @@ export const METADATA_TOPIC_ID = "00000000-0000-0000-0000-000000000001";
 
 /** The schema registry's topic. The name `_schemas` stays free for a Confluent registry. */
 export const SCHEMAS_TOPIC = "__millrace_schemas";
+
+/** The internal topic with the newest cut of each mirror. */
+export const MIRROR_CUTS_TOPIC = "__millrace_cuts";

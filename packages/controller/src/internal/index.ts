@@ -36,7 +36,7 @@ export {
   groupConfigKeys,
   resetDurationMs,
 } from "../image/group-config.js";
-export { SCHEMAS_TOPIC } from "../image/metadata-topic.js";
+export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 export { commonVersion } from "../image/metadata-version.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {

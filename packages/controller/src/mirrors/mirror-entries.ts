@@ -17,6 +17,7 @@ import {
   abortedAtPromotion,
   branchKind,
   mirrorCredentials,
+  scheduleEnd,
   topicHistory,
 } from "@millrace/protocol/internal";
 import { isRestoring } from "../backups/restore-entries.js";
@@ -64,6 +65,15 @@ const mirrorSchema = map({
   notes: optional(array(anyText), []),
   /** The delayed records that waited at the source when a planned promotion ended. */
   delayedRecords: optional(integer(), 0),
+  /**
+   * A promotion's work on its stored cut. `--consistent` asks for `rewind`, which is `rewinding`
+   * once the topics are being cut. Every promotion reaches `applied` before a topic is writable.
+   */
+  cutStep: optional(oneOf("none", "rewind", "rewinding", "applied"), "none"),
+  /** The source's time at the cut to which the topics were rewound. */
+  cutTimeMs: optional(nullable(integer()), null),
+  /** The producers whose open transactions that cut commits. */
+  committing: optional(array(integer()), []),
 });
 
 const offsets = array(integer());
@@ -93,6 +103,11 @@ const topicSchema = map({
   contactMs: integer(),
   lostTopic: nullable(anyText),
   lostRecords: integer(),
+  /**
+   * By partition of the old source's schedule: the delayed records that the promoted mirror
+   * delivers. A reversal takes the list from that mirror, and removes those records.
+   */
+  handOver: optional(array(scheduleEnd), []),
   /** Clients see the topic only when it is writable. */
   startsHidden: optional(boolean, false),
   /** The history that the topic has from its source, or from a restore. */

@@ -11,6 +11,7 @@ export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
 export { GROUP_ID_LENGTH_MAX } from "../messages/groups.js";
 export { branchKind, topicHistory } from "../messages/history.js";
+export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
 export { queueActions, queueProgress, queueStateSteps } from "../messages/queues.js";
@@ -20,6 +21,16 @@ export { cutBatch } from "../record-batch/compacted-batch.js";
 export { patchProducerId } from "../record-batch/patch.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export {
+  type CopyOrigin,
+  copyKey,
+  copyOriginOf,
+  idTokenOf,
+  parseScheduleId,
+  scheduleIdOf,
+  sentKey,
+  tokenOf,
+} from "../schedule-id.js";
+export {
   DELAY_MS_MAX,
   decodeEnvelope,
   dueTimeOf,
@@ -27,8 +38,6 @@ export {
   type Envelope,
   EXPIRY_HEADER,
   encodeEnvelope,
-  parseScheduleId,
   SCHEDULED_TOPIC,
-  scheduleIdOf,
 } from "../scheduled-record.js";
 export { usualLengths, variant } from "../schema.js";

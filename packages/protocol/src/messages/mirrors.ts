@@ -18,6 +18,7 @@ import { textMap } from "../text-map.js";
 import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
 import { groupId } from "./groups.js";
 import { topicHistory } from "./history.js";
+import { scheduleEnd } from "./mirror-cuts.js";
 
 const name = text(249);
 const clusterId = text(249);
@@ -52,7 +53,17 @@ export const mirrorCredentials = map({
 
 const mirrorChange = map({
   name,
-  action: oneOf("create", "alter", "pause", "resume", "promote", "promoteNow", "reverse", "delete"),
+  action: oneOf(
+    "create",
+    "alter",
+    "pause",
+    "resume",
+    "promote",
+    "promoteNow",
+    "promoteConsistent",
+    "reverse",
+    "delete",
+  ),
   /** For "create" and "reverse": the other cluster's brokers, separated by commas. */
   address: optional(nullable(text(2048)), null),
   /** For "create": a topic or a pattern; null: the mirror's name. */
@@ -127,6 +138,8 @@ export const describeMirrorsResponse = map({
       failure: sparse<string | undefined>(text(), undefined),
       /** The differences from the source that stop nothing. */
       notes: sparse<readonly string[] | undefined>(array(text()), undefined),
+      /** The source's time at the cut that "promoteConsistent" would return to, or has. */
+      cutTimeMs: sparse<number | undefined>(safeInteger, undefined),
     }),
   ),
 });
@@ -185,6 +198,8 @@ export const describeMirrorSourceResponse = map({
           sourceTopicId: topicId,
           cuts: offsets,
           aborted: array(abortedAtPromotion),
+          /** By partition of the schedule: the delayed records that the mirror has taken over. */
+          handOver: sparse<readonly Infer<typeof scheduleEnd>[]>(array(scheduleEnd), []),
           /** The subjects that the promoted mirror copied. */
           schemas: sparse<Infer<typeof schemaScope> | undefined>(schemaScope, undefined),
         }),
@@ -215,6 +230,8 @@ export const blockMirrorSourceRequest = map({
   revision: integer(0),
   /** The topics to make read-only; none: the block ends. */
   topicIds: array(topicId),
+  /** By partition of the schedule: the delayed records that the promoted mirror delivers. */
+  handOver: sparse<readonly Infer<typeof scheduleEnd>[]>(array(scheduleEnd), []),
 });
 
 export const blockMirrorSourceResponse = map({});

@@ -1,6 +1,17 @@
 // Delayed records. They travel by `produce`, in envelopes; these requests are about them.
 
-import { array, boolean, bytes, integer, map, nullable, optional, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  integer,
+  map,
+  nullable,
+  optional,
+  sparse,
+  text,
+  tuple,
+} from "../schema.js";
 import { count, safeInteger, topicId, topicName } from "./fields.js";
 
 /** The most records in one response of `listScheduled`. */
@@ -34,6 +45,8 @@ export const listScheduledResponse = map({
     map({
       /** The envelope's offset. */
       offset: integer(0),
+      /** The last part of the record's id; empty if its id is only a place. */
+      token: sparse(text(16), ""),
       topic: topicName,
       partition: count,
       deliverAt: safeInteger,
@@ -49,6 +62,8 @@ export const cancelScheduledRequest = map({
   /** The envelope's place in `__millrace_scheduled`. */
   partition: count,
   offset: integer(0),
+  /** The last part of the id, which must fit the envelope; null: the client knows only places. */
+  token: sparse(nullable(text(16)), null),
 });
 
 export const cancelScheduledResponse = map({

@@ -9,6 +9,12 @@ import type { NativeOperation } from "../base/handler.js";
 const endpointOf = ({ endpoints }: BrokerServices): Promise<MirrorEndpoint> =>
   endpoints.get("mirrors")();
 
+/** A wildcard covers only the topics that the caller may read. */
+const readsPattern: NativeOperation<"takeMirrorCut">["authorize"] = {
+  topic: "read",
+  whole: ({ pattern }) => (/[*?]/.test(pattern) ? [] : [{ type: "topic", name: pattern }]),
+};
+
 export const describeMirrors: NativeOperation<"describeMirrors"> = {
   authorize: onCluster("describe"),
   audit: "none",
@@ -34,14 +40,30 @@ export const alterMirror: NativeOperation<"alterMirror"> = {
 };
 
 export const describeMirrorSource: NativeOperation<"describeMirrorSource"> = {
-  authorize: {
-    topic: "read",
-    whole: ({ pattern }) => (/[*?]/.test(pattern) ? [] : [{ type: "topic", name: pattern }]),
-  },
+  authorize: readsPattern,
   audit: "none",
   quota: "time",
   handle: async (broker, request, { access }) => ({
     body: (await endpointOf(broker)).describeSource(request, access),
+  }),
+};
+
+export const takeMirrorCut: NativeOperation<"takeMirrorCut"> = {
+  authorize: readsPattern,
+  audit: "none",
+  quota: "time",
+  handle: async (broker, { pattern }, { access }) => ({
+    body: await (await endpointOf(broker)).sourceCuts.take(pattern, access),
+  }),
+};
+
+export const readMirrorCut: NativeOperation<"readMirrorCut"> = {
+  // Only the caller of `takeMirrorCut` knows the id, and the response leaves out what ACLs hide.
+  authorize: {},
+  audit: "none",
+  quota: "time",
+  handle: async (broker, request, { access }) => ({
+    body: await (await endpointOf(broker)).sourceCuts.read(request, access),
   }),
 };
 

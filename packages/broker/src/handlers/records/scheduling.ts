@@ -1,8 +1,9 @@
 // Preparing, listing and cancelling delayed records. The records themselves arrive by `produce`.
 
 import type { DecodedRecord } from "@millrace/protocol";
-import { decodeEnvelope } from "@millrace/protocol/internal";
+import { decodeEnvelope, idTokenOf } from "@millrace/protocol/internal";
 import { demandKey, targetTopic } from "../../scheduling/envelope-check.js";
+import { readChanges } from "../../scheduling/schedule-changes.js";
 import type { Target } from "../../scheduling/schedule-log.js";
 import { within } from "../../within.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -25,7 +26,9 @@ function previewOf(record: DecodedRecord) {
   const { key, partition, topicId, value } = decodeEnvelope(record.value as Uint8Array);
   const head = (bytes: Uint8Array | null) =>
     bytes && new Uint8Array(bytes.subarray(0, PREVIEW_BYTES));
-  return { topicId, partition, key: head(key), value: head(value), valueBytes: value?.length ?? 0 };
+  const token = idTokenOf(record.key as Uint8Array);
+  const valueBytes = value?.length ?? 0;
+  return { token, topicId, partition, key: head(key), value: head(value), valueBytes };
 }
 
 export const listScheduled: NativeOperation<"listScheduled"> = {
@@ -67,9 +70,9 @@ export const cancelScheduled: NativeOperation<"cancelScheduled"> = {
   authorize: {},
   audit: "none",
   quota: "time",
-  async handle(broker, { offset, partition }, { access }) {
+  async handle(broker, { partition, ...id }, { access }) {
     const scheduler = await broker.schedulers.of(partition);
-    const cancelled = scheduler.cancel(offset, ({ topicId }, key) => {
+    const cancelled = scheduler.cancel(id, ({ topicId }, key) => {
       const forbidden = access.topicProblem(topicId, "write");
       if (forbidden !== undefined) {
         throw forbidden;
@@ -79,4 +82,27 @@ export const cancelScheduled: NativeOperation<"cancelScheduled"> = {
     const isCancelled = await within(broker.runtime.clock, CANCEL_TIMEOUT_MS, cancelled);
     return { body: { isCancelled } };
   },
+};
+
+export const readMirrorSchedule: NativeOperation<"readMirrorSchedule"> = {
+  authorize: { topic: "read", whole: ({ topicIds }) => topicIds.map((topicId) => ({ topicId })) },
+  audit: "none",
+  quota: "time",
+  handle: (broker, { end, offset: from, partition, topicIds }, { caller }) =>
+    caller.inTurn(async () => {
+      const { partition: schedule } = await broker.schedulers.of(partition);
+      const endOffset = Math.min(end.endOffset, schedule.highWatermark);
+      const range = { compute: broker.runtime.compute, from, end: { ...end, endOffset } };
+      const wanted = new Set(topicIds);
+      return { body: await readChanges(schedule, range, (topicId) => wanted.has(topicId)) };
+    }),
+};
+
+export const followSchedule: NativeOperation<"followSchedule"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: async ({ schedulers }, request) => ({
+    body: await (await schedulers.of(request.partition)).copies.serve(request),
+  }),
 };

@@ -2,11 +2,11 @@
 
 import type { TopicImage } from "@millrace/controller";
 import type { MirroredTopic } from "@millrace/controller/internal";
-import { type BatchHeader, batchHeaders, EARLIEST_TIMESTAMP } from "@millrace/protocol";
+import { type BatchHeader, batchHeaders } from "@millrace/protocol";
 import { COMMITTED, type Isolation } from "../../partitions/partition.js";
-import { demandSuccess, type OwnCluster } from "../own-cluster.js";
+import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 
-const READ_BYTES = 1024 * 1024;
+const UNCOMMITTED: Isolation = 0;
 
 /** One partition's lost records: those from the cut on, and those that the promotion aborted. */
 export class LostRecords {
@@ -35,11 +35,15 @@ export class LostRecords {
     return baseOffset >= (abortedFrom ?? this.#cut);
   }
 
-  /** Counts the lost records that a reader of committed records sees before `endOffset`. */
-  async count(endOffset: number): Promise<number> {
+  /** Counts the lost records that were not aborted. Behind an open transaction all count. */
+  async count({ endOffset, openTransactions }: PartitionProgress): Promise<number> {
+    const stableOffset = Math.min(endOffset, ...openTransactions.map((it) => it.firstOffset));
     let count = 0;
     for (let offset = this.firstOffset; offset < endOffset; ) {
-      const { nextOffset, records } = await this.read(offset, COMMITTED);
+      const { nextOffset, records } = await this.read(
+        offset,
+        offset < stableOffset ? COMMITTED : UNCOMMITTED,
+      );
       for (const { header } of batchHeaders(records)) {
         count += this.includes(header) ? header.recordCount : 0;
       }
@@ -48,41 +52,8 @@ export class LostRecords {
     return count;
   }
 
-  /**
-   * Reads batches from the partition's leader, from `offset` or from the log's later start.
-   * @throws Error if the leader has nothing there yet
-   */
-  async read(
-    offset: number,
-    isolationLevel: Isolation,
-  ): Promise<{ readonly records: Uint8Array; readonly nextOffset: number }> {
-    const { name, partitions, topicId } = this.#topic;
-    const leader = partitions[this.#partition]?.leader ?? -1;
-    const place = { topicId, partition: this.#partition, currentLeaderEpoch: -1 };
-    const listed = await this.#own.request(leader, "listOffsets", {
-      isolationLevel: 0,
-      partitions: [{ ...place, timestamp: EARLIEST_TIMESTAMP }],
-    });
-    demandSuccess(listed.body.partitions);
-    const fetchOffset = Math.max(offset, listed.body.partitions[0]?.offset ?? 0);
-    const unused = { lastFetchedEpoch: -1, flushedOffset: -1, logStartOffset: -1 };
-    const { body, records } = await this.#own.request(leader, "fetch", {
-      replicaId: -1,
-      sessionId: 0,
-      sessionEpoch: -1,
-      forgotten: [],
-      rack: null,
-      maxWaitMs: 0,
-      minBytes: 0,
-      maxBytes: READ_BYTES,
-      isolationLevel,
-      partitions: [{ ...place, ...unused, fetchOffset, maxBytes: READ_BYTES }],
-    });
-    demandSuccess(body.partitions);
-    const lastOffset = [...batchHeaders(records)].at(-1)?.header.lastOffset ?? fetchOffset - 1;
-    if (lastOffset < offset) {
-      throw new Error(`${name}-${this.#partition} cannot be read at offset ${offset} yet`);
-    }
-    return { records, nextOffset: lastOffset + 1 };
+  /** Reads batches from `offset`, or from the log's later start. */
+  read(offset: number, isolation: Isolation): ReturnType<OwnCluster["read"]> {
+    return this.#own.read(this.#topic, this.#partition, offset, isolation);
   }
 }

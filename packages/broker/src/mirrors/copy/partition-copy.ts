@@ -17,8 +17,8 @@ import type {
   WantedPartition,
 } from "../remote/source.js";
 import { partitionName } from "../topics.js";
-import { abortTransactions } from "./abort-transactions.js";
 import { appendBatches, isSameBatch } from "./append-batches.js";
+import { endTransactions } from "./end-transactions.js";
 import { LagMeter } from "./lag.js";
 import { isPurged } from "./purged-topics.js";
 
@@ -114,7 +114,7 @@ export class PartitionCopy {
     // Each marker takes one of the purged offsets.
     const hasRoom = position + log.producers.transactions.open.size <= startOffset;
     if (startOffset > position && hasRoom && isPurged(view, topic) && this.#entry !== undefined) {
-      await abortTransactions(this.partition, this.#broker.runtime);
+      await endTransactions(this.partition, this.#broker.runtime);
       this.#purgedTo = startOffset;
     } else if (startOffset > position) {
       throw fault(
@@ -189,9 +189,10 @@ export class PartitionCopy {
 
   /** Deletes the records that the source has deleted, as far as they are replicated here. */
   async trim(): Promise<void> {
-    const { highWatermark, logStartOffset, wholeLog } = this.partition;
-    const offset = Math.min(Math.max(this.#sourceStartOffset, this.#firstOffset), highWatermark);
-    if (offset > logStartOffset && this.#entry !== undefined && !this.partition.holds.isHeld) {
+    const { highWatermark, holds, logStartOffset, wholeLog } = this.partition;
+    const endOffset = Math.min(highWatermark, holds.rewindPoint?.startOffset ?? highWatermark);
+    const offset = Math.min(Math.max(this.#sourceStartOffset, this.#firstOffset), endOffset);
+    if (offset > logStartOffset && this.#entry !== undefined && !holds.isHeld) {
       await wholeLog.deleteBefore(offset);
     }
   }

@@ -6,9 +6,9 @@ import { type Partition, STORED } from "../../partitions/partition.js";
 import { Problems } from "../problems.js";
 import { ledPartitions, partitionName, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
-import { abortTransactions } from "./abort-transactions.js";
 import { appendBatches } from "./append-batches.js";
 import { assertSaved } from "./end-rules.js";
+import { endTransactions } from "./end-transactions.js";
 import { LostRecords } from "./lost-records.js";
 
 export class SwitchDuties implements Worker {
@@ -24,7 +24,7 @@ export class SwitchDuties implements Worker {
     const { broker } = this.#context;
     const topics = topicsOf(broker.controller.image, mirror, "sealing", "receiving", "cutting");
     for (const partition of topics.flatMap(({ topic }) => ledPartitions(broker, topic))) {
-      await this.problems.attempt(partitionName(partition), () => this.#serve(partition));
+      await this.problems.attempt(partitionName(partition), () => this.#serve(partition, mirror));
     }
     this.problems.endRound();
   }
@@ -36,19 +36,20 @@ export class SwitchDuties implements Worker {
     return mayWrite ? mirroredTopics(broker.controller.image).get(topicId) : undefined;
   }
 
-  async #serve(partition: Partition): Promise<void> {
+  async #serve(partition: Partition, { committing, cutStep }: Mirror): Promise<void> {
     const entry = this.#entryOf(partition);
     const stop = entry?.stops[partition.partition] ?? 0;
     if (entry?.phase === "sealing") {
-      await abortTransactions(partition, this.#context.broker.runtime);
+      await endTransactions(partition, this.#context.broker.runtime, committing);
     } else if (entry?.phase === "receiving") {
       await this.#receive(partition, entry, stop);
     } else if (entry?.phase === "cutting" && partition.log.logEndOffset > stop) {
       assertSaved(this.#context.broker.controller.image, partition.topic, entry);
       // A tier states the outcome of its transactions. Those that the promotion aborted may have
-      // committed here, so their records are copied again.
+      // committed here, so their records are copied again. A rewound copy's tier ends before them.
       const reopened = entry.aborted.filter((each) => each.partition === partition.partition);
-      const firstOffsets = partition.wholeLog.copy ? reopened.map((each) => each.firstOffset) : [];
+      const isStated = partition.wholeLog.copy !== undefined && cutStep !== "rewinding";
+      const firstOffsets = isStated ? reopened.map((each) => each.firstOffset) : [];
       await partition.cutBack(Math.min(stop, ...firstOffsets));
     }
   }
@@ -72,5 +73,7 @@ export class SwitchDuties implements Worker {
       appendBatches(partition, records, { runtime: broker.runtime, keeps, fillTo: nextOffset });
       await log.whenFlushed(log.logEndOffset - 1);
     }
+    // The transactions that were open at the end of a rewound copy.
+    await endTransactions(partition, broker.runtime);
   }
 }

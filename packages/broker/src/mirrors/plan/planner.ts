@@ -2,6 +2,8 @@
 // promotion or a reversal. It runs on the controller's node, and keeps its state in the metadata.
 
 import type { Mirror } from "@millrace/controller/internal";
+import { applyCut } from "../cuts/apply-cut.js";
+import type { CutFollower } from "../cuts/cut-follower.js";
 import { storedNotes, tieringNotes } from "../notes.js";
 import { Problems } from "../problems.js";
 import type { Source } from "../remote/source.js";
@@ -55,7 +57,10 @@ export class Planner implements Worker {
 }
 
 /** Returns the plan for a mirror of a source. */
-export function inboundPlan(source: Source, schemas: SchemaFollower | undefined) {
+export function inboundPlan(
+  source: Source,
+  { cutFollower, schemas }: { cutFollower: CutFollower; schemas: SchemaFollower | undefined },
+) {
   const groups = new GroupFollower(source);
   const drain = new Drain(source);
   const obstacles = new Obstacles(drain);
@@ -84,7 +89,8 @@ export function inboundPlan(source: Source, schemas: SchemaFollower | undefined)
     }
     const notes = storedNotes([...round.notes, ...tieringNotes(round.broker, view)]);
     if (isFinal && hasArrived(round, view)) {
-      await stopCopying(round, view, notes);
+      // The last cut brings the delayed records that wait at the source.
+      await stopCopying(round, view, { notes, hasDelayedRecords: await cutFollower.follow() });
     } else if (notes.join() !== round.mirror.notes.join()) {
       await round.store({ notes });
     }
@@ -93,7 +99,9 @@ export function inboundPlan(source: Source, schemas: SchemaFollower | undefined)
     const { state } = round.mirror;
     await releaseOrphans(round);
     if (state === "promoting" || state === "deleting") {
-      await finishPromotion(round);
+      if (await applyCut(round, source)) {
+        await finishPromotion(round);
+      }
     } else if (isReversing(round.image, round.mirror)) {
       await advanceReversal(round);
     } else if (state !== "paused") {

@@ -3,6 +3,7 @@
 import { isMillraceError } from "@millrace/protocol";
 import { removeMirror } from "../as-source.js";
 import { assertDrained } from "../copy/end-rules.js";
+import { forgetCut } from "../cuts/apply-cut.js";
 import { isKafka } from "../remote/settings.js";
 import type { Source, SourceView } from "../remote/source.js";
 import { promotionKind } from "./follow-history.js";
@@ -119,7 +120,7 @@ export function hasArrived(round: Round, view: SourceView): boolean {
 export async function stopCopying(
   round: Round,
   view: SourceView,
-  notes: readonly string[],
+  { notes, hasDelayedRecords }: { notes: readonly string[]; hasDelayedRecords: boolean },
 ): Promise<void> {
   const { isOnce } = round.mirror;
   let delayedRecords = 0;
@@ -132,7 +133,7 @@ export async function stopCopying(
       ? entry.stops
       : source && allPartitions(source).map(({ endOffset }) => endOffset);
     assertDrained(topic.name, ends, sourceEnds);
-    delayedRecords += source?.delayedRecords ?? 0;
+    delayedRecords += hasDelayedRecords ? 0 : (source?.delayedRecords ?? 0);
   }
   // The block does not stop the source's registry, which may go on issuing ids.
   const leavesSchemaGap = !isOnce && !isKafka(round.mirror.address);
@@ -150,11 +151,12 @@ export async function finishPromotion(round: Round): Promise<void> {
   });
   await round.forEachTopic("copying", async (own) => {
     const partitions = round.settled(own.topic);
-    const aborted = partitions.flatMap(({ openTransactions, partition }) =>
-      openTransactions.map((open) => ({ ...open, partition })),
+    const open = partitions.flatMap(({ openTransactions, partition }) =>
+      openTransactions.map((each) => ({ ...each, partition })),
     );
+    const aborted = open.filter(({ producerId }) => !round.mirror.committing.includes(producerId));
     await round.storeTopic(own, {
-      phase: aborted.length > 0 ? "sealing" : "writable",
+      phase: open.length > 0 ? "sealing" : "writable",
       generation: own.entry.generation + 1,
       promotionKind: promotionKind(round),
       // The old source differs from a diverged copy at an unknown offset, so it cannot be cut back.
@@ -164,6 +166,7 @@ export async function finishPromotion(round: Round): Promise<void> {
     });
   });
   if (round.topics("copying", "sealing").length === 0) {
+    await forgetCut(round);
     await (round.mirror.state === "deleting"
       ? removeMirror(round, round.mirror)
       : round.store({ state: "promoted", credentials: null }));

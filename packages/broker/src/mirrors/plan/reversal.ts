@@ -1,10 +1,12 @@
 // The steps of a reversal on the old source: save the lost records, cut them off, rewind groups.
+// A consistent promotion takes the same steps on its copies.
 
 import { mirroredTopics } from "@millrace/controller/internal";
 import { isMillraceError } from "@millrace/protocol";
 import { isCompacted } from "@millrace/storage";
 import { cutProgress } from "../../queues/cut-progress.js";
 import { LostRecords } from "../copy/lost-records.js";
+import { OwnSchedule } from "../cuts/own-schedule.js";
 import type { PartitionProgress } from "../own-cluster.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
@@ -12,9 +14,24 @@ import type { Round } from "./round.js";
 const NAME_LENGTH_MAX = 249;
 
 export async function advanceReversal(round: Round): Promise<void> {
+  await handOver(round);
   await round.readProgress();
   await round.forEachTopic("cutting", (own) => finishCut(round, own));
   await round.forEachTopic("saving", (own) => save(round, own));
+}
+
+/** Removes the delayed records that the promoted mirror has taken over. It copies them back. */
+async function handOver(round: Round): Promise<void> {
+  const topics = round.topics("saving").filter(({ entry }) => entry.handOver.length > 0);
+  if (topics[0] !== undefined) {
+    const topicIds = topics.map(({ topic }) => topic.topicId);
+    await new OwnSchedule(round, topicIds).handOver(topics[0].entry.handOver);
+    const done = topics.map(({ entry, topic }) => ({
+      topicId: topic.topicId,
+      entry: { ...entry, handOver: [] },
+    }));
+    await round.store({}, { topics: done });
+  }
 }
 
 /** Releases the topics with lost records whose originals were deleted during the reversal. */
@@ -29,7 +46,9 @@ export async function releaseOrphans(round: Round): Promise<void> {
 async function save(round: Round, own: OwnTopic): Promise<void> {
   const { entry, topic } = own;
   const partitions = round.settled(topic);
-  if (partitions.some(({ openTransactions }) => openTransactions.length > 0)) {
+  // A rewind cuts a copy, whose open transactions never end, and whose compaction was held.
+  const isRewind = round.mirror.cutStep === "rewinding";
+  if (!isRewind && partitions.some(({ openTransactions }) => openTransactions.length > 0)) {
     throw new Error("the reversal waits for open transactions: millrace transactions list");
   }
   const lostTopic = round.image.topicsByName.get(entry.lostTopic ?? "");
@@ -41,14 +60,16 @@ async function save(round: Round, own: OwnTopic): Promise<void> {
     }
   } else {
     const saved = round.settled(lostTopic);
-    if (saved.some(({ endOffset, partition }) => endOffset < (lostEntry.stops[partition] ?? 0))) {
+    const isUnfinished = ({ endOffset, openTransactions, partition }: PartitionProgress): boolean =>
+      endOffset < (lostEntry.stops[partition] ?? 0) || openTransactions.length > 0;
+    if (saved.some(isUnfinished)) {
       return;
     }
     const free = { ...lostEntry, phase: "writable", mirror: "", cuts: [] } as const;
     released.push({ topicId: lostTopic.topicId, entry: free });
   }
   // Compaction may have removed values in favour of lost ones, so such a log is copied again.
-  const isCompacting = isCompacted(round.broker.partitions.config(topic.name));
+  const isCompacting = !isRewind && isCompacted(round.broker.partitions.config(topic.name));
   const isCopiedAgain = ({ endOffset, partition }: PartitionProgress): boolean =>
     isCompacting && endOffset > (entry.cuts[partition] ?? 0);
   const cutting = {
@@ -68,9 +89,11 @@ async function createLostTopic(
 ): Promise<boolean> {
   const stops = [];
   let lostRecords = 0;
-  for (const { endOffset, partition } of partitions) {
-    const count = await new LostRecords(round.own, topic, partition, entry).count(endOffset);
-    stops.push(count > 0 ? endOffset : 0);
+  for (const progress of partitions) {
+    const count = await new LostRecords(round.own, topic, progress.partition, entry).count(
+      progress,
+    );
+    stops.push(count > 0 ? progress.endOffset : 0);
     lostRecords += count;
   }
   if (lostRecords === 0) {
@@ -131,26 +154,20 @@ async function finishCut(round: Round, own: OwnTopic): Promise<void> {
 
 /** A group that has read lost records would skip the records that replace them. */
 async function rewindGroups({ own }: Round, { entry, topic }: OwnTopic): Promise<void> {
-  for (const nodeId of own.liveBrokers) {
-    for (const { groupId, type } of (await own.request(nodeId, "listGroups", {})).body.groups) {
-      const rewound = (await own.offsets(groupId)).flatMap((each) => {
-        const cut =
-          each.topicId === topic.topicId
-            ? cutProgress(each, entry.cuts[each.partition] ?? 0)
-            : each;
-        return cut === each ? [] : [cut];
+  for (const { groupId, type } of await own.groups()) {
+    const rewound = (await own.offsets(groupId)).flatMap((each) => {
+      const cut =
+        each.topicId === topic.topicId ? cutProgress(each, entry.cuts[each.partition] ?? 0) : each;
+      return cut === each ? [] : [cut];
+    });
+    if (rewound.length > 0) {
+      const stored =
+        type === "share" ? own.replaceQueue(groupId, rewound) : own.commit(groupId, rewound);
+      await stored.catch((error: unknown) => {
+        throw isMillraceError(error) && error.code === "NON_EMPTY_GROUP"
+          ? new Error(`group ${groupId} has read lost records: stop it, so that it can be rewound`)
+          : error;
       });
-      if (rewound.length > 0) {
-        const stored =
-          type === "share" ? own.replaceQueue(groupId, rewound) : own.commit(groupId, rewound);
-        await stored.catch((error: unknown) => {
-          throw isMillraceError(error) && error.code === "NON_EMPTY_GROUP"
-            ? new Error(
-                `group ${groupId} has read lost records: stop it, so that it can be rewound`,
-              )
-            : error;
-        });
-      }
     }
   }
 }

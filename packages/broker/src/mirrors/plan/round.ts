@@ -4,6 +4,7 @@
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
 import type { BrokerServices } from "../../broker-services.js";
+import type { CutStore } from "../cuts/cut-store.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 import type { Problem, Problems } from "../problems.js";
 import { type OwnTopic, topicsOf } from "../topics.js";
@@ -12,6 +13,7 @@ import type { MirrorServices } from "../worker.js";
 export class Round {
   readonly broker: BrokerServices;
   readonly own: OwnCluster;
+  readonly cuts: CutStore;
   readonly problems: Problems;
   /** The differences from the source that stop nothing. */
   readonly notes: string[] = [];
@@ -20,9 +22,10 @@ export class Round {
   #mirror: Mirror;
   #progress = new Map<string, PartitionProgress>();
 
-  constructor({ broker, own }: MirrorServices, mirror: Mirror, problems: Problems) {
+  constructor({ broker, cuts, own }: MirrorServices, mirror: Mirror, problems: Problems) {
     this.broker = broker;
     this.own = own;
+    this.cuts = cuts;
     this.problems = problems;
     this.#mirror = mirror;
   }

@@ -11,6 +11,8 @@ import {
 } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { STORED } from "../../partitions/partition.js";
+import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import { RemoteCut } from "../cuts/remote-cut.js";
 import { demandSuccess } from "../own-cluster.js";
 import { fault } from "../problems.js";
 import { LoginBackoff } from "./login-backoff.js";
@@ -151,8 +153,19 @@ export class MillraceSource implements Source {
     return (await Promise.all(lists)).flat();
   }
 
-  async block({ name, pattern, revision }: Mirror, topicIds: readonly string[]): Promise<void> {
-    const request = { name, pattern, revision, topicIds, clusterId: this.#broker.clusterId };
+  async block(
+    { name, pattern, revision }: Mirror,
+    topicIds: readonly string[],
+    handOver: readonly ScheduleEnd[] = [],
+  ): Promise<void> {
+    const request = {
+      name,
+      pattern,
+      revision,
+      topicIds,
+      handOver,
+      clusterId: this.#broker.clusterId,
+    };
     await this.#client.request("any", "blockMirrorSource", request);
   }
 
@@ -174,6 +187,11 @@ export class MillraceSource implements Source {
       throw new MillraceError("INVALID_REQUEST", `GET ${path} on the source failed: ${body}`);
     }
     return status === 200 ? JSON.parse(body) : undefined;
+  }
+
+  async takeCut(): Promise<RemoteCut> {
+    await this.#brokers();
+    return await RemoteCut.take(this.#client, this.#settings.pattern);
   }
 
   close(): Promise<void> {

@@ -2,6 +2,8 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
+import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import type { RemoteCut } from "../cuts/remote-cut.js";
 import type { GroupOffset } from "../own-cluster.js";
 
 type DescribedTopic = ResponseOf<"describeMirrorSource">["topics"][number];
@@ -68,7 +70,13 @@ export interface Source {
   /** Lists the groups that the mirror's login may see. */
   groups(): Promise<readonly SourceGroup[]>;
   /** Makes topics read-only for the mirror's promotion; no topics: ends that. */
-  block?(mirror: Mirror, topicIds: readonly string[]): Promise<void>;
+  block?(
+    mirror: Mirror,
+    topicIds: readonly string[],
+    handOver?: readonly ScheduleEnd[],
+  ): Promise<void>;
+  /** Takes a cut of the mirror's topics. The caller must release it. */
+  takeCut?(): Promise<RemoteCut>;
   /** Returns the settings of the groups that have some, by group id. */
   groupConfigs?(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
   readonly registry?: SourceRegistry;

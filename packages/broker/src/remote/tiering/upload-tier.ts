@@ -13,20 +13,20 @@ import { assertCaughtUp, isPrefixOf, Upload, type UploadContext } from "../uploa
 
 /** Whether the stable records from the offset on fill a chunk, or keep a sealed segment on disk. */
 export function hasBacklog(
-  { lastStableOffset, log }: Partition,
+  { finalOffset, log }: Partition,
   offset: Offset,
   chunkBytes: number,
 ): boolean {
   const sealedEnd = log.segmentSizes.at(-1)?.baseOffset ?? 0;
   return (
-    (offset < sealedEnd && sealedEnd <= lastStableOffset) ||
-    log.availableBytes(offset, lastStableOffset) >= chunkBytes
+    (offset < sealedEnd && sealedEnd <= finalOffset) ||
+    log.availableBytes(offset, finalOffset) >= chunkBytes
   );
 }
 
 const isCurrent = (partition: Partition, copy: TieredCopy): boolean =>
   copy.endOffset === partition.highWatermark &&
-  copy.tier.endOffset >= partition.lastStableOffset &&
+  copy.tier.endOffset >= partition.finalOffset &&
   (copy.tier.oldest?.endOffset ?? Number.POSITIVE_INFINITY) > copy.startOffset &&
   (copy.endOffset === copy.tier.endOffset || isPrefixOf(partition.log, copy));
 
@@ -36,7 +36,7 @@ export async function uploadTier(
   context: UploadContext,
 ): Promise<void> {
   const { broker, generation, scope } = context;
-  const { highWatermark, lastStableOffset, log } = partition;
+  const { highWatermark, finalOffset, log } = partition;
   const { tier } = previous;
   const isInStore = previous.generation === generation;
   if (!isInStore && tier.oldest !== null) {
@@ -54,7 +54,7 @@ export async function uploadTier(
   if (tier.oldest !== null) {
     await upload.continueFrom(previous, async () => {
       await list.dropLastWhile((chunk) => !hasBlocks(chunk));
-      if (lastStableOffset >= tier.endOffset) {
+      if (finalOffset >= tier.endOffset) {
         const isOnDisk = ({ startOffset }: Chunk): boolean =>
           Math.max(startOffset, previous.startOffset) >= log.logStartOffset;
         await (scope === "full"
@@ -70,7 +70,7 @@ export async function uploadTier(
   const committableFrom = Math.max(tier.endOffset, Math.min(previous.endOffset, highWatermark));
   const chunkBytes = broker.config["remote.storage.chunk.bytes"];
   await upload.extend({
-    endOffset: lastStableOffset,
+    endOffset: finalOffset,
     committableFrom,
     withBlocks: true,
     continuesAt: (offset) =>

@@ -3,12 +3,20 @@
 
 import {
   type DecodedRecord,
+  murmur2,
   RecordBatchBuilder,
   type RecordInput,
   type TopicId,
   uuidToBytes,
 } from "@millrace/protocol";
-import { decodeEnvelope, dueTimeOf, encodeEnvelope } from "@millrace/protocol/internal";
+import {
+  copyKey,
+  decodeEnvelope,
+  dueTimeOf,
+  encodeEnvelope,
+  sentKey,
+  tokenOf,
+} from "@millrace/protocol/internal";
 import type { IsCommitted } from "../../cuts/coordinator-state.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { InternalProducer } from "../../partitions/internal-producer.js";
@@ -20,12 +28,20 @@ const POLL_MS = 100;
 
 type Readdressed = Omit<RecordInput, "timestamp"> & { readonly key: Uint8Array };
 
-/** Returns a copy of an envelope for the new topic. Its key derives from the original's. */
-function readdressed(record: DecodedRecord, topicId: TopicId): Readdressed {
+/** The key derives from the original's. With `keepsId`, the original's id cancels the copy. */
+function keyOfCopy(original: Uint8Array, topicId: TopicId, keepsId: boolean): Uint8Array {
+  const id = uuidToBytes(topicId);
+  return keepsId
+    ? copyKey(tokenOf(original), { generation: 0, cutNumber: murmur2(id) })
+    : sentKey(id.map((byte, at) => byte ^ (original[at] ?? 0)));
+}
+
+/** Returns a copy of an envelope for the new topic. */
+function readdressed(record: DecodedRecord, topicId: TopicId, keepsId: boolean): Readdressed {
   const envelope = decodeEnvelope(record.value as Uint8Array);
   const timeMs = dueTimeOf(envelope, record.timestamp);
   return {
-    key: uuidToBytes(topicId).map((byte, at) => byte ^ (record.key?.[at] ?? 0)),
+    key: keyOfCopy(record.key as Uint8Array, topicId, keepsId),
     value: encodeEnvelope({ ...envelope, topicId, isDelay: false, timeMs }),
     headers: record.headers.map(({ key, value }) => ({
       key,
@@ -53,7 +69,9 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
   const { assertCurrent, broker, partition, restore, restoreId } = part;
   const { clock, compute } = broker.runtime;
   const sourceId = restore.source.topicId;
-  const use = (envelope: DecodedRecord): Readdressed => readdressed(envelope, restoreId);
+  const isDeleted = !broker.controller.image.topicsById.has(sourceId);
+  const keepsId = isDeleted && restore.name === restore.source.name;
+  const use = (envelope: DecodedRecord): Readdressed => readdressed(envelope, restoreId, keepsId);
   const stored = await readWaiting(part, { isCommitted, use });
   // An open transaction hides the later records, among them those of an earlier attempt.
   for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {
@@ -61,7 +79,6 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
     await clock.sleep(POLL_MS);
   }
   // The records that still wait for a deleted topic move, including those that the backup lacks.
-  const isDeleted = !broker.controller.image.topicsById.has(sourceId);
   const orphans = isDeleted ? await waitingFor(part, sourceId, use) : [];
   const wanted = new Map(
     [...stored, ...orphans.map(({ content }) => content)].map((it) => [it.key.join(), it]),
@@ -75,9 +92,9 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
     builder.append({ ...record, timestamp: clock.nowMs() });
     await InternalProducer.write(partition, builder.build({ compute }));
   });
-  // An old id must not report a cancellation while the record's copy waits.
+  // The deleted topic's records have moved.
   const scheduler = await broker.schedulers.of(partition.partition);
   await inParallel(orphans, async ({ offset }) => {
-    await scheduler.cancel(offset, () => undefined);
+    await scheduler.cancelAt(offset, () => true);
   });
 }

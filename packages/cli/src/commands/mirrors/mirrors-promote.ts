@@ -2,6 +2,7 @@
 
 import type { MirrorPromotion } from "@millrace/client-admin";
 import { Command } from "commander";
+import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
@@ -22,18 +23,35 @@ const completenessText = ({ mirror: { delayedRecords } }: MirrorPromotion): stri
     ? "No record is missing."
     : `The source keeps ${counted(delayedRecords, "delayed record")}, which will not arrive here: run \`millrace scheduled list\` there.`;
 
+const rewindLines = ({ mirror: { cutTimeMs = 0, topics } }: MirrorPromotion): string[] => [
+  `They are as the source was at ${new Date(cutTimeMs).toISOString()}. Its later records are missing.`,
+  ...topics.flatMap(({ lostRecords, lostTopic, name }) =>
+    lostTopic === null
+      ? []
+      : [`Moved ${counted(lostRecords, "later record")} of ${name} to ${lostTopic}.`],
+  ),
+];
+
 async function promote(
   context: CommandContext,
   name: string,
-  options: Options & { readonly now?: boolean },
+  options: Options & { readonly now?: boolean; readonly consistent?: boolean },
 ): Promise<void> {
-  const { now = false } = options;
+  const { consistent = false, now = false } = options;
+  if (consistent && !now) {
+    throw usageError(
+      "--consistent needs --now",
+      "A planned promotion loses nothing, so it is consistent already.",
+    );
+  }
   const wait = waiting(context);
-  const result = await withMirrors(context, options, (all) => all.promote(name, { now, ...wait }));
+  const result = await withMirrors(context, options, (all) =>
+    all.promote(name, { now, consistent, ...wait }),
+  );
   wait.onProgress(result.mirror);
   const lines = [
     `Promoted mirror ${name}: its topics are writable.`,
-    now ? lossText(result) : completenessText(result),
+    ...(consistent ? rewindLines(result) : [now ? lossText(result) : completenessText(result)]),
     result.mirror.isSourceBlocked
       ? "The source's topics are read-only."
       : "The source is not blocked: keep producers away from it.",
@@ -46,10 +64,15 @@ export function mirrorsPromoteCommand(context: CommandContext): Command {
     .description("make a mirror's topics writable")
     .addArgument(nameArgument())
     .option("--now", "after a disaster: neither block the source nor wait for its last records")
+    .option(
+      "--consistent",
+      "with --now: return to the source's newest moment that has arrived whole",
+    )
     .action((name: string, options: Options) => promote(context, name, options));
   addClientOptions(command, context);
   return addExamples(command, [
     "millrace mirrors promote orders",
     "millrace mirrors promote orders --now",
+    "millrace mirrors promote orders --now --consistent",
   ]);
 }

@@ -1,0 +1,57 @@
+// Copies the delayed records that the source got between two cuts. Finished ones are only listed:
+// they must wait here until the later cut is stored, because the earlier one still counts them.
+
+import { type Arrival, copyIdsOf } from "./arrival.js";
+import type { OwnSchedule } from "./own-schedule.js";
+import type { CutState, RemoteCut } from "./remote-cut.js";
+import type { StoredCut, StoredTopic } from "./stored-cut.js";
+
+export interface DelayedCopy {
+  readonly remote: RemoteCut;
+  readonly state: CutState;
+  readonly arrival: Arrival;
+  /** The number that the cut will have. */
+  readonly number: number;
+  readonly previous: StoredCut | undefined;
+  /** The topics of the previous cut. */
+  readonly known: ReadonlyMap<string, StoredTopic>;
+}
+
+export async function copyDelayed(
+  own: OwnSchedule,
+  { arrival, known, number, previous, remote, state }: DelayedCopy,
+): Promise<StoredCut["schedule"]> {
+  const copyIds = copyIdsOf(arrival);
+  const topicIds = [...copyIds.keys()];
+  const newIds = topicIds.filter((topicId) => !known.has(copyIds.get(topicId) ?? ""));
+  const schedule: StoredCut["schedule"][number][] = [];
+  for (const [partition, { endOffset, stableOffset }] of remote.schedule?.partitions.entries() ??
+    []) {
+    const undecided = state.undecided
+      .filter((it) => it.topicId === remote.schedule?.topicId && it.partition === partition)
+      .map(({ firstOffset, producerId }) => ({ producerId, firstOffset }));
+    const end = { stableOffset, endOffset, undecided };
+    // Records behind an open transaction are read again, because its outcome was unknown.
+    const from = previous?.schedule[partition]?.end.stableOffset ?? 0;
+    const earlier = { stableOffset: from, endOffset: from, undecided: [] };
+    const passes = [
+      ...(newIds.length > 0 ? [{ topicIds: newIds, offset: 0, end: earlier }] : []),
+      { topicIds, offset: from, end },
+    ];
+    const finished: (readonly string[])[] = [];
+    for (const pass of passes) {
+      for await (const page of remote.changes({ ...pass, partition })) {
+        const records = page.records.map((it) => ({
+          ...it,
+          topicId: copyIds.get(it.topicId) ?? "",
+        }));
+        finished.push(await own.add(partition, { records, finished: page.finished }, number));
+      }
+    }
+    const arrived = state.arrived.filter(
+      ({ schedulePartition }) => schedulePartition === partition,
+    );
+    schedule.push({ end, finished: [...finished.flat(), ...arrived.flatMap((it) => it.tokens)] });
+  }
+  return schedule;
+}

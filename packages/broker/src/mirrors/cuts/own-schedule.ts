@@ -1,0 +1,82 @@
+// This cluster's schedule, as a mirror changes it through the leaders of its partitions.
+
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import type { MirrorServices } from "../worker.js";
+import type { StoredCut } from "./stored-cut.js";
+
+type Request = RequestOf<"followSchedule">;
+type Response = ResponseOf<"followSchedule">;
+
+export class OwnSchedule {
+  readonly #services: Pick<MirrorServices, "broker" | "own">;
+  readonly #topicIds: readonly string[];
+
+  /** @param topicIds the topics whose delayed records it changes */
+  constructor(services: Pick<MirrorServices, "broker" | "own">, topicIds: readonly string[]) {
+    this.#services = services;
+    this.#topicIds = topicIds;
+  }
+
+  /** The numbers of its partitions; none before the cluster's first delayed record. */
+  get partitions(): number[] {
+    const topic = this.#services.broker.controller.image.topicsByName.get(SCHEDULED_TOPIC);
+    return topic?.isInternal === true ? topic.partitions.map(({ partition }) => partition) : [];
+  }
+
+  /** Adds the new records. Returns the finished ones that wait here. */
+  async add(
+    partition: number,
+    { finished: tokens, records }: Omit<ScheduleChanges, "nextOffset">,
+    cutNumber: number,
+  ): Promise<readonly string[]> {
+    if (records.length > 0) {
+      await this.#services.broker.schedulers.prepare();
+    }
+    const hasWork = this.partitions.length > 0 && records.length + tokens.length > 0;
+    return hasWork
+      ? (await this.#ask(partition, { step: "add", cutNumber, records, tokens })).tokens
+      : [];
+  }
+
+  /** Removes the copies that the cut knows as finished. */
+  async removeFinished({ schedule }: StoredCut): Promise<void> {
+    for (const partition of this.partitions) {
+      const tokens = schedule[partition]?.finished ?? [];
+      await (tokens.length > 0 && this.#ask(partition, { step: "remove", tokens }));
+    }
+  }
+
+  /** Leaves exactly the copies that waited at the cut; without a cut, none. */
+  async resetTo(cut: StoredCut | undefined): Promise<void> {
+    for (const partition of this.partitions) {
+      const tokens = cut?.schedule[partition]?.finished ?? [];
+      await this.#ask(partition, { step: "remove", tokens, cutNumber: cut?.number ?? -1 });
+    }
+  }
+
+  listDue(partition: number, untilMs: number): Promise<Response> {
+    return this.#ask(partition, { step: "listDue", untilMs });
+  }
+
+  /** As the old source: removes the records that the promoted mirror delivers. */
+  async handOver(ends: readonly ScheduleEnd[]): Promise<void> {
+    for (const partition of this.partitions) {
+      const end = ends[partition];
+      await (end && this.#ask(partition, { step: "handOver", end }));
+    }
+  }
+
+  async #ask(
+    partition: number,
+    fields: Partial<Request> & Pick<Request, "step">,
+  ): Promise<Response> {
+    const { broker, own } = this.#services;
+    const { image } = broker.controller;
+    const leader = image.topicsByName.get(SCHEDULED_TOPIC)?.partitions[partition]?.leader ?? -1;
+    const unused = { cutNumber: null, records: [], tokens: [], untilMs: 0, end: null };
+    const request = { ...unused, partition, topicIds: this.#topicIds, ...fields };
+    return (await own.request(leader, "followSchedule", request)).body;
+  }
+}

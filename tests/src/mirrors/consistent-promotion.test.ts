@@ -1,0 +1,88 @@
+// `promote --now --consistent` equals a power cut of the source at its newest cut that has arrived.
+
+import { expect, it } from "vitest";
+import { finishShop, startShop } from "../backups/shop.js";
+import { valuesOf } from "../backups/world.js";
+import { cutLink, Site } from "../sim/mirrors/site.js";
+import { numbered, withSites } from "./sites.js";
+
+const consistent = { now: true, consistent: true };
+
+const firstCut = (site) => site.mirror(({ cutTimeMs }) => cutTimeMs !== undefined);
+
+it.each([1, 3])("keeps transactions, positions and delays exact, on %i brokers", (nodes) =>
+  withSites(
+    async ({ eu, simulation, us }) => {
+      const stop = await startShop(simulation, eu);
+      await us.admin.mirrors.create("*", { from: eu.address });
+      await firstCut(us);
+      await simulation.sleep(1500);
+      const heal = cutLink(simulation, eu, us);
+      await stop();
+      const { mirror } = await us.admin.mirrors.promote("*", consistent);
+      const { invoices, orders, reminders } = await finishShop(simulation, us);
+      expect(orders.length).toBeGreaterThan(5);
+      expect({ invoices, reminders }).toEqual({ invoices: orders, reminders: orders });
+
+      const { lostRecords, lostTopic } = mirror.topics.find(({ name }) => name === "orders");
+      const aside = valuesOf(await us.read(lostTopic));
+      expect(aside).toHaveLength(lostRecords);
+      expect([...orders, ...aside].sort()).toEqual(numbered(orders.length + aside.length).sort());
+
+      heal();
+      await eu.admin.mirrors.reverse("*", { from: us.address });
+      await eu.caughtUp();
+      for (const topic of ["orders", "invoices", "reminders"]) {
+        expect(await eu.read(topic)).toEqual(await us.read(topic));
+      }
+    },
+    { eu: { nodes }, us: { nodes } },
+  ),
+);
+
+it("has the values of the cut in spite of compaction and trims", () =>
+  withSites(async ({ eu, simulation }) => {
+    const broker = { "log.cleaner.backoff.ms": "100" };
+    const ap = await Site.start(simulation, "ap", { broker });
+    const small = { "segment.bytes": "200" };
+    await eu.admin.createTopic("prices", { config: { ...small, "cleanup.policy": "compact" } });
+    await eu.admin.createTopic("events", { config: small });
+    await eu.write("prices", ["tea=old"]);
+    await eu.write("orders", numbered(3));
+    await eu.write("events", numbered(5));
+    await ap.admin.mirrors.create("*", { from: eu.address });
+    await firstCut(ap);
+
+    await eu.write(
+      "prices",
+      numbered(12).map((value) => `tea=${value}`),
+    );
+    await eu.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 3 }]);
+    await eu.write("events", numbered(5, 5));
+    await simulation.sleep(1000);
+    cutLink(simulation, eu, ap);
+    await simulation.sleep(20_000);
+    await ap.admin.mirrors.promote("*", consistent);
+    expect(valuesOf(await ap.read("prices"))).toEqual(["old"]);
+    expect(valuesOf(await ap.read("orders"))).toEqual(numbered(3));
+    expect(valuesOf(await ap.read("events"))).toEqual(numbered(5));
+    await ap.write(
+      "prices",
+      numbered(12).map((value) => `tea=${value}`),
+    );
+    await ap.until(async () => !valuesOf(await ap.read("prices")).includes("old"));
+  }));
+
+it("is refused without a cut, and without now", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    const ap = await Site.start(simulation, "ap");
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await ap.admin.mirrors.create("orders", { from: us.address });
+    await firstCut(us);
+    expect(await ap.caughtUp()).toMatchObject({ cutTimeMs: undefined, problems: [] });
+    const refusalOf = (options) =>
+      ap.admin.mirrors.promote("orders", options).catch((it) => it.code);
+    expect(await refusalOf(consistent)).toBe("POLICY_VIOLATION");
+    expect(await refusalOf({ consistent: true })).toBe("INVALID_ARGUMENT");
+    expect((await ap.admin.mirrors.list())[0].state).toBe("running");
+  }));

@@ -1,0 +1,85 @@
+// Waiting delayed records follow a mirror, and exactly one of the two clusters delivers each.
+
+import { expect, it } from "vitest";
+import { clientOf } from "../backups/shop.js";
+import { valuesOf } from "../backups/world.js";
+import { cutLink } from "../sim/mirrors/site.js";
+import { withSites } from "./sites.js";
+
+const later = async (site, value, delayMs) =>
+  (await clientOf(site).producer().send({ topic: "orders", value, delayMs })).id;
+const valuesIn = async (site) => valuesOf(await site.read("orders"));
+const waitingIn = async (site) => (await site.admin.scheduled.list()).counts.get("orders") ?? 0;
+
+it.each([1, 3])("move with a planned switch-over and back, on %i brokers", (nodes) =>
+  withSites(
+    async ({ eu, simulation, us }) => {
+      await later(eu, "before the mirror", 40_000);
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      await later(eu, "at the source", 7_000);
+      await eu.admin.scheduled.cancel(await later(eu, "cancelled", 40_000));
+      await simulation.sleep(14_000);
+      const id = await later(eu, "cancelled after the switch-over", 40_000);
+      await later(eu, "after the return", 120_000);
+      expect((await us.admin.mirrors.promote("orders")).mirror.delayedRecords).toBe(0);
+      expect([await waitingIn(eu), await waitingIn(us)]).toEqual([0, 3]);
+      expect(await us.admin.scheduled.cancel(id)).toBe(true);
+      await eu.admin.mirrors.reverse("orders", { from: us.address });
+      await simulation.sleep(40_000);
+      await eu.admin.mirrors.promote("orders");
+      await simulation.sleep(100_000);
+      expect(await valuesIn(eu)).toEqual([
+        "at the source",
+        "before the mirror",
+        "after the return",
+      ]);
+      expect([await waitingIn(eu), await waitingIn(us)]).toEqual([0, 0]);
+    },
+    { eu: { nodes }, us: { nodes } },
+  ),
+);
+
+it("are not repeated by promote --now if they were delivered after the last cut", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    await later(eu, "twin", 8_000);
+    await later(eu, "twin", 60_000);
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.until(async () => (await valuesIn(us)).length > 0);
+    expect(await waitingIn(us)).toBe(2);
+    const heal = cutLink(simulation, eu, us);
+    await later(eu, "never copied", 100_000);
+    await us.admin.mirrors.promote("orders", { now: true });
+    heal();
+    await eu.admin.mirrors.reverse("orders", { from: us.address });
+    await simulation.sleep(70_000);
+    expect(await valuesIn(us)).toEqual(["twin", "twin"]);
+    await eu.admin.mirrors.promote("orders");
+    await simulation.sleep(60_000);
+    expect(await valuesIn(eu)).toEqual(["twin", "twin", "never copied"]);
+  }));
+
+it("wait silently on a mirror, and stay at the source if it is deleted", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    const id = await later(eu, "reminder", 10_000);
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.until(() => waitingIn(us));
+    await us.admin.mirrors.pause("orders");
+    await simulation.sleep(60_000);
+    expect(us.host.hosts[0].node.health().stalls).toEqual([]);
+    await expect(us.admin.scheduled.cancel(id)).rejects.toMatchObject({ code: "POLICY_VIOLATION" });
+    await us.admin.mirrors.delete("orders");
+    await simulation.sleep(2_000);
+    expect([await valuesIn(eu), await valuesIn(us)]).toEqual([["reminder"], []]);
+  }));
+
+it("have ids that cancel no record of another cluster", () =>
+  withSites(async ({ eu, us }) => {
+    await us.admin.createTopic("orders");
+    const [foreign, own] = [await later(eu, "one", 60_000), await later(us, "other", 60_000)];
+    const place = own.replace(/-[^-]+$/, "");
+    expect(foreign).toMatch(new RegExp(`^${place}-`));
+    expect(await us.admin.scheduled.cancel(foreign)).toBe(false);
+    expect(await us.admin.scheduled.cancel(place)).toBe(false);
+    expect((await us.admin.scheduled.list()).records).toMatchObject([{ id: own }]);
+    expect(await us.admin.scheduled.cancel(own)).toBe(true);
+  }));
