@@ -55,6 +55,11 @@ export interface CreateMirrorOptions extends ChangeMirrorOptions, MirrorWaitOpti
   readonly last?: number | undefined;
   /** Copies the present records, then makes the topics writable and deletes the mirror. */
   readonly once?: boolean | undefined;
+  /**
+   * With `once`, receives each difference from the source, such as delayed records that still wait
+   * there. Default: the client's logger.
+   */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 /** The options of a reversal. */

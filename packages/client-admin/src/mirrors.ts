@@ -12,7 +12,12 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { isMillraceError, MillraceError, type RequestOf } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import { callOptions } from "./arguments.js";
 import { readCallOptions } from "./call-options.js";
 import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
@@ -77,14 +82,11 @@ const alterOptions = {
   bytesPerSecond: count,
 };
 
+const callback = <T>(): Rule<T> => rule<T>("a function", (value) => typeof value === "function");
+
 const waitOptions = {
   ...callOptions,
-  onProgress: optional(
-    rule<NonNullable<MirrorWaitOptions["onProgress"]>>(
-      "a function",
-      (value) => typeof value === "function",
-    ),
-  ),
+  onProgress: optional(callback<NonNullable<MirrorWaitOptions["onProgress"]>>()),
 };
 
 const changeOptions = {
@@ -101,6 +103,7 @@ const createOptions = {
   topics: optional(textOf("a topic or a pattern")),
   last: count,
   once: optional(trueOrFalse),
+  onWarning: optional(callback<NonNullable<CreateMirrorOptions["onWarning"]>>()),
 };
 const promoteOptions = {
   ...waitOptions,
@@ -157,7 +160,7 @@ export class MirrorAdmin {
     if ((from === undefined) === (to === undefined)) {
       throw refusal('a mirror needs either its source, { from: "wss://..." }, or a target in "to"');
     }
-    await this.#change(name, given, {
+    const { warnings = [] } = await this.#change(name, given, {
       ...connectionOf(given),
       action: "create",
       address: from ?? to ?? null,
@@ -169,6 +172,11 @@ export class MirrorAdmin {
       copiesSchemas: schemas,
       schemas: scopeOf(given) ?? "used",
     });
+    const { logger } = this.#context().client.runtime;
+    const { onWarning = (message) => logger.warn({ mirror: name }, message) } = given;
+    for (const message of warnings) {
+      onWarning(message);
+    }
     const left = once && (await this.#waitWhile(name, given, ({ failure }) => !failure));
     if (left) {
       const message = `the copy is incomplete: ${left.failure}. The mirror ${name} continues when that is done, or can be deleted`;
@@ -269,7 +277,11 @@ export class MirrorAdmin {
     return mirror;
   }
 
-  async #change(name: string, options: CallOptions, change: Change): Promise<void> {
+  async #change(
+    name: string,
+    options: CallOptions,
+    change: Change,
+  ): Promise<ResponseOf<"alterMirror">> {
     const request = {
       name: readArgument(name, "name", mirrorName),
       address: null,
@@ -284,13 +296,16 @@ export class MirrorAdmin {
       ...change,
     };
     const context = this.#context();
-    await call(context, options, async (attempt) => {
-      await context.client.request("any", "alterMirror", request, attempt).catch((error) => {
+    return await call(context, options, async (attempt) => {
+      try {
+        return (await context.client.request("any", "alterMirror", request, attempt)).body;
+      } catch (error) {
         const isGone = isMillraceError(error) && error.code === "RESOURCE_NOT_FOUND";
         if (!(isGone && attempt.isRepeated && change.action === "delete")) {
           throw error;
         }
-      });
+        return {};
+      }
     });
   }
 

@@ -204,6 +204,12 @@ export function optional<T>(inner: Schema<T>, absent: T): Schema<T> {
   return { ...required, isOptional: true, absent };
 }
 
+/** Lets a sender omit the fields that came after the first release of a message. */
+export const withOptional = <Body, Name extends keyof Body>(
+  schema: Schema<Body>,
+  ..._: readonly Name[]
+): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> => schema as never;
+
 /** As `optional`, for a field of a map that mostly has this value: it is then left out. */
 export function sparse<T>(inner: Schema<T>, absent: T): Schema<T> {
   const isEmpty = (value: unknown): boolean => Array.isArray(value) && value.length === 0;

@@ -42,6 +42,29 @@ it("keeps a queue's finished and postponed jobs when its state is ahead of the c
     expect((await work(eu)).filter((job) => job !== "new")).toEqual(["newer"]);
   }));
 
+it.each([false, true])("copies the start and the isolation of a queue (once: %s)", (once) =>
+  withSites(async ({ eu, us, simulation }) => {
+    await eu.write("orders", ["old"]);
+    const options = { group: "packers", topics: "orders", mode: "queue" } as const;
+    const first = { ...options, from: "latest", isolation: "uncommitted" } as const;
+    const worker = new QueueConsumer({ ...first, client: eu.client });
+    const running = worker.run(() => {});
+    await simulation.sleep(3_000);
+    await worker.close();
+    await running;
+    await us.admin.mirrors.create("orders", { from: eu.address, once });
+    await (once || us.admin.mirrors.promote("orders"));
+    const { topicId } = await us.admin.describeTopic("orders");
+    const request = { groupId: "packers", partitions: [], withProgress: true };
+    const { body } = await us.client.request("any", "offsetFetch", request);
+    expect(body.queueDefaults).toEqual({
+      startTimestamp: -1,
+      isolationLevel: 0,
+      startOnlyFor: [{ topicId, partitions: 1 }],
+    });
+  }),
+);
+
 it("copies a group's marks and attempts", () =>
   withSites(async ({ eu, us }) => {
     await eu.write("orders", numbered(10));

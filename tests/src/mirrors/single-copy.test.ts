@@ -1,5 +1,6 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { Consumer, QueueConsumer } from "@millrace/client-consumer";
+import { Producer } from "@millrace/client-producer";
 import { describe, expect, it } from "vitest";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "./sites.js";
@@ -50,4 +51,14 @@ it("shows an incomplete copy when its mirror is deleted", () =>
     expect(await us.admin.listTopics()).toEqual([]);
     await us.admin.mirrors.delete("orders");
     await us.write("orders", ["mine"]);
+  }));
+
+it("says that a single copy lacks the source's waiting delayed records", () =>
+  withSites(async ({ eu, us }) => {
+    const producer = new Producer({ client: eu.client });
+    await producer.send({ topic: "orders", value: "later", delayMs: 3_600_000 });
+    const warnings: string[] = [];
+    const onWarning = (message: string) => warnings.push(message);
+    await us.admin.mirrors.create("orders", { from: eu.address, once: true, onWarning });
+    expect(warnings).toEqual([expect.stringMatching(/orders lacks the delayed records .*\(1\)/)]);
   }));

@@ -2,7 +2,12 @@
 
 import type { MetadataImage } from "@millrace/controller";
 import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
-import { isMillraceError, MillraceError, type RequestOf } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
 import { removeMirror } from "./as-source.js";
 import { createMirror, describeRemote, reverseMirror } from "./begin-mirror.js";
 import { rewindableCut } from "./cuts/stored-cut.js";
@@ -39,13 +44,16 @@ const transitions: Record<string, { readonly [S in State]?: State }> = {
   delete: { running: "deleting", paused: "deleting", promoting: "deleting", deleting: "deleting" },
 };
 
-export async function alterMirror(services: MirrorServices, request: Request): Promise<void> {
+export async function alterMirror(
+  services: MirrorServices,
+  request: Request,
+): Promise<ResponseOf<"alterMirror">> {
   const { action } = request;
   const change = action === "create" ? createMirror : action === "reverse" ? reverseMirror : alter;
   for (let attempt = 1; ; attempt++) {
     await services.broker.freshMetadata.whenCurrent();
     try {
-      return await change(services, request);
+      return (await change(services, request)) ?? {};
     } catch (error) {
       const isRace = isMillraceError(error) && error.code === "INVALID_UPDATE_VERSION";
       if (!isRace || attempt === ATTEMPTS_MAX) {

@@ -3,9 +3,15 @@
 
 import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import { topicPatternProblem } from "@millrace/groups/internal";
-import { isMillraceError, MillraceError, type RequestOf, reasonOf } from "@millrace/protocol";
+import {
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  reasonOf,
+} from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
-import { storedNotes, tieringNotes } from "./notes.js";
+import { copyWarnings, storedNotes, tieringNotes } from "./notes.js";
 import { reversedHistory } from "./plan/follow-history.js";
 import { allPartitions, checkNewTopic } from "./plan/follow-topics.js";
 import { causeOf } from "./problems.js";
@@ -111,13 +117,15 @@ const isRepeated = (existing: Mirror | undefined, wanted: Mirror): boolean =>
 export async function createMirror(
   { broker, own }: MirrorServices,
   request: Request,
-): Promise<void> {
+): Promise<ResponseOf<"alterMirror">> {
   const { image } = broker.controller;
   const mirror = requested(request);
   const { address, isOutbound, name, pattern } = mirror;
   const existing = mirrorsOf(image).get(name);
   if (isRepeated(existing, mirror)) {
-    return;
+    return mirror.isOnce
+      ? { warnings: copyWarnings(broker, await describeRemote(broker, mirror)) }
+      : {};
   }
   if (existing !== undefined) {
     const message = `the mirror ${name} exists already; delete it, or give this one another name`;
@@ -145,6 +153,7 @@ export async function createMirror(
   while ([...topics.keys()].some(isMissing) && clock.monotonicMs() < deadlineMs) {
     await clock.sleep(CREATION_POLL_MS);
   }
+  return mirror.isOnce ? { warnings: copyWarnings(broker, view) } : {};
 }
 
 /** Runs on the old source. The request's address is the promoted mirror's cluster. */

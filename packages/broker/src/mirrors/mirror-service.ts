@@ -42,7 +42,7 @@ export class MirrorService implements MirrorEndpoint {
     };
   }
 
-  alter(request: RequestOf<"alterMirror">): Promise<void> {
+  alter(request: RequestOf<"alterMirror">): Promise<ResponseOf<"alterMirror">> {
     return alterMirror(this.#services, request);
   }
 

@@ -24,6 +24,17 @@ export const tieringNotes = (broker: BrokerServices, { topics }: SourceView): st
         `topic ${name} is tiered at the source, but this cluster has no remote.storage.url, so its disks must hold the whole history`,
     );
 
+/** Returns the ways in which a single copy differs from its source. */
+export function copyWarnings(broker: BrokerServices, view: SourceView): string[] {
+  const delayed = [...view.topics.values()]
+    .filter(({ delayedRecords }) => delayedRecords > 0)
+    .map(
+      ({ delayedRecords, name }) =>
+        `the copy of topic ${name} lacks the delayed records that wait at the source (${delayedRecords}): millrace scheduled list shows them there`,
+    );
+  return storedNotes([...delayed, ...tieringNotes(broker, view)]);
+}
+
 /** Returns the notes in the form in which the metadata stores them. */
 export function storedNotes(notes: readonly string[]): string[] {
   const sorted = [...new Set(notes)].sort();

@@ -18,6 +18,7 @@ import { nativeOperations } from "../handlers/native-operations.js";
 import { inParallel } from "../partitions/in-parallel.js";
 import type { Isolation } from "../partitions/partition.js";
 import { enableQueuesAndStreams } from "../queues/enable-queues-and-streams.js";
+import type { QueueDefaults } from "../queues/queue-settings.js";
 import { type Caller, createCaller } from "../requests/caller.js";
 import { createCall } from "../requests/operation.js";
 
@@ -177,15 +178,19 @@ export class OwnCluster {
   }
 
   /**
-   * Replaces the state of a queue, and creates the queue if it is missing.
+   * Replaces the state of a queue, and creates a missing queue with `defaults`.
    * @throws MillraceError `NON_EMPTY_GROUP` while the queue has workers
    */
-  async replaceQueue(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
+  async replaceQueue(
+    groupId: string,
+    offsets: readonly GroupOffset[],
+    defaults?: QueueDefaults,
+  ): Promise<void> {
     await enableQueuesAndStreams(this.#broker);
     const nodeId = await this.#broker.groups.locate(groupId);
     const unused = { leaderEpoch: -1, stateEpoch: -1, sequence: 0 };
     await inParallel(offsets, async ({ offset, partition, progress, topicId }) => {
-      const state = { groupId, topicId, partition, position: { offset, progress } };
+      const state = { groupId, topicId, partition, position: { offset, progress }, defaults };
       await this.request(nodeId, "queueState", {
         ...state,
         ...unused,

@@ -11,7 +11,7 @@ export interface MirrorEndpoint {
     read(request: RequestOf<"readMirrorCut">, access: Access): Promise<ResponseOf<"readMirrorCut">>;
   };
   describe(): Promise<ResponseOf<"describeMirrors">>;
-  alter(request: RequestOf<"alterMirror">): Promise<void>;
+  alter(request: RequestOf<"alterMirror">): Promise<ResponseOf<"alterMirror">>;
   describeSource(
     request: RequestOf<"describeMirrorSource">,
     access: Access,

@@ -37,6 +37,7 @@ export function fetchOffsets(
         const progress = request.withProgress ? committed.progress : null;
         return { topicId, partition, ...committed, progress, errorCode: 0, errorMessage: null };
       }),
+      ...(request.withProgress && group?.share && { queueDefaults: group.share }),
     },
   };
 }

@@ -11,7 +11,7 @@ import { groupRecord, type StateRecord } from "../state/apply.js";
 import { type CommittedOffset, type GroupState, memberCountOf } from "../state/group-state.js";
 import { freeBytes, sizeOfOffset } from "../state/size.js";
 
-/** A mirrored queue skips no record of a partition that it had not read at the source. */
+/** The settings of a mirrored queue whose source does not report its own: they skip no record. */
 export const mirroredDefaults = {
   startTimestamp: EARLIEST_TIMESTAMP,
   isolationLevel: 1,
@@ -87,13 +87,14 @@ export function queueState(
 /** Stores the state that a mirror has copied from its source. Like a reset, it ends any claim. */
 function replaceState(
   state: GroupState,
-  { groupId, partition, position, topicId }: CommandOf<"queueState">["request"],
+  request: CommandOf<"queueState">["request"],
 ): GroupDecision<"queueState"> {
+  const { groupId, partition, position, topicId } = request;
   const group = state.groups.get(groupId);
   if (group !== undefined && memberCountOf(group) > 0) {
     return refused("NON_EMPTY_GROUP", `${groupId} has members; stop them first`);
   }
-  const defaults = group?.share ?? mirroredDefaults;
+  const defaults = group?.share ?? request.defaults ?? mirroredDefaults;
   const created = group === undefined ? [groupRecord(groupId, 0, defaults)] : [];
   const body = position && { ...queueStart(position.offset), progress: position.progress };
   return (

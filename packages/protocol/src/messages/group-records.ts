@@ -23,9 +23,9 @@ import {
   memberId,
   memberSettings,
   ownedPartitions,
+  queueDefaults,
   topicPartitions,
 } from "./groups.js";
-import { queueDefaults } from "./queues.js";
 
 /** The committed offset of a partition. */
 export const offsetRecordKey = tuple({

@@ -1,7 +1,20 @@
 // Consumer groups: membership (KIP-848's shape over a long poll), committed offsets, and what operators ask.
 
 import { NAMES_MAX } from "../limits.js";
-import { array, boolean, bytes, integer, map, nullable, optional, text, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  optional,
+  sparse,
+  text,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import {
   count,
   errorMessage,
@@ -170,24 +183,44 @@ export const offsetFetchRequest = map({
   withProgress: optional(boolean, false),
 });
 
-export const offsetFetchResponse = map({
-  partitions: array(
-    tuple({
-      topicId,
-      partition: count,
-      errorCode: errorNumber,
-      /** The offset of the next record to process; -1 if none is committed. */
-      offset: safeInteger,
-      leaderEpoch: int32,
-      metadata: nullable(text()),
-      /** When it was committed; -1: never. */
-      committedAtMs: safeInteger,
-      /** null: none committed, or not asked for. */
-      progress: offsetProgressBytes,
-      errorMessage,
-    }),
-  ),
+/**
+ * The settings that a share group takes from its first member. Group configurations override them.
+ */
+export const queueDefaults = map({
+  /** Where a partition starts: -2 at its first record, -1 at its end, or else at this time. */
+  startTimestamp: integer(-2),
+  /** 1 for committed records only, 0 for all. */
+  isolationLevel: integer(0, 1),
+  /**
+   * `[topicId, partitions]`: the start holds for these, and newer ones start at their first record.
+   * null: it holds for all.
+   */
+  startOnlyFor: optional(nullable(array(tuple({ topicId, partitions: count }))), null),
 });
+
+export const offsetFetchResponse = withOptional(
+  map({
+    partitions: array(
+      tuple({
+        topicId,
+        partition: count,
+        errorCode: errorNumber,
+        /** The offset of the next record to process; -1 if none is committed. */
+        offset: safeInteger,
+        leaderEpoch: int32,
+        metadata: nullable(text()),
+        /** When it was committed; -1: never. */
+        committedAtMs: safeInteger,
+        /** null: none committed, or not asked for. */
+        progress: offsetProgressBytes,
+        errorMessage,
+      }),
+    ),
+    /** Only for a share group, and only with `withProgress`. */
+    queueDefaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),
+  }),
+  "queueDefaults",
+);
 
 /** "empty", "assigning" (members changed), "reconciling" (partitions move) or "stable". */
 export const groupState = text(64);

@@ -9,10 +9,10 @@ import {
   nullable,
   oneOf,
   optional,
-  type Schema,
   sparse,
   text,
   tuple,
+  withOptional,
 } from "../schema.js";
 import { textMap } from "../text-map.js";
 import { count, int32, safeInteger, topicId, topicName } from "./fields.js";
@@ -26,12 +26,6 @@ const pem = optional(nullable(text()), null);
 const offsets = array(safeInteger);
 
 const schemaScope = oneOf("used", "all", "none");
-
-/** Lets a sender omit the fields that came after the first release of a request. */
-const withOptional = <Body, Name extends keyof Body>(
-  schema: Schema<Body>,
-  ..._: readonly Name[]
-): Schema<Omit<Body, Name> & Partial<Pick<Body, Name>>> => schema as never;
 
 /** The login and the TLS settings for the other cluster. No response contains them. */
 export const mirrorCredentials = map({
@@ -88,7 +82,13 @@ const mirrorChange = map({
 
 export const alterMirrorRequest = withOptional(mirrorChange, "schemas", "groups");
 
-export const alterMirrorResponse = map({});
+export const alterMirrorResponse = withOptional(
+  map({
+    /** For a new single copy, whose mirror ends too soon for notes: its differences from the source. */
+    warnings: sparse<readonly string[] | undefined>(array(text()), undefined),
+  }),
+  "warnings",
+);
 
 const problem = map({
   /**

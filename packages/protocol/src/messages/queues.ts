@@ -1,6 +1,18 @@
 // Queues (share groups): any number of workers take single records of a partition, and settle each.
 
-import { array, boolean, bytes, integer, map, nullable, optional, tuple } from "../schema.js";
+import {
+  array,
+  boolean,
+  bytes,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  optional,
+  sparse,
+  tuple,
+  withOptional,
+} from "../schema.js";
 import {
   count,
   errorMessage,
@@ -12,7 +24,7 @@ import {
   topicIdPartition,
   topicName,
 } from "./fields.js";
-import { groupEpoch, groupId, memberId, memberSettings } from "./groups.js";
+import { groupEpoch, groupId, memberId, memberSettings, queueDefaults } from "./groups.js";
 
 /** The most partitions of one request, which keeps its work short. */
 const PARTITIONS_MAX = 20_000;
@@ -21,21 +33,6 @@ const offset = integer(0);
 
 /** The ways to settle a record. `return` gives back one that no handler has begun. */
 export const queueActions = { accept: 1, release: 2, reject: 3, renew: 4, return: 5 } as const;
-
-/**
- * The settings that a share group takes from its first member. Group configurations override them.
- */
-export const queueDefaults = map({
-  /** Where a partition starts: -2 at its first record, -1 at its end, or else at this time. */
-  startTimestamp: integer(-2),
-  /** 1 for committed records only, 0 for all. */
-  isolationLevel: integer(0, 1),
-  /**
-   * `[topicId, partitions]`: the start holds for these, and newer ones start at their first record.
-   * null: it holds for all.
-   */
-  startOnlyFor: optional(nullable(array(tuple({ topicId, partitions: count }))), null),
-});
 
 export const queueHeartbeatRequest = map({
   groupId,
@@ -188,20 +185,25 @@ const queuePosition = map({
 export const queueStateSteps = { read: 0, claim: 1, write: 2, replace: 3 } as const;
 
 /** A partition's leader reads or writes a queue's durable state at the group's coordinator. */
-export const queueStateRequest = map({
-  groupId,
-  topicId,
-  partition: count,
-  /** 0 reads. 1 claims the state under a new state epoch. 2 writes it. 3 is a mirror's copy. */
-  step: integer(0, 3),
-  leaderEpoch: int32,
-  /** For a write: that of the claim. */
-  stateEpoch: safeInteger,
-  /** For a write: a number that rises with each write of a state epoch. */
-  sequence: offset,
-  /** The state to write. A claim uses it if the partition has none yet. */
-  position: nullable(queuePosition),
-});
+export const queueStateRequest = withOptional(
+  map({
+    groupId,
+    topicId,
+    partition: count,
+    /** 0 reads. 1 claims the state under a new state epoch. 2 writes it. 3 is a mirror's copy. */
+    step: integer(0, 3),
+    leaderEpoch: int32,
+    /** For a write: that of the claim. */
+    stateEpoch: safeInteger,
+    /** For a write: a number that rises with each write of a state epoch. */
+    sequence: offset,
+    /** The state to write. A claim uses it if the partition has none yet. */
+    position: nullable(queuePosition),
+    /** For a mirror's copy that creates the group: its settings at the source. */
+    defaults: sparse<Infer<typeof queueDefaults> | undefined>(queueDefaults, undefined),
+  }),
+  "defaults",
+);
 
 export const queueStateResponse = map({
   defaults: queueDefaults,

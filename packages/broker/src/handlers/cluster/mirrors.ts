@@ -34,8 +34,7 @@ export const alterMirror: NativeOperation<"alterMirror"> = {
   ],
   quota: "time",
   async handle(broker, request) {
-    await (await endpointOf(broker)).alter(request);
-    return { body: {} };
+    return { body: await (await endpointOf(broker)).alter(request) };
   },
 };
 

@@ -194,7 +194,13 @@ export const offsetFetch: NativeOperation<"offsetFetch"> = {
         ({ metadata, progress }) => (metadata?.length ?? 0) + (progress?.length ?? 0),
       );
       caller.responses.demandRoomFor(sizes.reduce((sum, each) => sum + each, 0));
-      return { body: { partitions } };
+      const defaults = found.queueDefaults;
+      if (defaults === undefined) {
+        return { body: { partitions } };
+      }
+      const startOnlyFor =
+        defaults.startOnlyFor?.filter(({ topicId }) => !access.topicProblem(topicId)) ?? null;
+      return { body: { partitions, queueDefaults: { ...defaults, startOnlyFor } } };
     });
   },
 };

@@ -188,7 +188,7 @@ export const queueState: NativeOperation<"queueState"> = {
       const offsets = [{ ...position, partition, metadata: null }];
       await groups.restoreOffsets({
         groupId,
-        share: mirroredDefaults,
+        share: request.defaults ?? mirroredDefaults,
         replaces: true,
         topicId,
         offsets,

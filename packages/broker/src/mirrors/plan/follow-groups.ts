@@ -6,6 +6,7 @@ import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
 import { inParallel } from "../../partitions/in-parallel.js";
 import { cutProgress } from "../../queues/cut-progress.js";
+import type { QueueDefaults } from "../../queues/queue-settings.js";
 import type { GroupOffset } from "../own-cluster.js";
 import { fault, isRefusal } from "../problems.js";
 import type { Source, SourceGroup, SourceView } from "../remote/source.js";
@@ -82,11 +83,9 @@ export class GroupFollower {
     );
   }
 
-  async #copy(
-    { image, own }: Round,
-    { groupId, isQueue }: SourceGroup,
-    offsets: readonly GroupOffset[],
-  ): Promise<void> {
+  async #copy(round: Round, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {
+    const { image, own } = round;
+    const { groupId, isQueue } = group;
     if (groupId.length > GROUP_ID_LENGTH_MAX) {
       const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
       throw new MillraceError("INVALID_GROUP_ID", reason);
@@ -97,8 +96,9 @@ export class GroupFollower {
     if (changed.length === 0) {
       return;
     }
+    const defaults = isQueue ? defaultsHere(round, await group.queueDefaults?.()) : undefined;
     try {
-      await (isQueue ? own.replaceQueue(groupId, changed) : own.commit(groupId, changed));
+      await (isQueue ? own.replaceQueue(groupId, changed, defaults) : own.commit(groupId, changed));
       this.#busy.delete(groupId);
     } catch (error) {
       // A coordinator accepts the offsets of a hidden topic as soon as it knows the topic.
@@ -130,6 +130,21 @@ export class GroupFollower {
       this.#settings.set(groupId, settings);
     }
   }
+}
+
+/** Translates the topic ids in a queue's defaults. */
+function defaultsHere(round: Round, there: QueueDefaults | undefined): QueueDefaults | undefined {
+  if (!there?.startOnlyFor) {
+    return there;
+  }
+  const ids = new Map(
+    round.topics("copying").map(({ entry, topic }) => [entry.sourceTopicId, topic.topicId]),
+  );
+  const startOnlyFor = there.startOnlyFor.flatMap(({ partitions, topicId }) => {
+    const here = ids.get(topicId);
+    return here === undefined ? [] : [{ topicId: here, partitions }];
+  });
+  return { ...there, startOnlyFor };
 }
 
 /** The group that marks the dead letters of a topic with a long name ends with the topic's id. */

@@ -125,6 +125,10 @@ export class MillraceSource implements Source {
     const groupOf = (nodeId: NodeId, groupId: string, isQueue: boolean): SourceGroup => ({
       groupId,
       isQueue,
+      async queueDefaults() {
+        const request = { groupId, partitions: [], withProgress: true };
+        return (await client.request({ nodeId }, "offsetFetch", request)).body.queueDefaults;
+      },
       async offsets(view) {
         const fetch = async (withProgress: boolean, wanted: Places | null) => {
           const request = { groupId, partitions: wanted, withProgress };

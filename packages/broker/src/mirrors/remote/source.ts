@@ -2,6 +2,7 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
+import type { QueueDefaults } from "../../queues/queue-settings.js";
 import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
 import type { RemoteCut } from "../cuts/remote-cut.js";
 import type { GroupOffset } from "../own-cluster.js";
@@ -47,6 +48,8 @@ export interface SourceGroup {
   readonly isQueue: boolean;
   /** Fetches the group's offsets in the topics of `view`. */
   offsets(view: SourceView): Promise<readonly SourceOffset[]>;
+  /** Fetches the start and the isolation that a queue's first member chose, if the source tells. */
+  queueDefaults?(): Promise<QueueDefaults | undefined>;
 }
 
 /** The source's schema registry, as far as the mirror's login may read it. */

@@ -7,7 +7,7 @@ import { addClientOptions, addExamples } from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
 import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
-import { type Options, waiting, withMirrors } from "./with-mirrors.js";
+import { noteText, type Options, waiting, withMirrors } from "./with-mirrors.js";
 
 interface CreateOptions extends Options, RemoteOptions {
   readonly from?: string;
@@ -30,9 +30,14 @@ async function create(
     throw usageError("A mirror needs either --from URL or --to kafka://HOST:PORT.");
   }
   const settings = { ...remoteSettings(options), from, to, topics, last, once, groups, schemas };
-  const wait = waiting(context);
+  const printed = new Set<string>();
+  const wait = waiting(context, printed);
+  const onWarning = (message: string): void => {
+    printed.add(noteText(message));
+    context.terminal.note(noteText(message));
+  };
   await withMirrors(context, options, async (all) => {
-    await all.create(name, { ...settings, allSchemas, ...wait });
+    await all.create(name, { ...settings, allSchemas, onWarning, ...wait });
     const mirrors = await all.list({ signal: context.signal });
     mirrors.filter((mirror) => mirror.name === name).forEach(wait.onProgress);
   });

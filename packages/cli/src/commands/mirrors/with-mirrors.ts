@@ -20,14 +20,15 @@ export const withMirrors = <T>(
 export const problemText = ({ cause, message, subject }: MirrorDescription["problems"][number]) =>
   escapeControls(`${subject === "" ? "" : `${subject}: `}${message} (${cause})`);
 
-export const noteTexts = ({ notes = [] }: MirrorDescription): string[] =>
-  notes.map((note) => `${escapeControls(note)} (note)`);
+export const noteText = (note: string): string => `${escapeControls(note)} (note)`;
+
+export const noteTexts = ({ notes = [] }: MirrorDescription): string[] => notes.map(noteText);
 
 /** Returns the options for a wait that prints each problem and each note once. */
-export function waiting({ signal, terminal }: CommandContext): MirrorWaitOptions & {
-  readonly onProgress: (mirror: MirrorDescription) => void;
-} {
-  const printed = new Set<string>();
+export function waiting(
+  { signal, terminal }: CommandContext,
+  printed = new Set<string>(),
+): MirrorWaitOptions & { readonly onProgress: (mirror: MirrorDescription) => void } {
   const onProgress = (mirror: MirrorDescription): void => {
     const waits = mirror.problems.map((problem) => `Waiting: ${problemText(problem)}`);
     for (const text of [...waits, ...noteTexts(mirror)].filter((each) => !printed.has(each))) {
