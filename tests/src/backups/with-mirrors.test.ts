@@ -1,5 +1,6 @@
 import { loadMirrors } from "@millrace/broker/internal";
 import { describe, expect, it } from "vitest";
+import { withMethod } from "../sim/cluster/planted-bugs.js";
 import { Site } from "../sim/mirrors/site.js";
 import { numbered, World } from "./world.js";
 
@@ -25,6 +26,36 @@ describe("a restore beside mirrors", () => {
       expect(await site.read("orders")).toEqual(await source.read("orders"));
       await site.write("orders", ["new"]);
       expect(await site.endOffsets("orders")).toEqual([4]);
+    }));
+
+  it("gets new chunks once for a former copy that an earlier release has uploaded", () =>
+    World.run(async ({ prod: source, simulation, store }) => {
+      let isEarlier = true;
+      const changeBroker = (parts) => {
+        const submit = (name, request) =>
+          parts.controller.submit(
+            name,
+            name === "commitCopy" && isEarlier
+              ? { ...request, copy: { ...request.copy, isOwn: undefined } }
+              : request,
+          );
+        return { ...parts, controller: withMethod(parts.controller, "submit", submit) };
+      };
+      await source.admin.createTopic("orders");
+      await source.write("orders", numbered(3));
+      const broker = { "remote.storage.url": "s3://bucket/prod" };
+      const options = { broker, objectStore: store, planted: { changeBroker } };
+      const site = await Site.start(simulation, "target", options);
+      await site.admin.mirrors.create("orders", { from: source.address, once: true });
+      await site.until(async () => (await site.admin.mirrors.list()).length === 0);
+      const uploadedChunks = async () => {
+        store.requests.length = 0;
+        await site.admin.backups.create();
+        return store.requests.filter((it) => /^put .*\.log$/.test(it)).length;
+      };
+      await uploadedChunks();
+      isEarlier = false;
+      expect([await uploadedChunks(), await uploadedChunks()]).toEqual([1, 0]);
     }));
 
   it("brings a deleted topic back into the running cluster", () =>

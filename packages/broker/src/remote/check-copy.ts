@@ -1,7 +1,13 @@
 // Checks that the store still has a partition's copy. Later backups build on its objects, so one
 // that is lost would otherwise spoil all of them.
 
-import { copyOf, type PartitionCopy, roundsOf } from "@millrace/controller/internal";
+import type { MetadataImage } from "@millrace/controller";
+import {
+  copyOf,
+  mirroredTopics,
+  type PartitionCopy,
+  roundsOf,
+} from "@millrace/controller/internal";
 import { type MillraceError, type Offset, reasonOf } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { Partition } from "../partitions/partition.js";
@@ -88,6 +94,16 @@ async function check(partition: Partition, context: UploadContext): Promise<Loss
   return await lossesOf(archive, current() ?? copy);
 }
 
+/**
+ * An earlier release gave a topic that a mirror copied back the id of its deleted original. Both
+ * begin at leader epoch 0, so the original's chunks could pass for the beginning of the new log.
+ */
+function mayHoldEarlierTopic(image: MetadataImage, partition: Partition): boolean {
+  const entry = mirroredTopics(image).get(partition.topicId);
+  const isCopiedBack = entry?.sourceTopicId === partition.topicId && entry.phase !== "copying";
+  return isCopiedBack && copyOf(image, partition)?.isOwn !== true;
+}
+
 export class CopyChecks {
   /** The last check of each log that left its copy whole. */
   readonly #passed = new WeakMap<Log, { readonly atMs: number; readonly requested: number }>();
@@ -123,7 +139,8 @@ export class CopyChecks {
       const fields = { topic, partition: partition.partition, problem: reasonOf(curable.error) };
       broker.runtime.logger.error(fields, "a backup is damaged; uploading the partition again");
     }
-    await upload(curable === undefined ? context : { ...context, scope: "full" });
+    const isSound = curable === undefined && !mayHoldEarlierTopic(image, partition);
+    await upload(isSound ? context : { ...context, scope: "full" });
     const final = losses.find(({ offset }) => wholeLog.isRemote(offset));
     if (final !== undefined) {
       throw final.error;

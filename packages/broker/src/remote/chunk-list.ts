@@ -156,6 +156,7 @@ export class ChunkList {
       objectCount: sum(pages, (page) => page.chunkCount + 1) + chunks.length + (last ? 1 : 0),
       manifest,
       tier,
+      isOwn: undefined,
     };
   }
 

@@ -58,6 +58,7 @@ export class Upload {
   readonly #context: UploadContext;
   readonly #leaderEpoch: number;
   readonly #startOffset: Offset;
+  readonly #isOwn: boolean | undefined;
   /** The tier as of the last commit. */
   #tier: Tier | undefined;
 
@@ -71,6 +72,7 @@ export class Upload {
     this.#leaderEpoch = partition.leaderEpoch;
     this.#startOffset = partition.logStartOffset;
     this.#tier = committed?.tier;
+    this.#isOwn = committed === undefined || context.scope === "full" || committed.isOwn;
   }
 
   get endOffset(): Offset {
@@ -151,7 +153,8 @@ export class Upload {
 
   async commit(): Promise<void> {
     const { log, partition, topicId } = this.#partition;
-    const copy = withEpochs(await this.list.save(this.#startOffset), this.#tier, log);
+    const saved = await this.list.save(this.#startOffset);
+    const copy = { ...withEpochs(saved, this.#tier, log), isOwn: this.#isOwn };
     const request = { topicId, partition, leaderEpoch: this.#leaderEpoch, copy };
     await this.#context.broker.controller.submit("commitCopy", request);
     this.#tier = copy.tier;

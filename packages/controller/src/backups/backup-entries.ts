@@ -3,6 +3,7 @@
 
 import {
   array,
+  boolean,
   type Infer,
   integer,
   map,
@@ -62,6 +63,8 @@ export const partitionCopy = map({
   manifest: nullable(map(objectRefFields)),
   /** With a tier, `startOffset` is the partition's log start, and replicas may lack records. */
   tier: sparse<Tier | undefined>(tier, undefined),
+  /** All its chunks come from this topic. Earlier releases could reuse a deleted topic's id. */
+  isOwn: sparse<boolean | undefined>(boolean, undefined),
 });
 export type PartitionCopy = Infer<typeof partitionCopy>;
 export type TieredCopy = PartitionCopy & { readonly tier: Tier };

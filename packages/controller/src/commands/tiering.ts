@@ -114,6 +114,6 @@ function startingAt(copy: PartitionCopy | undefined, startOffset: Offset): Parti
     // Backups need these chunks until an upload replaces them.
     return { ...copy, ...restart };
   }
-  const empty = { lastEpoch: -1, sizeBytes: 0, objectCount: 0, manifest: null };
+  const empty = { lastEpoch: -1, sizeBytes: 0, objectCount: 0, manifest: null, isOwn: true };
   return { generation: copy?.generation ?? "", endOffset: startOffset, ...empty, ...restart };
 }
