@@ -5,12 +5,13 @@ import { endOfFlights, type Flight, flightRecord, loadStates, shuffled } from ".
 import { compareRows, expectedRows } from "./sql-oracle.js";
 
 export class FlightsRun {
-  readonly expected: readonly string[];
   readonly results: string[] = [];
   readonly #client: Millrace;
   readonly #producer: Producer;
-  readonly #states: ReadonlyMap<string, string>;
-  readonly #unsent: Flight[];
+  readonly #flights: readonly Flight[];
+  #states: ReadonlyMap<string, string>;
+  #unsent: Flight[];
+  #expected: readonly string[] | undefined;
   #partitions = 1;
 
   constructor(client: Millrace, flights: readonly Flight[], random: () => number) {
@@ -18,7 +19,25 @@ export class FlightsRun {
     this.#producer = client.producer({ deliveryTimeoutMs: 600_000 });
     this.#states = loadStates(flights);
     this.#unsent = shuffled(flights, random);
-    this.expected = expectedRows(flights, this.#states);
+    this.#flights = flights;
+  }
+
+  get expected(): readonly string[] {
+    this.#expected ??= expectedRows(this.#flights, this.#states);
+    return this.#expected;
+  }
+
+  get unsentCount(): number {
+    return this.#unsent.length;
+  }
+
+  /** Returns the rest of the run on another cluster, which has `kept` of the flights so far. */
+  continuedOn(client: Millrace, kept: readonly Flight[]): FlightsRun {
+    const run = new FlightsRun(client, [...kept, ...this.#unsent], () => 0);
+    run.#states = this.#states;
+    run.#unsent = [...this.#unsent];
+    run.#partitions = this.#partitions;
+    return run;
   }
 
   /** Describes the difference between the results so far and those of SQL. */

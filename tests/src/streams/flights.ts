@@ -42,6 +42,23 @@ export function loadFlights(count = 20_000): Flight[] {
   });
 }
 
+/**
+ * Returns the demo's flights. They have a delay, a distance and a time of day, but no date and no
+ * airports. So the day is stretched to 900 days, which gives the density of `loadFlights`, and the
+ * distance picks one of its routes.
+ */
+export function loadDemoFlights(count: number): Flight[] {
+  const routes = loadFlights();
+  const rows: { delay: number; distance: number; time: number }[] = JSON.parse(
+    dataset("flights-200k.json"),
+  );
+  return rows.slice(0, count).map(({ delay, distance, time: hours }, id) => {
+    const { destination, origin } = routes[distance] as Flight;
+    const time = Date.UTC(1999, 0) + Math.round(hours * 900 * HOUR_MS);
+    return { id, time, delay, origin, destination };
+  });
+}
+
 /** Returns the state of the airports that the flights leave. Every tenth one is left out. */
 export function loadStates(flights: readonly Flight[]): Map<string, string> {
   const origins = new Set(flights.map(({ origin }) => origin));
