@@ -176,7 +176,8 @@ describe("a restored topic", () => {
       const send = (value, delayMs) => client.producer().send({ topic: TOPIC, value, delayMs });
       await send("delivered", 100);
       await send("due meanwhile", 30_000);
-      const { id } = await send("tomorrow", 200_000);
+      await send("tomorrow", 200_000);
+      const { id } = await send("cancelled by its old id", 200_000);
       await prod.admin.scheduled.cancel((await send("cancelled", 30_000)).id);
       await simulation.sleep(2_000);
       await prod.admin.backups.create();
@@ -185,7 +186,7 @@ describe("a restored topic", () => {
       await simulation.sleep(40_000);
 
       await prod.admin.restoreTopic(TOPIC);
-      expect(await prod.admin.scheduled.cancel(id)).toBe(false);
+      expect(await prod.admin.scheduled.cancel(id)).toBe(true);
       await simulation.sleep(20_000);
       expect(await readValues(world)).toEqual(["delivered", "due meanwhile"]);
       await simulation.sleep(200_000);

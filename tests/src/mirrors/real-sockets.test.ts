@@ -154,7 +154,7 @@ it("copies schemas with their ids and levels, and names a conflict", async () =>
   expect((await mirrors(us.url, "promote", "orders")).error).toBeUndefined();
   expect(await rest(us, "GET", "/schemas")).toEqual(await rest(eu, "GET", "/schemas"));
   expect(await rest(us, "GET", "/config/orders-value")).toEqual({ compatibilityLevel: "FULL" });
-  expect(await register(us, "later", "int")).toMatchObject({ id: 3 });
+  expect((await register(us, "later", "int")).id).toBeGreaterThan(1_000_000);
   await expect
     .poll(async () => (await mirrors(dev.url, "list")).stdout)
     .toContain("Mirror orders: schemas:");

@@ -271,7 +271,7 @@ describe("a delayed record", () => {
     const producer = client.producer();
     const sent = producer.send({ topic, value: "x", delayMs: 600_000 });
     await producer.close();
-    expect((await sent).id).toMatch(/^\d+-\d+$/);
+    expect((await sent).id).toMatch(/^\d+-\d+-[0-9a-f]{16}$/);
   });
 
   it.each([

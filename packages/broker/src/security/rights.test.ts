@@ -253,6 +253,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     clusterId: "c",
     revision: 0,
     topicIds: [],
+    handOver: [],
   }),
   schemaRegistry: () => ({ method: "GET", path: "/subjects", body: null }),
   describeStats: () => ({
@@ -702,7 +703,12 @@ describe("the declarations of the operations", () => {
         .map(([name]) => name);
     // The request that `schemaRegistry` carries runs an operation with its own permission.
     // `cancelScheduled` checks the topic of the record that it finds; see scheduling.test.ts.
-    expect(unguarded(nativeOperations)).toEqual(["schemaRegistry", "cancelScheduled"]);
+    // `readMirrorCut` needs the random id of a cut, and leaves out what the ACLs hide.
+    expect(unguarded(nativeOperations).sort()).toEqual([
+      "cancelScheduled",
+      "readMirrorCut",
+      "schemaRegistry",
+    ]);
     expect(unguarded(kafkaOperations)).toEqual(["describeCluster"]);
   });
 
