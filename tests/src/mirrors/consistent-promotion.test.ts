@@ -35,6 +35,10 @@ it.each([1, 3])("keeps transactions, positions and delays exact, on %i brokers",
       for (const topic of ["orders", "invoices", "reminders"]) {
         expect(await eu.read(topic)).toEqual(await us.read(topic));
       }
+      // Both clusters have set records aside on this day, and the way back needs both topics.
+      await eu.admin.mirrors.promote("*");
+      expect(valuesOf(await eu.read(lostTopic))).toEqual(aside);
+      expect((await eu.read(`${lostTopic}-2`)).length).toBeGreaterThanOrEqual(lostRecords);
     },
     { eu: { nodes }, us: { nodes } },
   ),

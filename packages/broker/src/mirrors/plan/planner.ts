@@ -103,7 +103,7 @@ export function inboundPlan(
         await finishPromotion(round);
       }
     } else if (isReversing(round.image, round.mirror)) {
-      await advanceReversal(round);
+      await advanceReversal(round, source);
     } else if (state !== "paused") {
       await round.problems.attempt("", () => follow(round));
       await obstacles.review(round);

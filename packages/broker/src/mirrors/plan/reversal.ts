@@ -8,16 +8,18 @@ import { cutProgress } from "../../queues/cut-progress.js";
 import { LostRecords } from "../copy/lost-records.js";
 import { OwnSchedule } from "../cuts/own-schedule.js";
 import type { PartitionProgress } from "../own-cluster.js";
+import type { Source, SourceView } from "../remote/source.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
 
 const NAME_LENGTH_MAX = 249;
 
-export async function advanceReversal(round: Round): Promise<void> {
+/** @param source the promoted cluster; a consistent promotion has none, because its source is down */
+export async function advanceReversal(round: Round, source?: Source): Promise<void> {
   await handOver(round);
   await round.readProgress();
   await round.forEachTopic("cutting", (own) => finishCut(round, own));
-  await round.forEachTopic("saving", (own) => save(round, own));
+  await round.forEachTopic("saving", (own) => save(round, own, source));
 }
 
 /** Removes the delayed records that the promoted mirror has taken over. It copies them back. */
@@ -43,7 +45,7 @@ export async function releaseOrphans(round: Round): Promise<void> {
   });
 }
 
-async function save(round: Round, own: OwnTopic): Promise<void> {
+async function save(round: Round, own: OwnTopic, source: Source | undefined): Promise<void> {
   const { entry, topic } = own;
   const partitions = round.settled(topic);
   // A rewind cuts a copy, whose open transactions never end, and whose compaction was held.
@@ -55,7 +57,7 @@ async function save(round: Round, own: OwnTopic): Promise<void> {
   const lostEntry = lostTopic && mirroredTopics(round.image).get(lostTopic.topicId);
   const released = [];
   if (lostTopic === undefined || lostEntry?.phase !== "receiving") {
-    if (await createLostTopic(round, own, partitions)) {
+    if (await createLostTopic(round, own, partitions, source)) {
       return;
     }
   } else {
@@ -86,6 +88,7 @@ async function createLostTopic(
   round: Round,
   { entry, topic }: OwnTopic,
   partitions: readonly PartitionProgress[],
+  source: Source | undefined,
 ): Promise<boolean> {
   const stops = [];
   let lostRecords = 0;
@@ -101,7 +104,7 @@ async function createLostTopic(
   }
   const { topicId } = topic;
   const { aborted, cuts, mirror } = entry;
-  const name = lostTopicName(round, topic.name);
+  const name = lostTopicName(round, topic.name, await source?.describe());
   const maxMessageBytes = String(round.broker.partitions.maxMessageBytes(topic.name));
   await round.store(
     {},
@@ -132,12 +135,17 @@ async function createLostTopic(
   return true;
 }
 
-function lostTopicName({ broker, image }: Round, topic: string): string {
+/** The name must be free at the source too, or the mirror could not copy the source's topic. */
+function lostTopicName(
+  { broker, image }: Round,
+  topic: string,
+  view: SourceView | undefined,
+): string {
   const date = new Date(broker.runtime.clock.nowMs()).toISOString().slice(0, "YYYY-MM-DD".length);
   for (let number = 1; ; number++) {
     const suffix = `.lost-${date}${number === 1 ? "" : `-${number}`}`;
     const name = topic.slice(0, NAME_LENGTH_MAX - suffix.length) + suffix;
-    if (!image.topicsByName.has(name)) {
+    if (!image.topicsByName.has(name) && !view?.topics.has(name)) {
       return name;
     }
   }
