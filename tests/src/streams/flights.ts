@@ -54,7 +54,9 @@ export function loadDemoFlights(count: number): Flight[] {
   );
   return rows.slice(0, count).map(({ delay, distance, time: hours }, id) => {
     const { destination, origin } = routes[distance] as Flight;
-    const time = Date.UTC(1999, 0) + Math.round(hours * 900 * HOUR_MS);
+    // The flights of one minute spread over its 900 minutes.
+    const time =
+      Date.UTC(1999, 0) + (Math.round(hours * 60) * 900 + ((id * 317) % 900)) * MINUTE_MS;
     return { id, time, delay, origin, destination };
   });
 }
