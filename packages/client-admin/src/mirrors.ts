@@ -251,6 +251,10 @@ export class MirrorAdmin {
         : "was cancelled";
       throw new MillraceError("POLICY_VIOLATION", `the promotion of mirror ${name} ${outcome}`);
     }
+    if (consistent === true && mirror.cutTimeMs === undefined) {
+      const message = `the mirror ${name} was promoted as with now alone, because it had just lost its cut`;
+      throw new MillraceError("POLICY_VIOLATION", message);
+    }
     const isKnown = (field: "lagRecords" | "lagMs") => topics.every((it) => it[field] !== null);
     const lagRecords = topics.reduce((sum, topic) => sum + (topic.lagRecords ?? 0), 0);
     const lagMs = topics.reduce((longest, topic) => Math.max(longest, topic.lagMs ?? 0), 0);

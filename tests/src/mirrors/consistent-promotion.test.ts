@@ -1,10 +1,16 @@
 // `promote --now --consistent` equals a power cut of the source at its newest cut that has arrived.
 
+import { loadBackups } from "@millrace/broker/internal";
+import { SimObjectStore } from "@millrace/runtime/sim";
 import { expect, it } from "vitest";
+import { openTransaction } from "../backups/open-transaction.js";
 import { finishShop, startShop } from "../backups/shop.js";
 import { valuesOf } from "../backups/world.js";
 import { cutLink, Site } from "../sim/mirrors/site.js";
+import { tiered, values } from "../tiering/fixtures.js";
 import { numbered, withSites } from "./sites.js";
+
+await loadBackups();
 
 const consistent = { now: true, consistent: true };
 
@@ -75,6 +81,66 @@ it("has the values of the cut in spite of compaction and trims", () =>
       numbered(12).map((value) => `tea=${value}`),
     );
     await ap.until(async () => !valuesOf(await ap.read("prices")).includes("old"));
+  }));
+
+it("aborts a transaction that committed after the cut, also in a tiered topic", () =>
+  withSites(async ({ simulation }) => {
+    const objectStore = new SimObjectStore(simulation.node("bucket").runtime());
+    const broker = {
+      "remote.storage.url": "s3://bucket/all",
+      "remote.storage.chunk.bytes": "4096",
+    };
+    const [from, to] = [
+      await Site.start(simulation, "from", { broker, objectStore }),
+      await Site.start(simulation, "to", { broker, objectStore }),
+    ];
+    await from.admin.createTopic("events", { config: tiered });
+    await from.write("events", values(20));
+    const end = await openTransaction(from, "events", "in doubt");
+    await from.write("events", values(10, 20));
+    await to.admin.mirrors.create("events", { from: from.address });
+    await firstCut(to);
+    await end(true);
+    await from.write("events", values(20, 30));
+    await simulation.sleep(1000);
+    cutLink(simulation, from, to);
+    await simulation.sleep(20_000);
+    const { mirror } = await to.admin.mirrors.promote("events", consistent);
+    expect(valuesOf(await to.read("events"))).toEqual(values(30));
+    expect(valuesOf(await to.read(mirror.topics[0].lostTopic))).toEqual([
+      "in doubt",
+      ...values(20, 30),
+    ]);
+    await to.write("events", values(20, 50));
+    await to.until(
+      async () => (await to.admin.describeTopic("events")).partitions[0].sizeBytes < 4000,
+    );
+    expect(valuesOf(await to.read("events"))).toEqual([...values(30), ...values(20, 50)]);
+  }));
+
+it("undoes the topics' and groups' changes after the cut, and spares this cluster's groups", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    const at = (offset, partition = 0) => [{ topic: "orders", partition, offset }];
+    await eu.write("orders", numbered(4));
+    await eu.admin.alterGroupOffsets("billing", at(1));
+    await us.admin.mirrors.create("*", { from: eu.address });
+    await us.admin.alterGroupOffsets("local", at(0));
+    await firstCut(us);
+    await us.admin.alterGroupOffsets("local", at(3));
+    await eu.admin.createTopic("young");
+    await eu.write("young", ["x"]);
+    await eu.admin.createPartitions("orders", 2);
+    await eu.write("orders", ["y"], 1);
+    await eu.admin.alterGroupOffsets("billing", [...at(4), ...at(1, 1)]);
+    await eu.admin.alterGroupOffsets("young", at(2));
+    await us.until(async () => (await us.admin.listGroupOffsets("young")).length > 0);
+    cutLink(simulation, eu, us);
+    await us.admin.mirrors.promote("*", consistent);
+    const offsetsOf = async (group) =>
+      (await us.admin.listGroupOffsets(group)).map((it) => it.offset);
+    expect([await us.endOffsets("orders"), await us.endOffsets("young")]).toEqual([[4, 0], [0]]);
+    expect((await offsetsOf("billing"))[0]).toBe(1);
+    expect([await offsetsOf("young"), await offsetsOf("local")]).toEqual([[], [3]]);
   }));
 
 it("is refused without a cut, and without now", () =>

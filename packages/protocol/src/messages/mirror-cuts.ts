@@ -54,7 +54,7 @@ export const readMirrorCutRequest = map({
 });
 
 /** A group's position in a partition. */
-export const sourceCutPosition = map({
+export const sourceCutPosition = tuple({
   groupId: text(32_767),
   isQueue: boolean,
   topicId,

@@ -14,7 +14,7 @@ import { type StoredCut, topicsAtCut } from "./stored-cut.js";
 /** Returns whether the topics may become writable. */
 export async function applyCut(round: Round, source: Source): Promise<boolean> {
   const { cuts } = round;
-  const { cutStep, name, state } = round.mirror;
+  const { cutStep, state } = round.mirror;
   if (cutStep === "applied" || !cuts.exists) {
     return true;
   }
@@ -28,22 +28,19 @@ export async function applyCut(round: Round, source: Source): Promise<boolean> {
   for (const { topic } of topics) {
     round.settled(topic);
   }
-  const entry = await cuts.read(name);
-  // The source of a deleted mirror goes on delivering its records.
-  let cut = state === "deleting" && cutStep !== "rewinding" ? undefined : entry.cut;
-  if (cut !== undefined && cutStep === "rewind") {
-    await beginRewind(round, cut);
-    return false;
-  }
   const schedule = new OwnSchedule(
     round,
     topics.map(({ topic }) => topic.topicId),
   );
+  // The source of a deleted mirror goes on delivering its records.
+  const isDeleted = state === "deleting" && cutStep !== "rewinding";
+  const cut = isDeleted ? undefined : await finalCut(round, schedule);
+  if (cut !== undefined && cutStep === "rewind") {
+    await beginRewind(round, cut);
+    return false;
+  }
   if (cut !== undefined && cutStep === "rewinding") {
     await restoreGroups(round, cut);
-  } else if (cut?.isFinal === false && cut.schedule.length > 0) {
-    cut = await withLateDeliveries(round, schedule, cut);
-    await cuts.write(name, { ...entry, cut });
   }
   await schedule.resetTo(cut);
   const atCut = topicsAtCut(cut, round.image, round.mirror);
@@ -65,6 +62,18 @@ export async function applyCut(round: Round, source: Source): Promise<boolean> {
     },
   );
   return true;
+}
+
+/** Writes the stored cut once more, so that a cut that is still on its way cannot replace it. */
+async function finalCut(round: Round, schedule: OwnSchedule): Promise<StoredCut | undefined> {
+  const { cuts, mirror } = round;
+  const entry = await cuts.read(mirror.name);
+  if (entry.cut?.isFinal !== false) {
+    return entry.cut;
+  }
+  const keepsLater = mirror.cutStep === "none" && entry.cut.schedule.length > 0;
+  const found = keepsLater ? await withLateDeliveries(round, schedule, entry.cut) : entry.cut;
+  return (await cuts.write(mirror.name, { ...entry, cut: { ...found, isFinal: true } })).cut;
 }
 
 /** Hands the topics to the steps of a reversal, which save and cut the records after the cut. */

@@ -41,6 +41,7 @@ export class CutFollower implements Worker {
   readonly #source: Source;
   #dueMs = 0;
   #failingSinceMs: number | undefined;
+  #drainFailingSinceMs: number | undefined;
   /** The time of the first cut since the last one that has arrived. */
   #waitingSinceMs: number | undefined;
   /** Attempts run one after the other. */
@@ -61,7 +62,8 @@ export class CutFollower implements Worker {
       this.#failingSinceMs = undefined;
       this.problems.clear("cuts");
     } else if (clock.monotonicMs() >= this.#dueMs) {
-      await this.follow().then(
+      this.#drainFailingSinceMs = undefined;
+      await this.#inTurn(() => this.#follow()).then(
         () => {
           const isStarting = cuts.known(settings.name)?.cut?.hold === "starting";
           this.#dueMs = clock.monotonicMs() + (isStarting ? HOLD_START_MS : INTERVAL_MS);
@@ -87,9 +89,28 @@ export class CutFollower implements Worker {
     }
   }
 
-  /** Stores a cut from after this call. Resolves to false if the mirror cannot have cuts. */
-  follow(): Promise<boolean> {
-    const result = this.#last.then(() => this.#follow());
+  /**
+   * Stores the cut of a drained source. Resolves to false if the delayed records stay at the source,
+   * because it takes no cuts, or because they keep failing.
+   */
+  async followDrained(): Promise<boolean> {
+    const { broker, cuts, settings } = this.#context;
+    try {
+      return await this.#inTurn(() => this.#follow());
+    } catch (error) {
+      this.#drainFailingSinceMs ??= broker.runtime.clock.monotonicMs();
+      if (broker.runtime.clock.monotonicMs() - this.#drainFailingSinceMs < PATIENCE_MS) {
+        throw error;
+      }
+      const fields = { mirror: settings.name, error };
+      broker.runtime.logger.warn(fields, "the last cut fails: delayed records stay at the source");
+      await this.#inTurn(async () => await this.#discard(await cuts.read(settings.name)));
+      return false;
+    }
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(work);
     this.#last = result.catch(() => undefined);
     return result;
   }

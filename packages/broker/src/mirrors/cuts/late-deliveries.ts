@@ -42,7 +42,7 @@ export async function withLateDeliveries(
       schedule[partition] = { ...before, finished: [...finished] };
     }
   }
-  return { ...cut, schedule, isFinal: true };
+  return { ...cut, schedule };
 }
 
 async function findDeliveries(round: Round, cut: StoredCut): Promise<Deliveries> {

@@ -45,7 +45,7 @@ export const storedCut = map({
    * for the next cut.
    */
   hold: oneOf("none", "starting", "kept"),
-  /** A promotion has added the records that were delivered after the cut to `finished`. */
+  /** A promotion uses it, and has added the records that were delivered after it to `finished`. */
   isFinal: boolean,
   topics: array(cutTopic, ITEMS_MAX),
   /** The producers whose open transactions are committed. */

@@ -90,7 +90,10 @@ export function inboundPlan(
     const notes = storedNotes([...round.notes, ...tieringNotes(round.broker, view)]);
     if (isFinal && hasArrived(round, view)) {
       // The last cut brings the delayed records that wait at the source.
-      await stopCopying(round, view, { notes, hasDelayedRecords: await cutFollower.follow() });
+      await stopCopying(round, view, {
+        notes,
+        hasDelayedRecords: await cutFollower.followDrained(),
+      });
     } else if (notes.join() !== round.mirror.notes.join()) {
       await round.store({ notes });
     }
