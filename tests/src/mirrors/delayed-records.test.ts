@@ -2,8 +2,8 @@
 
 import { expect, it } from "vitest";
 import { clientOf } from "../backups/shop.js";
-import { valuesOf } from "../backups/world.js";
-import { cutLink } from "../sim/mirrors/site.js";
+import { valuesOf, World } from "../backups/world.js";
+import { cutLink, Site } from "../sim/mirrors/site.js";
 import { withSites } from "./sites.js";
 
 const later = async (site, value, delayMs) =>
@@ -83,3 +83,46 @@ it("have ids that cancel no record of another cluster", () =>
     expect((await us.admin.scheduled.list()).records).toMatchObject([{ id: own }]);
     expect(await us.admin.scheduled.cancel(own)).toBe(true);
   }));
+
+it("follow every switch-over, although their ids were finished in that cluster before", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    await later(eu, "traveller", 300_000);
+    await us.admin.mirrors.create("*", { from: eu.address });
+    for (const [index, [old, next]] of [
+      [eu, us],
+      [us, eu],
+      [eu, us],
+    ].entries()) {
+      await simulation.sleep(10_000);
+      // The schedule is read from its start for a new topic.
+      await old.admin.createTopic(`new-${index}`);
+      await simulation.sleep(15_000);
+      await next.admin.mirrors.promote("*");
+      expect(await waitingIn(next)).toBe(1);
+      await old.admin.mirrors.reverse("*", { from: next.address });
+    }
+    await simulation.sleep(300_000);
+    expect([await valuesIn(us), await valuesIn(eu)]).toEqual([["traveller"], ["traveller"]]);
+  }));
+
+it.each([true, false])("follow from a restored topic (copied before: %s)", (wasCopied) =>
+  World.run(async ({ prod, simulation }) => {
+    const us = await Site.start(simulation, "us");
+    const follow = () => us.admin.mirrors.create("orders", { from: prod.address });
+    await prod.admin.createTopic("orders", { partitions: 1 });
+    await later(prod, "restored", 120_000);
+    await prod.admin.backups.create();
+    if (wasCopied) {
+      await follow();
+      await us.until(() => waitingIn(us));
+      await us.admin.deleteTopic("orders");
+    }
+    await prod.admin.deleteTopic("orders");
+    await prod.admin.restoreTopic("orders");
+    await (wasCopied || follow());
+    await simulation.sleep(15_000);
+    await us.admin.mirrors.promote("orders");
+    await simulation.sleep(120_000);
+    expect(await valuesIn(us)).toEqual(["restored"]);
+  }),
+);

@@ -22,6 +22,7 @@ import type { Compute } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../partitions/compressed-contents.js";
 import type { Partition } from "../partitions/partition.js";
 import { openEnvelope } from "./lane.js";
+import { finishedOffsetOf } from "./schedule-log.js";
 
 export type ScheduleEnd = Infer<typeof scheduleEnd>;
 export type ScheduleChanges = ResponseOf<"readMirrorSchedule">;
@@ -81,18 +82,30 @@ export async function readChanges(
   isWanted: (topicId: string) => boolean,
 ): Promise<ScheduleChanges> {
   const records = new Map<string, WaitingCopy>();
-  const finished: string[] = [];
+  const finished: ScheduleChanges["finished"][number][] = [];
   const nextOffset = await visitAtCut(schedule, range, (record) => {
     const token = tokenOf(record.key as Uint8Array);
     const envelope = record.value && decodeEnvelope(record.value);
     if (envelope === null) {
-      records.delete(token);
-      finished.push(token);
+      const offset = finishedOffsetOf(record);
+      if (records.get(token)?.offset === offset) {
+        records.delete(token);
+      }
+      finished.push({ token, offset });
     } else if (isWanted(envelope.topicId)) {
       const { partition, topicId } = envelope;
       const { headers, key, value } = openEnvelope(record);
       const deliverAt = dueTimeOf(envelope, record.timestamp);
-      records.set(token, { token, topicId, partition, deliverAt, key, value, headers });
+      records.set(token, {
+        token,
+        offset: record.offset,
+        topicId,
+        partition,
+        deliverAt,
+        key,
+        value,
+        headers,
+      });
     }
   });
   return { nextOffset, records: [...records.values()], finished };

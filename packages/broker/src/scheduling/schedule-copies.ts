@@ -106,8 +106,15 @@ export class ScheduleCopies {
 
   async #add({ cutNumber, records, tokens }: Request): Promise<Response> {
     const { image } = this.#context.services.controller;
-    const fresh = records.filter(({ token }) => this.offsetOf(token) === undefined);
-    const envelopes = fresh.map(({ deliverAt: timeMs, headers, token, ...record }) => {
+    const topicOf = (token: string) => this.#context.laneAt(this.offsetOf(token) ?? -1)?.topicId;
+    const fresh = records.filter(({ token, topicId }) => topicOf(token) !== topicId);
+    // A restored topic's records have the tokens of the deleted topic's, whose copies may still wait.
+    const orphans = fresh.flatMap(({ token }) => {
+      const [copy, topicId] = [this.#byToken.get(token), topicOf(token)];
+      const isOrphan = copy && topicId !== undefined && !image.topicsById.has(topicId);
+      return isOrphan ? [tombstone(copy.offset, copyKey(token, copy))] : [];
+    });
+    const envelopes = fresh.map(({ deliverAt: timeMs, headers, offset: _, token, ...record }) => {
       const entry = mirroredTopics(image).get(record.topicId);
       const state = mirrorsOf(image).get(entry?.mirror ?? "")?.state;
       // A late request must not add to the records that a promotion has settled.
@@ -117,7 +124,7 @@ export class ScheduleCopies {
       const key = copyKey(token, { generation: entry.generation, cutNumber: cutNumber ?? 0 });
       return { key, value: encodeEnvelope({ ...record, isDelay: false, timeMs }), headers };
     });
-    await this.#context.log.writeAll(envelopes);
+    await this.#context.log.writeAll([...orphans, ...envelopes]);
     return { ...NOTHING, tokens: tokens.filter((token) => this.offsetOf(token) !== undefined) };
   }
 

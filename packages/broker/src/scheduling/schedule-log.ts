@@ -205,6 +205,10 @@ export const tombstone = (offset: Offset, key: Uint8Array): Omit<RecordInput, "t
   headers: [{ key: OFFSET_HEADER, value: String(offset) }],
 });
 
+/** Returns the offset of the envelope that a tombstone ends. */
+export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
+  Number(decoder.decode(headers[0]?.value ?? new Uint8Array(0)));
+
 /** Passes the records of whole batches to the listener. */
 export async function replayBatches(
   chunks: readonly Uint8Array[],
@@ -232,8 +236,8 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
       replayOwnRecord(key, value, listener);
     }
   } else if (value === null) {
-    const [header] = readRecordHeaders({ bytes, start: valueStart, end, offset });
-    listener.finished(Number(decoder.decode(header?.value ?? new Uint8Array(0))), key);
+    const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
+    listener.finished(finishedOffsetOf({ headers }), key);
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);

@@ -110,6 +110,8 @@ export const readMirrorScheduleRequest = map({
 
 const waitingRecord = map({
   token,
+  /** Its place in the source's schedule. A token returns there with a restore or a promotion. */
+  offset: integer(0),
   topicId,
   partition: count,
   deliverAt: safeInteger,
@@ -122,8 +124,8 @@ export const readMirrorScheduleResponse = map({
   nextOffset: integer(0),
   /** The new records of those topics that the caller may read. */
   records: array(waitingRecord, ENTRIES_MAX),
-  /** The records of any topic that were delivered or cancelled. */
-  finished: tokens,
+  /** The records of any topic that were delivered or cancelled, with their places. */
+  finished: array(tuple({ token, offset: integer(0) }), ENTRIES_MAX),
 });
 
 export const followScheduleRequest = map({

@@ -38,20 +38,35 @@ export async function copyDelayed(
       ...(newIds.length > 0 ? [{ topicIds: newIds, offset: 0, end: earlier }] : []),
       { topicIds, offset: from, end },
     ];
-    const finished: (readonly string[])[] = [];
+    // A token can be finished and wait again later, so a tombstone counts only for its own offset.
+    const offsets = new Map<string, number>();
+    const finished = new Set<string>();
     for (const pass of passes) {
+      // The known topics' tombstones before `from` were applied by earlier cuts.
+      const isUnread = pass.end === end;
       for await (const page of remote.changes({ ...pass, partition })) {
         const records = page.records.map((it) => ({
           ...it,
           topicId: copyIds.get(it.topicId) ?? "",
         }));
-        finished.push(await own.add(partition, { records, finished: page.finished }, number));
+        for (const { offset, token } of records) {
+          offsets.set(token, offset);
+          finished.delete(token);
+        }
+        const tokens = page.finished
+          .filter(({ offset, token }) =>
+            offsets.has(token) ? offsets.get(token) === offset : isUnread,
+          )
+          .map(({ token }) => token);
+        for (const token of await own.add(partition, { records, tokens }, number)) {
+          finished.add(token);
+        }
       }
     }
     const arrived = state.arrived.filter(
       ({ schedulePartition }) => schedulePartition === partition,
     );
-    schedule.push({ end, finished: [...finished.flat(), ...arrived.flatMap((it) => it.tokens)] });
+    schedule.push({ end, finished: [...finished, ...arrived.flatMap((it) => it.tokens)] });
   }
   return schedule;
 }

@@ -2,7 +2,7 @@
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import type { ScheduleChanges, ScheduleEnd } from "../../scheduling/schedule-changes.js";
+import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
 import type { MirrorServices } from "../worker.js";
 import type { StoredCut } from "./stored-cut.js";
 
@@ -25,10 +25,10 @@ export class OwnSchedule {
     return topic?.isInternal === true ? topic.partitions.map(({ partition }) => partition) : [];
   }
 
-  /** Adds the new records. Returns the finished ones that wait here. */
+  /** Adds the new records. Returns those of the finished `tokens` that wait here. */
   async add(
     partition: number,
-    { finished: tokens, records }: Omit<ScheduleChanges, "nextOffset">,
+    { records, tokens }: Pick<Request, "records" | "tokens">,
     cutNumber: number,
   ): Promise<readonly string[]> {
     if (records.length > 0) {
