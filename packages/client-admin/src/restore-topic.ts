@@ -73,7 +73,7 @@ export async function restoreTopic(
       return { name, topicId, timeMs, sizeBytes: totalBytes, warnings };
     }
     if (state === "failed") {
-      const message = `cannot restore the topic ${topic}: ${problem}. No topic was created; choose an older backup with --at, or accept the loss with millrace restore --allow-damage`;
+      const message = `cannot restore the topic ${topic}: ${problem}. No topic was created. Choose a backup from before the damage with --at. To accept the loss instead, run \`millrace restore URL --topic ${topic} --data-dir DIR --allow-damage\`, start a broker on DIR, and copy the topic here with \`millrace mirrors create ${topic} --from BROKER --once\``;
       throw new MillraceError("CORRUPT_MESSAGE", message);
     }
     onProgress?.({ doneBytes, totalBytes, problem });

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { Millrace } from "millrace";
 import { describe, expect, it } from "vitest";
+import { Site } from "../sim/mirrors/site.js";
 import {
   evicted,
   quick,
@@ -296,7 +297,7 @@ describe("a topic's restore", () => {
 
       await expect(admin.restoreTopic(TOPIC)).rejects.toMatchObject({
         code: "TOPIC_ALREADY_EXISTS",
-        message: expect.stringContaining("--as"),
+        message: expect.stringMatching(/--as.*--at/),
       });
       const { warnings } = await admin.restoreTopic(TOPIC, { as: "copy" });
       expect(warnings.join()).toContain(new Date(timeMs).toISOString());
@@ -377,6 +378,28 @@ describe("a topic's restore", () => {
     ),
   );
 
+  it("names a leader without the store's URL, and continues when it has one", () =>
+    World.run(async ({ simulation, store }) => {
+      const broker = { "remote.storage.url": "s3://bucket/prod" };
+      const site = await Site.start(simulation, "eu", { nodes: 3, broker, objectStore: store });
+      const { admin, host } = site;
+      await admin.createTopic(TOPIC, { partitions: 3, replicationFactor: 1 });
+      await admin.backups.create();
+      store.faults = { delayMaxMs: 5_000 };
+      let problem: string | null | undefined;
+      const onProgress = (progress) => {
+        ({ problem } = progress);
+      };
+      const restoring = admin.restoreTopic(TOPIC, { as: "old", onProgress });
+      await site.until(() => problem !== undefined);
+      Reflect.deleteProperty(broker, "remote.storage.url");
+      host.hosts[2].crash({}, 1_000);
+      await site.until(() => /broker \d+ .* remote\.storage\.url/.test(problem ?? ""));
+      broker["remote.storage.url"] = "s3://bucket/prod";
+      host.hosts[2].crash({}, 1_000);
+      expect(await restoring).toMatchObject({ name: "old" });
+    }));
+
   it("is cancelled by the topic's deletion", () =>
     World.run(
       async (world) => {
@@ -398,7 +421,9 @@ describe("a topic's restore", () => {
         world.store.objects.get(key).fill(0);
         await expect(world.prod.admin.restoreTopic(TOPIC)).rejects.toMatchObject({
           code: "CORRUPT_MESSAGE",
-          message: expect.stringContaining(key),
+          message: expect.stringMatching(
+            `${key}.*--allow-damage.*mirrors create ${TOPIC} .*--once`,
+          ),
         });
         await world.prod.admin.createTopic(TOPIC);
       },

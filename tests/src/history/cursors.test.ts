@@ -1,5 +1,6 @@
 import type { Simulation } from "@millrace/simulation";
 import { describe, expect, it } from "vitest";
+import { openTransaction } from "../backups/open-transaction.js";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
 import { loseInElection, restart, switchOver, UNCLEAN } from "./forks.js";
@@ -118,6 +119,27 @@ describe("a cursor behind a fork continues there", () => {
       await check("eu-1");
       await check("us-1");
     }));
+
+  it.each([false, true])("after a topic's restore; with an open transaction: %s", (isOpen) =>
+    World.run(async ({ prod, simulation }) => {
+      await prod.admin.createTopic("orders", { partitions: 1 });
+      await prod.write("orders", ["a"]);
+      const valid = await cursorAt(simulation, "prod-1");
+      const end = isOpen ? await openTransaction(prod, "orders", "lost") : undefined;
+      await prod.write("orders", ["b"]);
+      await prod.admin.backups.create();
+      await end?.(true);
+      await prod.write("orders", ["lost"]);
+      const lost = await cursorAt(simulation, "prod-1");
+      await prod.admin.deleteTopic("orders");
+      await prod.admin.restoreTopic("orders");
+      await prod.write("orders", ["c", "d"]);
+      expect(await follow(simulation, "prod-1", valid)).toEqual(["b", "c", "d"]);
+      const repeated = isOpen ? ["b"] : [];
+      expect(await follow(simulation, "prod-1", lost)).toEqual([410, ...repeated, "c", "d"]);
+      expect(await follow(simulation, "prod-1", await cursorAt(simulation, "prod-1"))).toEqual([]);
+    }),
+  );
 
   it("after a second restore of the same backup, and a restore of a restored cluster", () =>
     World.run(async (world) => {

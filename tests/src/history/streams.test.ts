@@ -206,3 +206,42 @@ it("continues at the fork of an input that lost records in an unclean election",
     },
     { nodes: 3, broker: { "default.replication.factor": "3" } },
   ));
+
+describe.each([false, true])("an application with a restored topic; keyBy: %s", (hasKeyBy) => {
+  /** Counts "aa" before the backup and `later` after it, then deletes and restores the topic. */
+  async function restored({ prod, simulation }: World, topic: string, later: string) {
+    const tally = new Tally(simulation, { hasKeyBy });
+    await withTopics(prod);
+    await tally.run(prod, "aa");
+    await prod.admin.backups.create();
+    await tally.run(prod, later);
+    await prod.admin.deleteTopic(topic);
+    await prod.admin.restoreTopic(topic);
+    return tally;
+  }
+
+  it("continues if its input has all processed records", () =>
+    World.run(async (world) => {
+      const tally = await restored(world, "orders", "");
+      expect(await tally.run(world.prod, "ab")).toEqual({ a: 3, b: 1 });
+    }));
+
+  it("stops if its input lost processed records, also after others took their offsets", () =>
+    World.run(async (world) => {
+      const tally = await restored(world, "orders", "a");
+      await expect(tally.run(world.prod, "bb")).rejects.toMatchObject({
+        ...torn,
+        message: expect.stringContaining("millrace streams reset tally"),
+      });
+      await tally.reset(world.prod);
+      expect(await tally.run(world.prod)).toEqual({ a: 2, b: 2 });
+    }));
+
+  it("counts no record twice with an older changelog", () =>
+    World.run(async (world) => {
+      const running = (await restored(world, "tally.changelog", "a")).run(world.prod, "a");
+      await (hasKeyBy
+        ? expect(running).rejects.toMatchObject(torn)
+        : expect(running).resolves.toEqual({ a: 4 }));
+    }));
+});

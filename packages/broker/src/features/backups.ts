@@ -5,6 +5,7 @@ import { uploaders } from "../handlers/cluster/backups.js";
 import type { RegistryHost } from "../registry/registry-host.js";
 import { remoteStorageUrl } from "../remote-storage-url.js";
 import type { Feature, FeatureContext } from "./feature.js";
+import { strandedRestores } from "./stranded-restores.js";
 
 type Backups = typeof import("../remote/index.js");
 
@@ -20,7 +21,7 @@ export function backupsFeature(broker: FeatureContext, registry: RegistryHost): 
   const url = remoteStorageUrl(broker.config);
   if (url === undefined) {
     reportUnreachableTiers(broker);
-    return stoppedBackups(broker);
+    return { ...stoppedBackups(broker), ...strandedRestores(broker) };
   }
   const service = loadBackups().then(({ BackupService }) => new BackupService(broker, url));
   service.catch((error: unknown) =>

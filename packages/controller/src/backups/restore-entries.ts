@@ -10,6 +10,7 @@ import {
   map,
   nullable,
   oneOf,
+  optional,
   type TopicId,
 } from "@millrace/protocol";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
@@ -50,6 +51,8 @@ const partSchema = map({
   isDone: boolean,
   /** Why the last attempt failed. The leader tries again. */
   problem: nullable(anyText),
+  /** For a partition of the topic: the first offset that may differ from the original's. */
+  forkOffset: optional(nullable(integer(0)), null),
 });
 export type RestorePart = Infer<typeof partSchema>;
 

@@ -15,6 +15,11 @@ import {
 } from "../backups/restore-entries.js";
 import type { MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import {
+  type MirroredTopic,
+  mirroredTopicRecord,
+  mirroredTopics,
+} from "../mirrors/mirror-entries.js";
 import { replicasMax } from "../partitions/placement.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 import { createTopics } from "./create-topics.js";
@@ -28,12 +33,14 @@ export interface BeginRestoreRequest {
   /** It is lowered if the cluster has fewer brokers. */
   readonly replicationFactor: number;
   readonly config: Readonly<Record<string, string>>;
+  /** The topic's history. Its last branch is the restore's, and gets its starts from the parts. */
+  readonly origin: MirroredTopic;
 }
 
 /** Creates the hidden topic, and responds with its id. */
 export function beginRestore(
   image: MetadataImage,
-  { config, partitions, replicationFactor: wanted, restore }: BeginRestoreRequest,
+  { config, origin, partitions, replicationFactor: wanted, restore }: BeginRestoreRequest,
   context: CommandContext,
 ): CommandOutcome<TopicId> {
   const { name, requestId } = restore;
@@ -53,7 +60,8 @@ export function beginRestore(
   }
   const openParts = partitions + restore.internalParts.length;
   const entry = restoreRecord(topicId, { ...restore, openParts, state: "running", problem: null });
-  return { ok: true, records: [entry, ...created.records], response: topicId };
+  const records = [entry, mirroredTopicRecord(topicId, origin), ...created.records];
+  return { ok: true, records, response: topicId };
 }
 
 export interface ReportRestoreRequest {
@@ -69,8 +77,9 @@ export interface ReportRestoreRequest {
 /** Takes the report of a part's leader. */
 export function reportRestore(
   image: MetadataImage,
-  { isFatal, leaderEpoch, name, part, restoreId }: ReportRestoreRequest,
+  request: ReportRestoreRequest,
 ): CommandOutcome<null> {
+  const { isFatal, leaderEpoch, name, part, restoreId } = request;
   const restore = restoresOf(image).get(restoreId);
   const isOpen = isRestoring(image, restoreId) && !restorePartOf(image, restoreId, name)?.isDone;
   if (restore === undefined || !isOpen) {
@@ -91,9 +100,28 @@ export function reportRestore(
         { kind: "removeTopic", body: { topicId: restoreId } },
         restoreRecord(restoreId, { ...restore, state: "failed", problem: part.problem }),
       ]
-    : [restoreRecord(restoreId, { ...restore, openParts, state: "done" })];
+    : [
+        ...branchRecords(image, request),
+        restoreRecord(restoreId, { ...restore, openParts, state: "done" }),
+      ];
   const records = [...ending, ...partRemovals(image, restoreId), ...leftovers(image)];
   return { ok: true, records, response: null, isDivisible: true };
+}
+
+/** Returns the record that gives the restore's branch its starts, at the report of the last part. */
+function branchRecords(image: MetadataImage, last: ReportRestoreRequest): MetadataRecord[] {
+  const { restoreId } = last;
+  const entry = mirroredTopics(image).get(restoreId);
+  const branch = entry?.history.branches.at(-1);
+  if (entry === undefined || branch === undefined) {
+    return [];
+  }
+  const starts = (image.topicsById.get(restoreId)?.partitions ?? []).map((name) => {
+    const isLast = last.name.topicId === restoreId && last.name.partition === name.partition;
+    return (isLast ? last.part : restorePartOf(image, restoreId, name))?.forkOffset ?? 0;
+  });
+  const branches = [...entry.history.branches.slice(0, -1), { ...branch, starts }];
+  return [mirroredTopicRecord(restoreId, { ...entry, history: { ...entry.history, branches } })];
 }
 
 /** Returns the records that remove the parts of ended restores, and the oldest outcomes. */

@@ -76,10 +76,15 @@ export async function readManifest(
   return manifest;
 }
 
+const undoText = (changes: readonly string[]): string =>
+  changes.some((change) => change.endsWith(" was deleted"))
+    ? "Start it again after `millrace topics restore`"
+    : "Undo the change";
+
 /** Creates the error for a change that the stored state cannot follow. */
 export const changeRefusal = (application: string, changes: readonly string[]) =>
   refusal(
-    `${application} differs from its first start: ${changes.join("; ")}. Undo the change, give the application a new name, or delete its state with \`millrace streams reset ${application}\``,
+    `${application} differs from its first start: ${changes.join("; ")}. ${undoText(changes)}, give the application a new name, or delete its state with \`millrace streams reset ${application}\``,
   );
 
 /** Describes each difference between two manifests. */

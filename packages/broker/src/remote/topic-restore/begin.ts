@@ -1,11 +1,19 @@
 // Begins the restore of a topic: it chooses the backup, and has the controller create the topic.
 
 import { CONSUMER_OFFSETS_TOPIC, goalOf, type TopicImage, topicConfig } from "@millrace/controller";
-import { isRestoring, restoresOf, type TopicRestore } from "@millrace/controller/internal";
+import {
+  isRestoring,
+  type MirroredTopic,
+  restoresOf,
+  type TopicRestore,
+} from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { ObjectStoreError, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../../broker-services.js";
+import { shortId } from "../../history/stamp.js";
+import { historyOf } from "../../history/topic-history.js";
+import { blankEntry } from "../../mirrors/topics.js";
 import { type Archive, isDamage } from "../archive.js";
 import { type Backup, incompleteOf, isOneMoment, openBackup, sizeOf } from "../backups.js";
 import type { BackupContext } from "../uploader.js";
@@ -96,9 +104,13 @@ function repeatedBy({ controller: { image } }: BrokerServices, request: Request)
   if (isSame || restore?.requestId === requestId) {
     return { topicId, timeMs, warnings: restore?.warnings ?? [] };
   }
+  const earlier =
+    name === topic && atMs === null
+      ? ". If it was deleted and created again, also add --at with a time before the deletion"
+      : "";
   const message = isRunning
     ? `topic ${name} is being restored from the backup of ${timeText(timeMs)}: wait, choose another name with --as, or cancel that with millrace topics delete ${name}`
-    : `topic ${name} exists, and a restore never changes it: choose another name with --as, such as ${name}-restored`;
+    : `topic ${name} exists, and a restore never changes it: choose another name with --as, such as ${name}-restored${earlier}`;
   throw new MillraceError("TOPIC_ALREADY_EXISTS", message);
 }
 
@@ -118,6 +130,23 @@ const internalParts = ({ controller }: BrokerServices): TopicRestore["internalPa
     const partitions = topic?.isInternal === true ? topic.partitions : [];
     return partitions.map(({ partition, topicId }) => ({ topicId, partition }));
   });
+
+/** Continues the original's history with a new branch, so that its positions can be checked (ADR 30). */
+function originOf(
+  { clusterId }: BrokerServices,
+  { backup, source }: Found,
+  requestId: string,
+): MirroredTopic {
+  const { branches, topicIds } = historyOf({ clusterId, image: backup.image }, source.topicId);
+  const branch = {
+    id: shortId(clusterId, requestId),
+    starts: [],
+    ends: [],
+    kind: "forced",
+  } as const;
+  const history = { topicIds: [...topicIds, source.topicId], branches: [...branches, branch] };
+  return { ...blankEntry, phase: "writable", history };
+}
 
 function shortfallsOf({ backup, source }: Found): string[] {
   const incomplete = incompleteOf(backup, [...entriesOf(backup, source.name).values()]);
@@ -180,6 +209,7 @@ export async function beginRestore(
     partitions: source.partitions.length,
     replicationFactor: source.partitions[0] === undefined ? 1 : goalOf(source.partitions[0]).length,
     config: Object.fromEntries(topicConfig(backup.image, source.name)),
+    origin: originOf(broker, found, requestId),
   });
   return { topicId, timeMs: backup.name.timeMs, warnings };
 }

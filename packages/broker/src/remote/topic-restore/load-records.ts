@@ -21,7 +21,7 @@ const shifted = (producerId: ProducerId, shift: number): ProducerId =>
 
 /** Resolves when the in-sync replicas have all records, and no transaction is open. */
 export async function loadRecords(part: Part, isCommitted: IsCommitted): Promise<void> {
-  const { assertCurrent, backup, broker, onProgress, partition, restore } = part;
+  const { assertCurrent, backup, broker, onFork, onProgress, partition, restore } = part;
   const { runtime } = broker;
   const { log, wholeLog } = partition;
   const entry = entriesOf(backup, restore.source.name).get(partition.partition);
@@ -55,6 +55,8 @@ export async function loadRecords(part: Part, isCommitted: IsCommitted): Promise
     await onProgress(Math.floor(sizeBytes * Math.min(1, share)));
   });
   await append(new Uint8Array(0), endOffset);
+  // An open transaction may end differently in the original. The markers hide it from a repetition.
+  await onFork(Math.min(endOffset, log.producers.transactions.firstOpenOffset));
   for (const [producerId, { producerEpoch }] of [...log.producers.transactions.open]) {
     const original = shifted(producerId, PRODUCER_IDS - restore.producerShift);
     const end = {

@@ -21,6 +21,8 @@ export interface Part {
   readonly assertCurrent: () => void;
   /** Takes the number of restored bytes so far. */
   readonly onProgress: (doneBytes: number) => Promise<void>;
+  /** Stores the first offset that may differ from the original's. The lowest one counts. */
+  readonly onFork: (offset: number) => Promise<void>;
 }
 
 /** Returns a topic's partitions in the backup, by their numbers. */

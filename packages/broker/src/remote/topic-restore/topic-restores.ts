@@ -105,11 +105,13 @@ export class TopicRestores {
     const name = { topicId, partition: partition.partition };
     const work = { operation: "restoring a topic", subject: restore.name };
     const stored = () => restorePartOf(controller.image, restoreId, name);
+    let forkOffset = stored()?.forkOffset ?? null;
     const report = async (changes: Partial<RestorePart>, isFatal = false): Promise<void> => {
       const part = {
         doneBytes: stored()?.doneBytes ?? 0,
         isDone: false,
         problem: null,
+        forkOffset,
         ...changes,
       };
       await controller.submit("reportRestore", { restoreId, name, leaderEpoch, part, isFatal });
@@ -131,10 +133,25 @@ export class TopicRestores {
         reportedAtMs = runtime.clock.monotonicMs();
       }
     };
+    const onFork = async (offset: number): Promise<void> => {
+      forkOffset = Math.min(offset, forkOffset ?? offset);
+      if (offset < partition.log.logEndOffset) {
+        await report({});
+      }
+    };
     try {
       const source = await this.#sourceOf(job);
       const { backup } = source;
-      const part = { broker, backup, restore, restoreId, partition, assertCurrent, onProgress };
+      const part = {
+        broker,
+        backup,
+        restore,
+        restoreId,
+        partition,
+        assertCurrent,
+        onFork,
+        onProgress,
+      };
       await report({ doneBytes: await load(part, source), isDone: true });
       runtime.stalls?.resolved(work);
       return stored()?.isDone === true;
