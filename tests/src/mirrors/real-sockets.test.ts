@@ -121,7 +121,9 @@ it.each([
     const from = ["--from", `${scheme}://127.0.0.1:${eu.port}`];
     return mirrors(us.url, "create", "orders", "--once", ...from, ...login, ...more, ...rest);
   };
-  expect(JSON.stringify((await create("a long password")).error)).toMatch(/certificate/);
+  expect(JSON.stringify((await create("a long password")).error)).toMatch(
+    /certificate.*--remote-ca/,
+  );
   expect(JSON.stringify((await create("wrong", ...trust)).error)).toMatch(/refuses the mirror/);
   expect((await create("a long password\n", ...trust)).error).toBeUndefined();
   expect(await connect(us.url).admin().listOffsets("orders", "latest")).toMatchObject([
@@ -158,4 +160,28 @@ it("copies schemas with their ids and levels, and names a conflict", async () =>
   await expect
     .poll(async () => (await mirrors(dev.url, "list")).stdout)
     .toContain("Mirror orders: schemas:");
+});
+
+it("says how to reverse when the old source has other credentials", async () => {
+  const times = { days: 30, nowMs: Date.now() };
+  const authority = createCertificate({ name: "ca", ...times });
+  const own = createCertificate({ name: "eu", hosts: ["127.0.0.1"], issuer: authority, ...times });
+  const tlsCert = await file("cert.pem", own.certificate);
+  const eu = await server("eu", { tlsCert, tlsKey: await file("key.pem", own.key) });
+  const us = await server("us");
+  await connect(eu.url, { tls: { ca: authority.certificate } })
+    .admin()
+    .createTopic("orders");
+  const ca = await file("ca.pem", authority.certificate);
+  await mirrors(us.url, "create", "orders", "--from", eu.url, "--remote-ca", ca);
+  await mirrors(us.url, "promote", "orders");
+  expect((await mirrors(us.url, "reverse", "orders")).error).toMatchObject({
+    hint: expect.stringContaining(`-b ${eu.url} --from ${us.url}`),
+  });
+  const { error } = await runInProcess(
+    ["mirrors", "reverse", "orders", "-b", eu.url, "--from", us.url],
+    [],
+    { tls: { ca: authority.certificate } },
+  );
+  expect(error).toBeUndefined();
 });

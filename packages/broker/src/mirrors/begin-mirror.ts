@@ -63,7 +63,11 @@ export async function describeRemote(broker: BrokerServices, mirror: Mirror): Pr
     const isOld = isMillraceError(error) && error.code === "UNSUPPORTED_VERSION";
     const what =
       causeOf(error) === "login" ? "refuses the mirror" : isOld ? "is too old" : "cannot be read";
-    throw invalid(`${mirror.address} ${what}: ${reasonOf(error)}`);
+    const isTls = reasonOf(error).includes("certificate");
+    const hint = isTls
+      ? ". A mirror trusts the certificate that --remote-ca or --remote-fingerprint names"
+      : "";
+    throw invalid(`${mirror.address} ${what}: ${reasonOf(error)}${hint}`);
   } finally {
     await remote?.close();
   }

@@ -55,6 +55,7 @@ function describe({ terminal }: CommandContext, report: RestoreReport, path: str
     ...droppedMirrors.map((name) => `The mirror ${name} is not restored; its topics are writable.`),
     "Each partition has one replica; min.insync.replicas and tokens are not restored.",
     "The new cluster makes no backups and tiers nothing until you set remote.storage.url.",
+    "A backup has no flags and no TLS keys: repeat --nodes and --secure, and put the old tls/ folder back.",
   ];
   const settings = Object.entries(report.settings).flatMap((entry) => ["--set", entry.join("=")]);
   const start = ["millrace", "start", "--data-dir", path, ...settings].map(shellWord).join(" ");

@@ -1,11 +1,13 @@
 // `millrace mirrors reverse NAME`: the old source follows the cluster that took over.
 
+import { isMillraceError } from "@millrace/protocol";
 import { Command } from "commander";
-import { usageError } from "../../cli-error.js";
+import { CliError, usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
+import { escapeControls } from "../../terminal/text.js";
 import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
 import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
 
@@ -44,7 +46,20 @@ async function reverse(
   const bootstrap = options.from ? options.bootstrap : await oldSource(context, name, options);
   const mirror = await withMirrors(context, { ...options, bootstrap }, (all) =>
     all.reverse(name, settings),
-  );
+  ).catch((error: unknown) => {
+    if (options.from || !isMillraceError(error) || !error.code.endsWith("AUTHENTICATION_FAILED")) {
+      throw error;
+    }
+    throw new CliError(
+      escapeControls(`cannot log in at the old source ${bootstrap}: ${error.reason}`),
+      {
+        code: error.code,
+        hint: escapeControls(
+          `Run the command with that cluster's own login and --ca, and add -b ${bootstrap} --from ${from}. The --remote options then name the login at ${from}.`,
+        ),
+      },
+    );
+  });
   const losses = mirror.topics
     .filter(({ lostTopic }) => lostTopic !== null)
     .map(
