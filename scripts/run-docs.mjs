@@ -33,7 +33,7 @@ const readers = [
     "packages/client-consumer/README.md",
     "packages/client-admin/README.md",
   ],
-  ["packages/cli/README.md", "docs/mirrors.md", "docs/backups.md", "docs/tiered-storage.md"],
+  ["packages/cli/README.md", "docs/switch-over.md", "docs/backups.md", "docs/tiered-storage.md"],
   ["docs/deployment.md"],
 ];
 
