@@ -181,7 +181,7 @@ describe("windows", () => {
 });
 
 describe("joins of two streams", () => {
-  it("emits pairs at once, and unmatched records when no partner can come", () => {
+  it("emits pairs at once, and unmatched records when their window has closed", () => {
     const app = appWith();
     const options = { withinMs: 10, graceMs: 5, late: "late" };
     numbers(app, "l")
@@ -197,9 +197,26 @@ describe("joins of two streams", () => {
     write("l", "c", 116);
     expect(valuesOf(tester.read("out"))).toEqual([[100, 110]]);
     write("r", "d", 116);
-    write("r", "b", 110);
+    write("r", "b", 100);
     expect(valuesOf(tester.read("out"))).toEqual([[100, null]]);
-    expect(valuesOf(tester.read("late"))).toEqual([110]);
+    expect(valuesOf(tester.read("late"))).toEqual([100]);
+  });
+
+  it("joins a record that is out of order by up to its window, with the oldest partner", () => {
+    const app = appWith();
+    numbers(app, "l")
+      .joinWithin("j", numbers(app, "r"), { withinMs: 10 }, (l, r) => [l.value, r.value])
+      .to("out");
+    const tester = testStreams(app);
+    const write = (topic: string, key: string, time: number) =>
+      tester.write(topic, { key, value: time, timestamp: time });
+    write("r", "a", 109);
+    write("l", "other", 129);
+    write("r", "another", 129);
+    write("l", "a", 119);
+    write("l", "a", 118);
+    expect(valuesOf(tester.read("out"))).toEqual([[119, 109]]);
+    expect(tester.counters.late).toBe(1);
   });
 });
 

@@ -31,6 +31,12 @@ const LETTER_HEADER_BYTES = 16 * 1024;
 /** The application purges its `keyBy` topics itself, because event times may be old. */
 const KEEP = { "cleanup.policy": "delete", "retention.ms": -1, "retention.bytes": -1 };
 const COMPACT = { "cleanup.policy": "compact" };
+/** The timestamps of a `keyBy` topic are event times, so no default of the broker may touch them. */
+const OWN_TIMES = {
+  "message.timestamp.type": "CreateTime",
+  "message.timestamp.after.max.ms": Number.MAX_SAFE_INTEGER,
+  "message.timestamp.before.max.ms": Number.MAX_SAFE_INTEGER,
+};
 /** Compaction and purging skip the active segment, so small segments keep these topics short. */
 const SIZES = { "segment.bytes": 32 * 2 ** 20, [LIMIT]: INTERNAL_MESSAGE_BYTES };
 
@@ -89,6 +95,8 @@ export async function provision(
     throw changeRefusal(application, changes);
   }
 
+  checkEventTimes(internal, catalog);
+
   if (deadLetter !== undefined) {
     const bytes = Math.max(...catalog.settings(LIMIT).values()) + LETTER_HEADER_BYTES;
     await catalog.ensure(deadLetter, 1, { [LIMIT]: bytes });
@@ -102,6 +110,18 @@ export async function provision(
     topics: [...catalog.found.values()],
     tombstoneMs: catalog.settings("delete.retention.ms").get(changelogOf(application)) as number,
   };
+}
+
+/** @throws MillraceError for a `keyBy` topic that would replace event times, as an earlier release made it */
+function checkEventTimes(topics: readonly ManifestTopic[], { found }: TopicCatalog): void {
+  const key = "message.timestamp.type";
+  for (const { name } of topics.filter(({ role }) => role === "keyBy")) {
+    if (found.get(name)?.config.some((it) => it.key === key && it.value !== OWN_TIMES[key])) {
+      throw refusal(
+        `topic ${name} would replace event times with the broker's: run millrace topics alter ${name} --set ${key}=${OWN_TIMES[key]}`,
+      );
+    }
+  }
 }
 
 /** Returns the manifest with this cluster's ids for the topics that a mirror gave new ones. */
@@ -146,7 +166,7 @@ async function createInternalTopics(
 ): Promise<string[]> {
   const inUse: string[] = [];
   for (const { name, role, partitions: count } of topics) {
-    const config = { ...(role === "keyBy" ? KEEP : COMPACT), ...SIZES };
+    const config = { ...(role === "keyBy" ? KEEP : COMPACT), ...OWN_TIMES, ...SIZES };
     const { partitions } = await catalog.ensure(name, count, config);
     if (partitions.length !== count || partitions.some(({ logEndOffset }) => logEndOffset > 0)) {
       inUse.push(name);

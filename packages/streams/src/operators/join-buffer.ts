@@ -4,7 +4,7 @@
 //   SIDE BUCKET|KEY        the number of records in the bucket
 //   SIDE BUCKET.INDEX|KEY  one record: `TIMESTAMP,VALUE`, behind "?" while it awaits a partner
 //
-// The entries of a bucket are due when no record within the grace can reach the bucket.
+// The entries of a bucket are due when only late records could reach the bucket.
 
 import type { OperatorState } from "../state/operator-state.js";
 
@@ -30,7 +30,7 @@ export class JoinBuffer {
   readonly #state: OperatorState;
   readonly #withinMs: number;
   readonly #bucketMs: number;
-  /** The time after a record in which a partner can still arrive. */
+  /** The time after a record at which it is late, and at which its window has closed. */
   readonly #keepMs: number;
 
   constructor(state: OperatorState, { withinMs, graceMs }: Span) {
@@ -61,9 +61,10 @@ export class JoinBuffer {
       const count = this.#count(side, bucket, id);
       for (let index = 0; index < count; index++) {
         const key = `${side}${bucket}.${index}|${id}`;
-        const stored = this.#state.get(key) as string;
+        // The records that an earlier release has stored are due before their bucket.
+        const stored = this.#state.get(key) ?? "";
         const partner = parse(stored);
-        if (Math.abs(partner.timestamp - timestamp) <= this.#withinMs) {
+        if (stored !== "" && Math.abs(partner.timestamp - timestamp) <= this.#withinMs) {
           this.#unmark(key, stored);
           partners.push(partner);
         }
@@ -98,6 +99,6 @@ export class JoinBuffer {
   }
 
   #dueAtOf(bucket: number): number {
-    return (bucket + 1) * this.#bucketMs + this.#keepMs;
+    return (bucket + 1) * this.#bucketMs + this.#withinMs + this.#keepMs;
   }
 }

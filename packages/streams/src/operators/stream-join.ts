@@ -46,7 +46,8 @@ export function streamJoinOutput(join: StreamJoin): Output {
         const writeLate = lateWriterOf(task, own.late);
         return (record, optionalId) => {
           const id = requireKey(optionalId, name);
-          if (record.timestamp + graceMs < state.time) {
+          // The grace begins at the end of the record's window, as in Kafka Streams.
+          if (record.timestamp + withinMs + graceMs < state.time) {
             writeLate(record, id);
             return;
           }
@@ -74,5 +75,5 @@ export function streamJoinOutput(join: StreamJoin): Output {
       return { inputs, fire, discard: (key) => buffer.expire(key) };
     },
   };
-  return outputOf(node, 0, isLeftJoin ? withinMs + graceMs : 0);
+  return outputOf(node, 0, isLeftJoin ? withinMs + graceMs : withinMs);
 }

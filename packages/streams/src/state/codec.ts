@@ -1,6 +1,7 @@
 // Converts the values of state to text. State is always stored serialized, so an operator that
 // changes a value and then throws leaves no trace, and a value is the same after a restart.
 
+import { MillraceError } from "@millrace/protocol";
 import { InvalidDataError, type Serde } from "millrace";
 import { pack, unpackBytes } from "./packed.js";
 
@@ -9,20 +10,50 @@ export interface Codec<Value> {
   read(text: string): Value;
 }
 
+/** The stored state does not fit the application. No record is at fault, so none becomes a dead letter. */
+export class ChangedEncoding extends MillraceError {
+  constructor(problem: string, cause?: unknown) {
+    const remedy = "undo the change, or stop all processes and run millrace streams reset";
+    super("INVALID_CONFIG_VALUE", `${problem}: ${remedy}`, { cause });
+  }
+}
+
 export const numberCodec: Codec<number> = { write: String, read: Number };
 
 /** Without a serde, the codec is JSON that refuses the values that it would alter. */
 export function codecOf<Value>(serde: Serde<Value> | undefined): Codec<Value> {
   if (serde === undefined) {
-    return { write: writeExactJson, read: JSON.parse };
+    return { write: writeExactJson, read: readJson };
   }
+  // The operator had no serde when it stored such a value. The round trip validates it.
+  const converted = (text: string): Value => {
+    try {
+      const content = serde.serialize(JSON.parse(text));
+      return serde.deserialize(content === null ? null : unpackBytes(pack(content)));
+    } catch (cause) {
+      throw new ChangedEncoding("the serde refuses a value that was stored without one", cause);
+    }
+  };
   return {
     write(value) {
       const content = serde.serialize(value);
       return content === null ? "" : `=${pack(content)}`;
     },
-    read: (text) => serde.deserialize(text === "" ? null : unpackBytes(text.slice(1))),
+    read: (text) =>
+      hasSerde(text)
+        ? serde.deserialize(text === "" ? null : unpackBytes(text.slice(1)))
+        : converted(text),
   };
+}
+
+/** No JSON text is empty or begins with an equals sign. */
+const hasSerde = (text: string): boolean => text === "" || text.startsWith("=");
+
+function readJson<Value>(text: string): Value {
+  if (hasSerde(text)) {
+    throw new ChangedEncoding("a value was stored with a serde that its operator no longer has");
+  }
+  return JSON.parse(text);
 }
 
 /** @throws InvalidDataError for a value that `JSON.parse` would not return equal */

@@ -6,6 +6,7 @@ import { describeError } from "@millrace/client-core/internal";
 import type { TakenRecord } from "@millrace/client-producer/internal";
 import type { ClientRuntime, Clock } from "@millrace/runtime";
 import { type ConsumerRecord, deadLetterHeaders } from "millrace";
+import { ChangedEncoding } from "../state/codec.js";
 import type { StreamsConfig } from "../streams-options.js";
 
 export interface TaskRuntime extends Pick<ClientRuntime, "random"> {
@@ -47,6 +48,9 @@ export class Failures {
     error: unknown,
     attempts: number,
   ): TakenRecord | undefined {
+    if (error instanceof ChangedEncoding) {
+      throw error;
+    }
     const { deadLetter: topic, name: group, retry } = this.#config;
     const { clock, logger } = this.#runtime;
     const place =

@@ -15,6 +15,9 @@ interface Rules {
   readonly maxBytes: number;
   readonly partitionCount: number;
   readonly requiresKey: boolean;
+  /** The limits of a timestamp around the broker's clock; infinite if the broker sets it. */
+  readonly afterMaxMs: number;
+  readonly beforeMaxMs: number;
 }
 
 export interface OutputTopicsOptions {
@@ -47,7 +50,9 @@ export class OutputTopics {
    */
   check(record: TakenRecord, bytes: number): boolean {
     const rules = this.#rules.get(record.topic);
-    const problem = rules && problemOf(record, bytes, rules);
+    const nowMs = this.#options.client.runtime.clock.nowMs();
+    const problem =
+      rules && (problemOf(record, bytes, rules) ?? timeProblemOf(record, nowMs, rules));
     if (rules !== undefined && problem === undefined) {
       return true;
     }
@@ -94,7 +99,13 @@ export class OutputTopics {
 function rulesOf({ config, partitions }: TopicDescription): Rules {
   const setting = (key: string) => config.find((entry) => entry.key === key)?.value;
   const limit = (key: string): number => Number(setting(key) ?? Number.POSITIVE_INFINITY);
+  const timeLimit = (side: "after" | "before"): number =>
+    setting("message.timestamp.type") === "LogAppendTime"
+      ? Number.POSITIVE_INFINITY
+      : limit(`message.timestamp.${side}.max.ms`);
   return {
+    afterMaxMs: timeLimit("after"),
+    beforeMaxMs: timeLimit("before"),
     maxBytes: Math.min(limit("max.message.bytes"), limit("segment.bytes")),
     partitionCount: partitions.length,
     requiresKey: setting("cleanup.policy")?.includes("compact") === true,
@@ -117,6 +128,19 @@ function problemOf(record: TakenRecord, bytes: number, rules: Rules): MillraceEr
     return new MillraceError("INVALID_RECORD", message, { fatal: false });
   }
   return undefined;
+}
+
+function timeProblemOf(
+  { timestamp, topic }: TakenRecord,
+  nowMs: number,
+  { afterMaxMs, beforeMaxMs }: Rules,
+): MillraceError | undefined {
+  if (timestamp - nowMs <= afterMaxMs && nowMs - timestamp <= beforeMaxMs) {
+    return undefined;
+  }
+  const key = `message.timestamp.${timestamp > nowMs ? "after" : "before"}.max.ms`;
+  const message = `a record for ${topic} has the event time ${timestamp}, which is further from now than its ${key} allows`;
+  return new MillraceError("INVALID_TIMESTAMP", message, { fatal: false });
 }
 
 function exactBytes(record: TakenRecord): number {

@@ -214,11 +214,12 @@ export class OwnedTask {
   /** Lets the quiet inputs that are read to their end follow the wall clock. */
   followClock(endOf: (topic: string, partition: number) => number | undefined): void {
     for (const input of this.quietInputs()) {
-      if (
-        input.position >=
-        (endOf(input.definition.topic, this.partition) ?? Number.POSITIVE_INFINITY)
-      ) {
+      const end = endOf(input.definition.topic, this.partition);
+      if (end !== undefined && input.position >= end) {
         this.#task?.followClock(input);
+      } else if (end !== undefined) {
+        // An idle input has got records that it cannot read yet, so it holds the others back again.
+        input.restartSilence(this.#parts.client.runtime.clock.monotonicMs());
       }
     }
   }

@@ -6,6 +6,7 @@ import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { changeRefusal } from "../application/manifest.js";
 import { idleIntervalMs } from "../task/event-time.js";
+import { highWatermarks } from "./high-watermarks.js";
 import type { OwnedTask, WorkerParts } from "./owned-task.js";
 
 const PURGE_INTERVAL_MS = 30_000;
@@ -13,7 +14,10 @@ const WATCH_INTERVAL_MS = 10_000;
 
 type Tasks = ReadonlyMap<number, OwnedTask>;
 
-/** Moves the event time of quiet partitions. An outage or a backlog does not count as quiet. */
+/**
+ * Moves the event time of quiet partitions. An outage, a backlog, or records behind an open
+ * transaction do not count as quiet.
+ */
 export async function followClock(
   { client, config, consumer }: WorkerParts,
   tasks: Tasks,
@@ -23,13 +27,15 @@ export async function followClock(
   while (Number.isFinite(config.idleMs)) {
     await clock.sleep(Math.min(Math.max(idleIntervalMs(config.idleMs), 10), 60_000), signal);
     let isReachable = consumer.health().stalledMs === 0;
-    if (isReachable && [...tasks.values()].some((task) => task.quietInputs().length > 0)) {
+    const quiet = [...tasks.values()].flatMap((task) =>
+      task.quietInputs().map(({ definition: { topic } }) => ({ topic, partition: task.partition })),
+    );
+    if (isReachable && quiet.length > 0) {
       const askedAtMs = clock.monotonicMs();
-      const ends = await consumer.endOffsets().catch(() => undefined);
+      const ends = await highWatermarks(client, quiet, signal).catch(() => undefined);
       isReachable = ends !== undefined && clock.monotonicMs() - askedAtMs < config.idleMs;
-      const offsets = new Map(ends?.map((end) => [`${end.topic}-${end.partition}`, end.offset]));
       for (const task of isReachable ? tasks.values() : []) {
-        task.followClock((topic, partition) => offsets.get(`${topic}-${partition}`));
+        task.followClock((topic, partition) => ends?.get(`${topic}-${partition}`));
       }
     }
     for (const task of isReachable ? [] : tasks.values()) {

@@ -1,0 +1,51 @@
+// The ends of partitions, including the records that an open transaction hides from a task.
+
+import { type ClusterClient, errorFromItem } from "@millrace/client-core";
+import { LATEST_TIMESTAMP } from "@millrace/protocol";
+import type { AbortSignalLike } from "@millrace/runtime";
+
+const UNCOMMITTED = 0;
+
+interface Place {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/**
+ * Returns the offsets by `TOPIC-PARTITION`.
+ * @throws MillraceError if a leader does not respond, or has changed
+ */
+export async function highWatermarks(
+  client: ClusterClient,
+  places: readonly Place[],
+  signal: AbortSignalLike,
+): Promise<Map<string, number>> {
+  const byLeader = new Map<number, (Place & { readonly topicId: string })[]>();
+  for (const place of places) {
+    const { partitions, topicId } = await client.metadata.topic(place.topic, { signal });
+    const nodeId = partitions[place.partition]?.leaderId ?? -1;
+    const led = byLeader.get(nodeId) ?? [];
+    led.push({ ...place, topicId });
+    byLeader.set(nodeId, led);
+  }
+  const offsets = new Map<string, number>();
+  const asked = Array.from(byLeader, async ([nodeId, led]) => {
+    const partitions = led.map(({ partition, topicId }) => ({
+      topicId,
+      partition,
+      currentLeaderEpoch: -1,
+      timestamp: LATEST_TIMESTAMP,
+    }));
+    const request = { isolationLevel: UNCOMMITTED, partitions };
+    const { body } = await client.request({ nodeId }, "listOffsets", request, { signal });
+    const names = new Map(led.map(({ topic, topicId }) => [topicId, topic]));
+    for (const { errorCode, offset, partition, topicId } of body.partitions) {
+      if (errorCode !== 0) {
+        throw errorFromItem({ errorCode, errorMessage: null });
+      }
+      offsets.set(`${names.get(topicId)}-${partition}`, offset);
+    }
+  });
+  await Promise.all(asked);
+  return offsets;
+}
