@@ -12,12 +12,14 @@ import {
   RecordBatchBuilder,
   type RecordInput,
 } from "@millrace/protocol";
-import { decodeEnvelope } from "@millrace/protocol/internal";
+import { decodeEnvelope, idTokenOf, scheduleIdOf } from "@millrace/protocol/internal";
+import { isCompacted } from "@millrace/storage";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { InternalProducer } from "../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import type { ProducerIds } from "../partitions/producer-ids.js";
 import { within } from "../within.js";
+import { RefusedRecords, refusalOf, type TargetRules } from "./refused-records.js";
 import type { Delivery, ScheduleLog, Target } from "./schedule-log.js";
 import type { WaitingRecords } from "./waiting-records.js";
 
@@ -57,6 +59,7 @@ export class Lane implements Target {
   waitingCount = 0;
   /** The newest announced batch. It is unfinished while its records are in the index. */
   last: Delivery | undefined;
+  readonly refused: RefusedRecords;
   readonly #context: LaneContext;
   /** The offsets of due records, in the order of delivery; those before `#dueFrom` are taken. */
   #due: Offset[] = [];
@@ -65,6 +68,7 @@ export class Lane implements Target {
   constructor({ partition, topicId }: Target, context: LaneContext) {
     this.topicId = topicId;
     this.partition = partition;
+    this.refused = new RefusedRecords(context.services.runtime.stalls);
     this.#context = context;
   }
 
@@ -101,6 +105,19 @@ export class Lane implements Target {
     this.#due.push(offset);
   }
 
+  /** Makes the refused records due again if their topic has changed. Returns whether it has. */
+  retryRefused(): boolean {
+    if (this.refused.isEmpty) {
+      return false;
+    }
+    const topic = this.#context.services.controller.image.topicsById.get(this.topicId)?.name;
+    const offsets = this.refused.takeUnless(this.#rulesOf(topic));
+    for (const offset of offsets) {
+      this.addDue(offset);
+    }
+    return offsets.length > 0;
+  }
+
   /** Whether the record may have reached its topic already. */
   isDelivering(offset: Offset): boolean {
     return this.last?.offsets.includes(offset) === true;
@@ -108,6 +125,7 @@ export class Lane implements Target {
 
   /** Takes a record out of the index. */
   remove(offset: Offset): void {
+    this.refused.delete(offset);
     this.waitingCount -= this.#context.waiting.remove(offset) === undefined ? 0 : 1;
   }
 
@@ -176,11 +194,60 @@ export class Lane implements Target {
     }
     const { last } = this;
     const producerId = last?.producerId ?? (await producerIds.allocate());
-    const offsets = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
+    const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
+    const accepted = await this.#withoutRefused(due, topic).catch((error: unknown) => {
+      this.#due = [...due, ...this.#due.slice(this.#dueFrom)];
+      this.#dueFrom = 0;
+      throw error;
+    });
+    // A record may have been cancelled during the check.
+    const offsets = accepted.filter((offset) => this.#context.waiting.get(offset) !== undefined);
     const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
     return offsets.length === 0
       ? undefined
       : await this.#announce({ producerId, baseSequence, offsets });
+  }
+
+  /** An announced batch is repeated until its topic takes it, so the check comes first. */
+  async #withoutRefused(offsets: Offset[], topic: string | undefined): Promise<Offset[]> {
+    const { log, waiting } = this.#context;
+    const rules = this.#rulesOf(topic);
+    if (rules === undefined) {
+      return offsets;
+    }
+    // An envelope is larger than its record.
+    const isSuspect = (offset: Offset): boolean =>
+      rules.requiresKey ||
+      RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > rules.maxBytes;
+    const suspects = await log.read(offsets.filter(isSuspect), openEnvelope);
+    const refused = new Set<Offset>();
+    for (const [offset, { envelopeKey, ...record }] of suspects) {
+      const problem = refusalOf(record, rules);
+      if (problem !== undefined && waiting.get(offset) !== undefined) {
+        const id = scheduleIdOf({
+          partition: log.partition.partition,
+          offset,
+          token: idTokenOf(envelopeKey),
+        });
+        this.refused.add(offset, {
+          id,
+          rules,
+          problem: `topic ${topic} refuses it, because ${problem}`,
+        });
+        refused.add(offset);
+      }
+    }
+    return offsets.filter((offset) => !refused.has(offset));
+  }
+
+  #rulesOf(topic: string | undefined): TargetRules | undefined {
+    const { partitions } = this.#context.services;
+    return topic === undefined
+      ? undefined
+      : {
+          maxBytes: partitions.maxBatchBytes(topic),
+          requiresKey: isCompacted(partitions.config(topic)),
+        };
   }
 
   async #announce(delivery: Delivery): Promise<Delivery> {

@@ -129,8 +129,11 @@ export class Scheduler {
     return [...(await this.#log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
   }
 
-  /** Starts the lanes whose topics were promoted or deleted. */
+  /** Starts the lanes whose topics were promoted, altered or deleted. */
   wake(): void {
+    for (const lane of this.#lanes.filter((each) => each.retryRefused())) {
+      this.#ready.add(lane);
+    }
     for (const lane of this.#dormant) {
       if (!lane.isDormant) {
         this.#dormant.delete(lane);
@@ -192,6 +195,9 @@ export class Scheduler {
   stop(): void {
     this.#log.close();
     this.#unwatch();
+    for (const { refused } of this.#lanes) {
+      refused.takeUnless(undefined);
+    }
     this.#timer?.cancel();
     this.#checkpointTimer?.cancel();
   }
