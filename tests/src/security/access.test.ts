@@ -152,6 +152,23 @@ describe("a secure server", () => {
     expect(await failure(first)).toContain('lacks the permission "describe" on the cluster');
   });
 
+  it("keeps delayed records and schemas from a user who may only watch the cluster", async () => {
+    await admin.acls.add([
+      rule({ name: "*" }),
+      rule({ effect: "deny", name: "secrets" }),
+      rule({ operation: "describe", resourceType: "cluster", name: "" }),
+    ]);
+    const { password = "", username = "" } = server.firstUser ?? {};
+    const owner = clientOf(username, password);
+    await owner.producer().send({ topic: "secrets", value: "hidden", delayMs: 3_600_000 });
+    await owner.schemas.register("secrets-value", { schemaType: "AVRO", schema: '"int"' });
+    for (const topics of ["__millrace_scheduled", "__millrace_schemas"]) {
+      const records = clientOf("billing").consumer({ topics, from: "earliest" });
+      const first = records[Symbol.asyncIterator]().next();
+      expect(await failure(first)).toContain('lacks the permission "alter" on the cluster');
+    }
+  });
+
   it("ends a consumer whose right goes while it reads", async () => {
     await admin.acls.add([rule({}), rule({ operation: "write" })]);
     const billing = clientOf("billing");

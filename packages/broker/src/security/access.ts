@@ -9,7 +9,7 @@ import {
   parseAcls,
   storedAcls,
 } from "@millrace/controller";
-import { isHidden } from "@millrace/controller/internal";
+import { isHidden, SCHEMAS_TOPIC } from "@millrace/controller/internal";
 import {
   type AclOperation,
   type AclResourceType,
@@ -18,6 +18,7 @@ import {
   type TopicId,
   type WireErrorName,
 } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { printable } from "@millrace/runtime";
 import {
   everyOperationOn,
@@ -35,6 +36,9 @@ export type Operations = { readonly [T in ResourceType]?: AclOperation };
 export type Resource =
   | { readonly type: ResourceType; readonly name: string }
   | { readonly topicId: TopicId };
+
+/** These internal topics hold what the ACLs of other topics and of subjects protect. */
+const holdsOthers: ReadonlySet<string> = new Set([SCHEDULED_TOPIC, SCHEMAS_TOPIC]);
 
 /** The operations that also need `alter cluster` on internal topics. */
 const changesTopics: ReadonlySet<AclOperation> = new Set(["alter", "alterConfigs", "delete"]);
@@ -98,7 +102,9 @@ export class Access {
 
   /** As `problem`, for another operation than the request's own. */
   problemOf(operation: AclOperation, type: ResourceType, name: string): MillraceError | undefined {
-    if (type === "topic" && changesTopics.has(operation) && this.#isInternal(name)) {
+    const isGuarded =
+      changesTopics.has(operation) || (operation === "read" && holdsOthers.has(name));
+    if (type === "topic" && isGuarded && this.#isInternal(name)) {
       // Internal topics are not covered by an ACL for all topic names.
       const problem = this.problemOf("alter", "cluster", "");
       if (problem !== undefined) {
