@@ -30,8 +30,10 @@ async function fetchAfterLoss(lose: (world: World) => Promise<void>, offset: num
     const request = fetchRequest([wanted(topicId, offset)], { maxWaitMs: 60_000 });
     const { body, records } = await reader.request("fetch", request);
     const waitedMs = world.simulation.nowMs - startedMs;
+    await world.simulation.sleep(60_000);
+    const { stalls } = second.broker.health();
     await second.stop();
-    return { answer: body.partitions[0], offsets: offsetsOf(records), waitedMs };
+    return { answer: body.partitions[0], offsets: offsetsOf(records), stalls, waitedMs };
   });
 }
 
@@ -61,4 +63,12 @@ describe("a reader at records that the disk lost", () => {
       expect(answer?.errorCode).toBe(PARTITION_QUARANTINED);
     }
   });
+});
+
+it("a quarantined log is a stall in the broker's health", async () => {
+  const loseNewest = async (world: World): Promise<void> => {
+    world.simulation.node("broker").disk.loseFile(segments(world).at(-1) ?? "");
+  };
+  const { stalls } = await fetchAfterLoss(loseNewest, 0);
+  expect(stalls).toEqual([expect.stringMatching(/t-0.*quarantined/)]);
 });

@@ -16,6 +16,7 @@ export const partitionsFeature = (broker: FeatureContext): Feature => ({
       intervalMs: RETRY_INTERVAL_MS,
       run: () => broker.partitions.retryMissing(),
     },
+    { name: "quarantines", intervalMs: RETRY_INTERVAL_MS, run: quarantineReporter(broker) },
   ],
   metrics(text, { withPartitions }) {
     addTopics(text, broker);
@@ -26,6 +27,26 @@ export const partitionsFeature = (broker: FeatureContext): Feature => ({
     }
   },
 });
+
+/** Returns the task that lists quarantined logs among the stalls, which every health report shows. */
+function quarantineReporter({ partitions, runtime: { stalls } }: FeatureContext): () => void {
+  const operation = "writing to a partition";
+  const cause =
+    "its log is damaged and quarantined. Another replica refills it; without one, stop the broker and run millrace log repair";
+  let reported = new Set<string>();
+  return () => {
+    const damaged = [...partitions].filter(({ log }) => log.state === "quarantined");
+    const subjects = new Set(damaged.map(({ partition, topic }) => `${topic}-${partition}`));
+    for (const subject of new Set([...reported, ...subjects])) {
+      if (subjects.has(subject)) {
+        stalls?.blocked({ operation, subject }, cause);
+      } else {
+        stalls?.resolved({ operation, subject });
+      }
+    }
+    reported = subjects;
+  };
+}
 
 function addTopics(text: MetricsText, { config, controller, partitions }: FeatureContext): void {
   const topics = [...controller.image.topicsById.values()];
