@@ -2,6 +2,7 @@ import { QueueConsumer } from "@millrace/client-consumer";
 import { decodeOffsetProgress, encodeCbor } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
+import { logging } from "../sim/cluster/planted-bugs.js";
 import { cutLink, type Site } from "../sim/mirrors/site.js";
 import { numbered, withSites } from "./sites.js";
 
@@ -89,6 +90,40 @@ it("keeps what a reversal cuts off, and rewinds the groups that read it", () =>
       refused,
     );
   }));
+
+it("finishes a reversal if a follower begins to lead while it truncates", () => {
+  let stopLeader: (nodeId: number) => void;
+  const changeBroker = (parts) =>
+    logging((log) => {
+      const truncate = log.truncateToEpochEnd.bind(log);
+      const leaderId = () => parts.controller.image.topicsByName.get("orders").partitions[0].leader;
+      return {
+        async truncateToEpochEnd(end) {
+          const first = leaderId();
+          stopLeader(first);
+          stopLeader = () => {};
+          for (let waitedMs = 0; leaderId() === first && waitedMs < 1_000; waitedMs++) {
+            await parts.runtime.clock.sleep(1);
+          }
+          return await truncate(end);
+        },
+      };
+    })(parts);
+  return withSites(
+    async ({ eu, us, simulation }) => {
+      stopLeader = (id) => eu.host.hosts.find(({ node }) => node?.nodeId === id).stop(1_000);
+      await eu.write("orders", ["kept"]);
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      await us.caughtUp();
+      await us.admin.mirrors.promote("orders", { now: true });
+      await eu.write("orders", numbered(3));
+      await simulation.sleep(2_000);
+      await eu.admin.mirrors.reverse("orders", { from: us.address, timeoutMs: 60_000 });
+      expect(await eu.read("orders")).toEqual(await us.read("orders"));
+    },
+    { eu: { nodes: 3, planted: { changeBroker } } },
+  );
+});
 
 it("restores the values that compaction removed in favour of lost ones", () =>
   withSites(

@@ -58,6 +58,15 @@ export class PartitionRole {
     return this.#current instanceof ReplicaLeader ? this.#current : undefined;
   }
 
+  get isSuspended(): boolean {
+    return this.#isSuspended;
+  }
+
+  /** A follower's truncation in progress. It goes on when the role changes, and never rejects. */
+  get truncation(): Promise<unknown> | undefined {
+    return this.#current instanceof ReplicaFollower ? this.#current.truncation : undefined;
+  }
+
   /** The partition's entry in the metadata changed, or the topic's configuration. */
   update(image: PartitionImage): void {
     const { replication, onMoved } = this.#options;

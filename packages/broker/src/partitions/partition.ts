@@ -258,9 +258,21 @@ export class Partition {
   update(image: PartitionImage): void {
     this.#image = image;
     this.wholeLog.refresh();
+    const { highWatermark, truncation } = this.#role;
     this.#role.update(this.#image);
+    void truncation?.then(() => this.#lowerHighWatermark(highWatermark));
     this.#align();
     this.#notify();
+  }
+
+  /**
+   * After a reversal or an unclean election a follower truncates committed records. A role that
+   * began meanwhile has taken over a high watermark beyond the log's end, so it begins again.
+   */
+  #lowerHighWatermark(takenOver: number): void {
+    if (takenOver > this.log.logEndOffset && !this.#wasRemoved && !this.#role.isSuspended) {
+      void this.#whileSuspended(() => Promise.resolve());
+    }
   }
 
   updateConfig(config: LogConfig): void {
