@@ -25,6 +25,26 @@ interface RestoreOptions {
   readonly broker?: Readonly<Record<string, string>>;
 }
 
+/** Returns a store without faults that has the present objects of `store`. */
+export function frozenCopy(simulation: Simulation, store: SimObjectStore): SimObjectStore {
+  const frozen = new SimObjectStore(simulation.node("bucket").runtime());
+  for (const [key, bytes] of store.objects) {
+    frozen.objects.set(key, bytes);
+  }
+  return frozen;
+}
+
+/** Opens every backup in the store, oldest first. */
+export async function openAll(simulation: Simulation, store: SimObjectStore): Promise<Backup[]> {
+  const runtime = simulation.node("operator").runtime();
+  const names = await backups.listSnapshots(store);
+  return await Promise.all(
+    names.map((name) =>
+      backups.openBackup(new backups.Archive(store, name.cluster, runtime), name),
+    ),
+  );
+}
+
 export class World {
   readonly simulation: Simulation;
   readonly store: SimObjectStore;
@@ -62,22 +82,12 @@ export class World {
 
   /** Opens every backup in the store, oldest first. */
   async all(store: SimObjectStore = this.store): Promise<Backup[]> {
-    const runtime = this.simulation.node("operator").runtime();
-    const names = await backups.listSnapshots(store);
-    return await Promise.all(
-      names.map((name) =>
-        backups.openBackup(new backups.Archive(store, name.cluster, runtime), name),
-      ),
-    );
+    return await openAll(this.simulation, store);
   }
 
   /** Returns the damage in all backups, as of now. */
   async damage(): Promise<unknown[]> {
-    const frozen = new SimObjectStore(this.simulation.node("bucket").runtime());
-    for (const [key, bytes] of this.store.objects) {
-      frozen.objects.set(key, bytes);
-    }
-    const all = await this.all(frozen);
+    const all = await this.all(frozenCopy(this.simulation, this.store));
     return (await Promise.all(all.map((backup) => backups.verifyBackup(backup)))).flat();
   }
 

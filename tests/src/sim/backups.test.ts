@@ -1,9 +1,9 @@
-// Backups and tiering in a storm: lost responses, late writes, former leaders and former
-// controllers, and unclean elections.
+// Backups and tiering through an unclean election, which the suite "everything" leaves out because
+// it loses records. The store loses responses and applies writes late.
 // BACKUP_SEEDS=100 runs more seeds.
 
 import { expect, it } from "vitest";
-import { valuesOf, World } from "../backups/world.js";
+import { World } from "../backups/world.js";
 import { hostOf, stateOf } from "../tiering/fixtures.js";
 import { drawSchedule, type FaultKind } from "./cluster/faults.js";
 import { PARTITIONS, TOPIC, Writers } from "./mirrors/writers.js";
@@ -23,11 +23,7 @@ const tiered = {
   "segment.bytes": "600",
 };
 const unclean = { "unclean.leader.election.enable": "true", "min.insync.replicas": "1" };
-const topics = {
-  plain: { replicationFactor: 3 },
-  tiered: { replicationFactor: 3, config: tiered },
-  unclean: { replicationFactor: 2, config: { ...tiered, ...unclean } },
-};
+const settings = { replicationFactor: 2, config: { ...tiered, ...unclean } };
 
 /** Lets a follower fall behind, and stops its leader before it returns. */
 async function electUncleanly(world: World): Promise<void> {
@@ -40,62 +36,46 @@ async function electUncleanly(world: World): Promise<void> {
   leader.crash({}, 12_000);
 }
 
-const cases = seeds.flatMap((seed) => Object.keys(topics).map((kind) => [kind, seed]));
-
-it.each(cases)(
-  "%s, seed %i: no gap, no aborted record, no needed object deleted, no orphan",
-  (kind, seed) =>
-    World.run(
-      async (world) => {
-        const { prod, simulation, store } = world;
-        const backUp = () => prod.until(() => prod.admin.backups.create().catch(() => false));
-        await prod.admin.createTopic(TOPIC, { partitions: PARTITIONS, ...topics[kind] });
-        const writers = new Writers(simulation, prod, "prod");
-        store.faults = { lostResponseRate: 0.02, lateRate: 0.02, delayMaxMs: 60 };
-        const schedule = drawSchedule(simulation.random, { nodes: 3, stormMs: STORM_MS, kinds });
-        const storm = Promise.all([
-          prod.host.unleash(schedule, () => undefined),
-          kind === "unclean" && electUncleanly(world),
-        ]);
-        for (let elapsedMs = 0; elapsedMs < STORM_MS; elapsedMs += 5000) {
-          await simulation.sleep(5000);
-          expect(await world.damage()).toEqual([]);
-        }
-        await storm;
-        prod.host.calm();
-        store.faults = {};
-
-        // The writers go on, so this backup ends within transactions.
-        const acknowledged = [...writers.acknowledged];
-        await backUp();
-        const { site } = await world.restore();
-        await writers.stop();
-        const [restored, original] = [await site.read(TOPIC), await prod.read(TOPIC)];
-        const [values, committed] = [new Set(valuesOf(restored)), new Set(original)];
-        expect(acknowledged.length).toBeGreaterThan(20);
-        if (kind !== "unclean") {
-          expect(acknowledged.filter((value) => !values.has(value))).toEqual([]);
-        }
-        if (kind === "tiered") {
-          // A restore decides transactions by their markers, and the tier by its bitmaps.
-          await backUp();
-          expect(await (await world.restore()).site.read(TOPIC)).toEqual(original);
-          expect(new Set(valuesOf(original)).size).toBe(original.length);
-          expect(prod.host.logs(TOPIC, 0, () => true).filter((log) => log.length > 3000)).toEqual(
-            [],
-          );
-        }
-        expect(restored.filter((line) => !committed.has(line))).toEqual([]);
-        const successors = new Writers(simulation, site, "new");
-        await site.until(() => successors.acknowledged.length > 20);
-        await successors.stop();
-
-        await simulation.sleep(30_000);
+it.each(seeds)("seed %i: no gap, no aborted record, no needed object deleted, no orphan", (seed) =>
+  World.run(
+    async (world) => {
+      const { prod, simulation, store } = world;
+      const backUp = () => prod.until(() => prod.admin.backups.create().catch(() => false));
+      await prod.admin.createTopic(TOPIC, { partitions: PARTITIONS, ...settings });
+      const writers = new Writers(simulation, prod, "prod");
+      store.faults = { lostResponseRate: 0.02, lateRate: 0.02, delayMaxMs: 60 };
+      const schedule = drawSchedule(simulation.random, { nodes: 3, stormMs: STORM_MS, kinds });
+      const storm = Promise.all([
+        prod.host.unleash(schedule, () => undefined),
+        electUncleanly(world),
+      ]);
+      for (let elapsedMs = 0; elapsedMs < STORM_MS; elapsedMs += 5000) {
+        await simulation.sleep(5000);
         expect(await world.damage()).toEqual([]);
-        const { partitions = [] } = (await world.all()).at(-1)?.snapshot ?? {};
-        const needed = partitions.reduce((sum, { copy }) => sum + (copy?.objectCount ?? 0), 0);
-        expect(world.keys(/^logs\//)).toHaveLength(needed);
-      },
-      { seed, nodes: 3, broker },
-    ),
+      }
+      await storm;
+      prod.host.calm();
+      store.faults = {};
+
+      // The writers go on, so this backup ends within transactions.
+      const acknowledged = [...writers.acknowledged];
+      await backUp();
+      const { site } = await world.restore();
+      await writers.stop();
+      const [restored, original] = [await site.read(TOPIC), await prod.read(TOPIC)];
+      const committed = new Set(original);
+      expect(acknowledged.length).toBeGreaterThan(20);
+      expect(restored.filter((line) => !committed.has(line))).toEqual([]);
+      const successors = new Writers(simulation, site, "new");
+      await site.until(() => successors.acknowledged.length > 20);
+      await successors.stop();
+
+      await simulation.sleep(30_000);
+      expect(await world.damage()).toEqual([]);
+      const { partitions = [] } = (await world.all()).at(-1)?.snapshot ?? {};
+      const needed = partitions.reduce((sum, { copy }) => sum + (copy?.objectCount ?? 0), 0);
+      expect(world.keys(/^logs\//)).toHaveLength(needed);
+    },
+    { seed, nodes: 3, broker },
+  ),
 );

@@ -98,6 +98,7 @@ async function runOne(suite: Suite, seed: number, bug: string | undefined): Prom
 /** Every planted bug must be caught; and the same seed without it must pass. */
 async function runPlanted(suite: Suite): Promise<number> {
   let missed = 0;
+  const cleanRuns = new Map<number, SeedResult>();
   for (const bug of suite.bugs) {
     const caught = await firstCaught(suite, bug);
     if (caught === undefined) {
@@ -105,7 +106,8 @@ async function runPlanted(suite: Suite): Promise<number> {
       console.log(`${bug}: NOT caught in ${suite.plantedSeedsMax} seeds`);
       continue;
     }
-    const clean = await suite.run({ seed: caught.seed });
+    const clean = cleanRuns.get(caught.seed) ?? (await suite.run({ seed: caught.seed }));
+    cleanRuns.set(caught.seed, clean);
     const note =
       clean.problem === undefined
         ? "without it the seed passes"

@@ -14,8 +14,8 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
   transactions: { seeds: 2, bug: "results-without-positions" },
   streams: { seeds: 2, bug: "output-without-state" },
   "transaction-rules": { seeds: 2 },
-  mirrors: { seeds: 2 },
   queues: { seeds: 4, bug: "a-release-drops-the-record" },
+  everything: { seeds: 1 },
 };
 
 const replay = ({ name }: Suite, seed: number): string =>

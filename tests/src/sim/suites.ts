@@ -2,8 +2,8 @@
 
 import { brokerSuite } from "./broker-suite.js";
 import { clusterSuite } from "./cluster/cluster-suite.js";
+import { everythingSuite } from "./everything/everything-suite.js";
 import { groupsSuite } from "./groups/groups-suite.js";
-import { mirrorsSuite } from "./mirrors/mirrors-suite.js";
 import { queuesSuite } from "./queues/queues-suite.js";
 import { raftSuite } from "./raft/raft-suite.js";
 import { replicationSuite } from "./replication/replication-suite.js";
@@ -23,6 +23,6 @@ export const suites: readonly Suite[] = [
   transactionsSuite,
   transactionRulesSuite,
   queuesSuite,
-  mirrorsSuite,
   streamsSuite,
+  everythingSuite,
 ];

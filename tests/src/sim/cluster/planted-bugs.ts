@@ -37,6 +37,19 @@ const hearing =
     return { ...parts, controller: withMethod(controller, "submit", submit) };
   };
 
+/** The node says something else to the controller. */
+export const submitting =
+  <Request>(
+    name: Command,
+    change: (request: Request) => Request,
+  ): NonNullable<Planted["changeBroker"]> =>
+  (parts) => {
+    const { controller } = parts;
+    const submit = (command: Command, request: never): unknown =>
+      controller.submit(command, command === name ? (change(request) as never) : request);
+    return { ...parts, controller: withMethod(controller, "submit", submit) };
+  };
+
 /** The node says something else to other nodes. */
 const asking =
   <Name extends ApiName>(

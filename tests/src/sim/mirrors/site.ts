@@ -21,10 +21,21 @@ export interface SiteOptions {
 /** A committed record as `PARTITION@OFFSET TIMESTAMP KEY=VALUE`. */
 export type Line = string;
 
+/** A committed record, with its key and value as text. */
+export interface Stored {
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: string | null;
+  readonly value: string | null;
+}
+
 const PATIENCE_MS = 120_000;
 const decoder = new TextDecoder();
+const textOf = (bytes: Uint8Array | null): string | null => bytes && decoder.decode(bytes);
 
 export class Site {
+  readonly name: string;
   readonly host: ClusterHost;
   readonly client: ClusterClient;
   readonly admin: Admin;
@@ -33,6 +44,7 @@ export class Site {
 
   private constructor(simulation: Simulation, name: string, options: SiteOptions) {
     const { broker = {}, logger, nodes = 1, objectStore, planted = {} } = options;
+    this.name = name;
     this.#simulation = simulation;
     this.host = new ClusterHost({
       simulation,
@@ -65,6 +77,14 @@ export class Site {
 
   get address(): string {
     return this.host.urls.join(",");
+  }
+
+  /** Switches the brokers and the client off. */
+  retire(): void {
+    for (const host of this.host.hosts) {
+      host.crash({ powerLoss: true }, Number.MAX_SAFE_INTEGER);
+    }
+    this.#simulation.node(`${this.name}-client`).crash();
   }
 
   /** @throws Error if the condition does not come true within two virtual minutes */
@@ -121,21 +141,29 @@ export class Site {
     return ends;
   }
 
-  /** Returns a topic's committed records, once no transaction is open in it. */
+  /** Returns a topic's committed records as lines, once no transaction is open in it. */
   async read(topic: string): Promise<Line[]> {
-    const lines: Line[] = [];
-    for (const { partition } of (await this.admin.describeTopic(topic)).partitions) {
-      const read = (): Promise<Line[]> => this.#readPartition(topic, partition);
-      lines.push(...(await this.client.retry(read, { timeoutMs: PATIENCE_MS })));
-    }
-    return lines;
+    return (await this.records(topic)).map(
+      ({ key, offset, partition, timestamp, value }) =>
+        `${partition}@${offset} ${timestamp} ${key}=${value}`,
+    );
   }
 
-  async #readPartition(topic: string, partition: number): Promise<Line[]> {
+  /** Returns a topic's committed records, once no transaction is open in it. */
+  async records(topic: string): Promise<Stored[]> {
+    const stored: Stored[] = [];
+    for (const { partition } of (await this.admin.describeTopic(topic)).partitions) {
+      const read = (): Promise<Stored[]> => this.#readPartition(topic, partition);
+      stored.push(...(await this.client.retry(read, { timeoutMs: PATIENCE_MS })));
+    }
+    return stored;
+  }
+
+  async #readPartition(topic: string, partition: number): Promise<Stored[]> {
     const { partitions, topicId } = await this.admin.describeTopic(topic);
     const { leaderId: nodeId = -1, logStartOffset } = partitions[partition] ?? {};
     const limits = { compute: this.client.runtime.compute, maxDecompressedBytes: 1 << 26 };
-    const lines: Line[] = [];
+    const stored: Stored[] = [];
     for (let offset = logStartOffset ?? -1; ; ) {
       const unused = { currentLeaderEpoch: -1, lastFetchedEpoch: -1, flushedOffset: -1 };
       const place = {
@@ -166,15 +194,14 @@ export class Site {
         throw new MillraceError("OFFSET_NOT_AVAILABLE", `a transaction is open in ${topic}`);
       }
       if (records.length === 0) {
-        return lines;
+        return stored;
       }
       for (const { header, position } of batchHeaders(records)) {
         const wanted = [...(await readBatch(records, position, limits))].filter(
           (record) => record.offset >= offset,
         );
         for (const { key, offset: at, timestamp, value } of wanted) {
-          const [keyText, valueText] = [key, value].map((bytes) => bytes && decoder.decode(bytes));
-          lines.push(`${partition}@${at} ${timestamp} ${keyText}=${valueText}`);
+          stored.push({ partition, offset: at, timestamp, key: textOf(key), value: textOf(value) });
         }
         offset = header.lastOffset + 1;
       }

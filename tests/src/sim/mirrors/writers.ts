@@ -10,7 +10,7 @@ export const TOPIC = "orders";
 export const PARTITIONS = 2;
 
 /** Delays the end of each transaction, and aborts some. */
-class SlowClient extends ClusterClient {
+export class SlowClient extends ClusterClient {
   override request: ClusterClient["request"] = async (target, api, body, options) => {
     const { clock, random } = this.runtime;
     if (api === "endTxn") {

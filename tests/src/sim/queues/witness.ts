@@ -55,6 +55,15 @@ export class Witness {
     };
   }
 
+  /** Forgets the acceptances that a restore or a disaster may have lost. */
+  forgetSince(timeMs: number): void {
+    for (const [key, acceptedAtMs] of this.#acceptedAtMs) {
+      if (acceptedAtMs >= timeMs) {
+        this.#acceptedAtMs.delete(key);
+      }
+    }
+  }
+
   #acknowledged(
     request: Acknowledgement,
     response: ResponseOf<"queueAcknowledge">,

@@ -59,6 +59,9 @@ export class Workers {
 
   async stop(): Promise<void> {
     await Promise.all(Array.from(this.#consumers.values(), (consumer) => consumer.close()));
+    for (const machine of this.#consumers.keys()) {
+      machine.crash();
+    }
   }
 
   #start(machine: SimNode): void {

@@ -12,6 +12,8 @@ export interface ServicesOptions {
   readonly simulation: Simulation;
   readonly bootstrap: readonly string[];
   readonly Client: typeof ClusterClient;
+  /** Each invoice comes with a record in "reminders" that has this delay. Default: none. */
+  readonly reminderDelayMs?: number;
 }
 
 interface Service {
@@ -33,6 +35,7 @@ export class Services {
   readonly #services = new Map<SimNode, Service>();
   readonly #churn: Promise<void>;
   #isOver = false;
+  #wake: () => void = () => undefined;
 
   constructor(options: ServicesOptions) {
     this.#options = options;
@@ -59,13 +62,18 @@ export class Services {
   }
 
   async stop(): Promise<void> {
+    this.#wake();
+    await this.settle();
     const all = [...this.#services.values()];
     await Promise.all(all.map(({ consumer }) => consumer.close()));
     await Promise.all(all.map(({ running }) => running));
+    for (const machine of this.#machines) {
+      machine.crash();
+    }
   }
 
   #join(machine: SimNode): void {
-    const { bootstrap, Client, simulation } = this.#options;
+    const { bootstrap, Client, reminderDelayMs, simulation } = this.#options;
     const { random } = simulation;
     const client = new Client({ runtime: machine.runtime(), bootstrap });
     const producer = new Producer({ client });
@@ -87,6 +95,9 @@ export class Services {
         async (order, tx) => {
           const value = order.text() ?? "";
           tx.send({ topic: "invoices", key: order.key, value });
+          if (reminderDelayMs !== undefined) {
+            tx.send({ topic: "reminders", value, delayMs: reminderDelayMs });
+          }
           await simulation.sleep(random.below(30));
           if (HOPELESS.test(value) || random.float() < FAILING_SHARE) {
             throw new Error("not this time");
@@ -112,7 +123,10 @@ export class Services {
     const { simulation } = this.#options;
     const { random } = simulation;
     for (;;) {
-      await simulation.sleep(random.float() * 2 * LEAVE_EVERY_MS);
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+        void simulation.sleep(random.float() * 2 * LEAVE_EVERY_MS).then(resolve);
+      });
       for (let deaths = random.below(8) < 2 ? 3 : 0; deaths > 0 && !this.#isOver; deaths--) {
         for (const machine of this.#machines) {
           machine.crash();

@@ -1,15 +1,12 @@
-// Bugs planted in a mirror's decisions, on their way to the controller, and in its logs.
+// Bugs planted in a mirror's decisions on their way to the controller, in its logs, and in cuts.
 
 import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller/internal";
-import { logging, type Planted, withMethod } from "../cluster/planted-bugs.js";
+import type { RequestOf } from "@millrace/protocol";
+import { logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
+import { withTopicId } from "./old-release.js";
 
 const deciding = (change: (request: AlterMirrorRequest) => AlterMirrorRequest): Planted => ({
-  changeBroker(parts) {
-    const { controller } = parts;
-    const submit = (command: Parameters<typeof controller.submit>[0], request: never) =>
-      controller.submit(command, command === "alterMirror" ? (change(request) as never) : request);
-    return { ...parts, controller: withMethod(controller, "submit", submit) };
-  },
+  changeBroker: submitting("alterMirror", change),
 });
 
 const inPhase = (
@@ -24,9 +21,38 @@ const inPhase = (
     })),
   }));
 
+const EARLY_MS = 1_500;
+
+/** The other brokers note their marks and go on, some time before the coordinator pauses. */
+const cuttingOneByOne: NonNullable<Planted["changeBroker"]> = (parts) => {
+  const { nodes, runtime } = parts;
+  if (nodes === undefined) {
+    return parts;
+  }
+  const marks = new Map<number, unknown>();
+  const request = async (...[nodeId, api, body, options]: Parameters<typeof nodes.request>) => {
+    const cut = body as RequestOf<"takeCut">;
+    if (api !== "takeCut" || cut.step === "release") {
+      return await nodes.request(nodeId, api, body, options);
+    }
+    if (cut.step === "prepare") {
+      await nodes.request(nodeId, api, { ...cut, step: "pause" }, options);
+      marks.set(nodeId, await nodes.request(nodeId, api, { ...cut, step: "resume" }, options));
+      await runtime.clock.sleep(EARLY_MS);
+    }
+    return marks.get(nodeId);
+  };
+  return { ...parts, nodes: withMethod(nodes, "request", request) };
+};
+
 const RECORD_COUNT_AT = 57;
 
-export const mirrorBugs: Readonly<Record<string, Planted>> = {
+export const bugs: Readonly<Record<string, Planted>> = {
+  "returns-a-topic-id": deciding((request) =>
+    withTopicId(request, request.newTopic?.entry.sourceTopicId),
+  ),
+  "cuts-each-broker-at-its-own-moment": { changeBroker: cuttingOneByOne },
+  "leaves-no-gap-in-schema-ids": deciding((request) => ({ ...request, leavesSchemaGap: false })),
   "promotes-without-draining": deciding(({ mirror, ...request }) => ({
     ...request,
     mirror: mirror?.state === "draining" ? { ...mirror, state: "promoting" } : mirror,

@@ -1,0 +1,42 @@
+// The checks of a calm cluster, and of a mirror.
+
+import { batchHeaders } from "@millrace/protocol";
+import type { Site } from "../mirrors/site.js";
+import { demandSoon, difference } from "./guarantees.js";
+
+/** Checks that every broker serves, and has every partition in sync. */
+export async function checkHealth(site: Site): Promise<void> {
+  for (const [index, { lastProblem, node }] of site.host.hosts.entries()) {
+    const [stall] = node?.health().stalls ?? [`it is down. ${lastProblem}`];
+    demandSoon("The cluster heals", !stall, `${site.machines[index]?.name}: ${stall}`);
+  }
+  for (const { name } of await site.admin.listTopics()) {
+    for (const { isr, partition, replicas } of (await site.admin.describeTopic(name)).partitions) {
+      const detail = `${name}-${partition} of ${site.name} has the in-sync replicas ${isr.join()}`;
+      demandSoon("The cluster heals", isr.length === replicas.length, detail);
+    }
+  }
+}
+
+/** Compares the batches on the disks. Trimming and tiering let replicas begin at other offsets. */
+export async function checkReplicas(site: Site, topic: string): Promise<void> {
+  for (const { partition } of (await site.admin.describeTopic(topic)).partitions) {
+    const batches = new Map<number, Uint8Array>();
+    for (const log of site.host.logs(topic, partition, () => true)) {
+      const headers = [...batchHeaders(log)];
+      for (const [index, { header, position }] of headers.entries()) {
+        const bytes = log.subarray(position, headers[index + 1]?.position);
+        const isSame = Buffer.compare(bytes, batches.get(header.baseOffset) ?? bytes) === 0;
+        const detail = `${topic}-${partition} of ${site.name} at offset ${header.baseOffset}`;
+        demandSoon("Replicas never differ", isSame, detail);
+        batches.set(header.baseOffset, bytes);
+      }
+    }
+  }
+}
+
+/** Compares a topic without writers with its copy. */
+export async function checkCopy(source: Site, copy: Site, topic: string): Promise<void> {
+  const found = difference(await copy.read(topic), await source.read(topic));
+  demandSoon("A mirror equals its source", found === "", `${topic} of ${copy.name}: ${found}`);
+}

@@ -1,0 +1,95 @@
+// The suite with everything on: all features run together on two clusters and a store, while faults
+// and an operator's steps follow each other.
+
+import { loadMirrors } from "@millrace/broker/internal";
+import { answerWithoutLog } from "@millrace/schema-registry";
+import { Simulation } from "@millrace/simulation";
+import type { SeedOptions, SeedResult, Suite } from "../suite.js";
+import { schemaWith } from "./applications/schemas.js";
+import { setDiskBack, upgrade, wipeDisk } from "./cluster-steps.js";
+import { drawPlan, type StepName, stepNames } from "./plan.js";
+import { bugs } from "./planted-bugs.js";
+import { promote, promoteConsistently, promoteNow, restore } from "./switch-steps.js";
+import { addPartition, drill, recreate, restoreTopic, trim } from "./topic-steps.js";
+import { World } from "./world.js";
+
+const steps: Readonly<Record<StepName, (world: World) => Promise<void>>> = {
+  promote,
+  "promote --now": promoteNow,
+  "promote --now --consistent": promoteConsistently,
+  restore,
+  "add a partition": addPartition,
+  trim,
+  recreate,
+  drill,
+  "topics restore": restoreTopic,
+  "wipe a disk": wipeDisk,
+  upgrade,
+};
+
+/** Virtual time does not wait for an import, so the brokers' lazy modules are loaded first. */
+async function loadModules(): Promise<void> {
+  await loadMirrors();
+  const body = JSON.stringify({ schema: schemaWith("any") });
+  await answerWithoutLog(
+    { operation: "register", subject: "any", parameters: new Map(), body, may: () => true },
+    new Simulation({ seed: 1 }).node("any").runtime(),
+  );
+}
+
+async function runSeed({ bug, log, seed }: SeedOptions): Promise<SeedResult> {
+  await loadModules();
+  const simulation = new Simulation({ seed, maxVirtualMs: 900_000, ...(log && { log }) });
+  const plan = drawPlan(simulation);
+  const world = new World({ simulation, log }, plan, bugs[bug ?? ""] ?? {});
+  let phase = "start";
+  const enter = (name: string): void => {
+    phase = name;
+    world.storms.count(`step: ${name}`);
+    log?.(`             step: ${name}, at ${Math.round(simulation.nowMs)} ms`);
+  };
+  const main = async (): Promise<void> => {
+    await world.start();
+    await simulation.sleep(2_000);
+    for (const name of plan.steps) {
+      enter(name);
+      await steps[name](world);
+      await world.clusters.verifyBackups();
+    }
+    enter("final checks");
+    await world.finish();
+    if (world.clusters.active.machines.length === 1 && simulation.random.below(3) === 0) {
+      enter("set a disk back");
+      await setDiskBack(world);
+    }
+  };
+  const problem = await simulation.run(main).then(
+    () => undefined,
+    (error: unknown) => {
+      const message = error instanceof Error ? error.message : String(error);
+      return `${phase}: ${message}\n  at ${Math.round(simulation.nowMs)} ms of ${JSON.stringify(plan)}`;
+    },
+  );
+  const acknowledged = world.checker.ledgers.reduce((sum, it) => sum + it.acknowledgedCount, 0);
+  return {
+    seed,
+    problem,
+    counts: acknowledged >= 50,
+    virtualMs: simulation.nowMs,
+    eventCount: simulation.eventCount,
+    traceHash: simulation.traceHash,
+    faults: new Map([...simulation.faultCounts, ...world.storms.counts]),
+    acknowledged,
+    read: world.checker.ledgers.reduce((sum, it) => sum + it.readCount, 0),
+  };
+}
+
+export const everythingSuite: Suite = {
+  name: "everything",
+  unit: "records",
+  bugs: Object.keys(bugs),
+  plantedSeedsMax: 40,
+  requiredFaults: stepNames.map((name) => `step: ${name}`),
+  faultsSeenWithin: 100,
+  run: runSeed,
+};

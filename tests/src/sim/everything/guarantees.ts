@@ -1,0 +1,75 @@
+// The lines of docs/guarantees.md. Every check of the suite names the line that it holds.
+
+export type Guarantee =
+  | "No acknowledged record is lost"
+  | "No record is stored twice"
+  | "Order is kept"
+  | "Consumers read only committed records"
+  | "A group processes every record"
+  | "A transaction is whole"
+  | "A queue finishes every job"
+  | "A delayed record arrives once"
+  | "A stream application counts each record once"
+  | "A table has the latest value of each key"
+  | "Corruption is never served"
+  | "The cluster heals"
+  | "A restore equals a power cut"
+  | "Every kept backup verifies and restores"
+  | "A planned promotion loses and repeats nothing"
+  | "A consistent promotion equals a power cut"
+  | "An immediate promotion keeps a prefix of each partition"
+  | "A reversal keeps the records that never arrived"
+  | "A mirror equals its source"
+  | "An id has one meaning"
+  | "Replicas never differ"
+  | "A cursor never silently skips or repeats";
+
+/** A restore or a promotion, after which another log continues the history. */
+export interface Fork {
+  readonly guarantee: Guarantee;
+  /** Everything that was acknowledged before this virtual time survives. */
+  readonly safeBeforeMs: number;
+  /** All partitions end at one moment. */
+  readonly isOneMoment: boolean;
+}
+
+/** A guarantee does not hold. */
+export class Violation extends Error {
+  constructor(guarantee: Guarantee, detail: string) {
+    super(`"${guarantee}": ${detail}`);
+  }
+}
+
+/** A guarantee does not hold yet. It is a violation if it outlasts the checker's patience. */
+export class Shortfall extends Violation {}
+
+/** Demands something that waiting cannot bring about. */
+export function demand(guarantee: Guarantee, isKept: boolean, detail: string): void {
+  if (!isKept) {
+    throw new Violation(guarantee, detail);
+  }
+}
+
+/** Demands something that may take time. */
+export function demandSoon(guarantee: Guarantee, isKept: boolean, detail: string): void {
+  if (!isKept) {
+    throw new Shortfall(guarantee, detail);
+  }
+}
+
+/** Returns the first difference between two lists, in words; "" if they are equal. */
+export function difference(found: readonly string[], expected: readonly string[]): string {
+  const index = [...expected, undefined].findIndex((line, at) => line !== found[at]);
+  return index < 0 ? "" : `expected ${expected[index]}, found ${found[index]}`;
+}
+
+/** Returns how often each value occurs. */
+export function countValues(
+  records: readonly { readonly value: string | null }[],
+): Map<string | null, number> {
+  const counts = new Map<string | null, number>();
+  for (const { value } of records) {
+    counts.set(value, (counts.get(value) ?? 0) + 1);
+  }
+  return counts;
+}

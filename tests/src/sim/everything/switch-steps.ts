@@ -1,0 +1,139 @@
+// The steps that move the applications to another cluster.
+
+import type { MirrorDescription } from "@millrace/client-admin";
+import { isMillraceError } from "@millrace/protocol";
+import { cutLink, type Site } from "../mirrors/site.js";
+import { MIRROR } from "./clusters.js";
+import { demand, demandSoon, difference, type Fork } from "./guarantees.js";
+import { EVENTS, type World } from "./world.js";
+
+const WAIT = { timeoutMs: 120_000 };
+/** The topics that only stopped applications write to. */
+const STILL = ["orders", "debits", "credits", "jobs", "invoices", EVENTS];
+const GROUPS = ["billing", "audit"];
+/** The markers of a transaction follow its acknowledgement, within this time. */
+const MARKERS_MS = 5_000;
+
+export async function restore(world: World): Promise<void> {
+  const { clusters, simulation, storms } = world;
+  const backup = await storms.during(() => clusters.backUp());
+  await world.stop();
+  const isOneMoment = clusters.oldRelease.site !== clusters.active;
+  const safeBeforeMs = clusters.virtualMs(backup.name.timeMs);
+  for (const site of clusters.both) {
+    site.retire();
+  }
+  clusters.oldRelease.site = undefined;
+  const site = await clusters.restore(backup);
+  await world.moveTo(site, {
+    guarantee: "A restore equals a power cut",
+    safeBeforeMs,
+    isOneMoment,
+  });
+  await clusters.startStandby(simulation.random.below(3) === 0 ? 3 : 1);
+}
+
+async function offsetsAt({ admin }: Site): Promise<string[]> {
+  const lines = [];
+  for (const group of GROUPS) {
+    for (const { offset, partition, topic } of await admin.listGroupOffsets(group)) {
+      lines.push(`${group} at ${topic}-${partition}@${offset}`);
+    }
+  }
+  return lines.sort();
+}
+
+export async function promote(world: World): Promise<void> {
+  const { active, standby } = world.clusters;
+  const guarantee = "A planned promotion loses and repeats nothing";
+  await world.awaitMirror();
+  await world.stop(world.consumers);
+  const offsets = await offsetsAt(active);
+  await world.storms.during(() => standby.admin.mirrors.promote(MIRROR, WAIT));
+  await world.stop();
+  const found = difference(await offsetsAt(standby), offsets);
+  demand(guarantee, found === "", found);
+  await switchOver(world, { guarantee, safeBeforeMs: Infinity, isOneMoment: true });
+}
+
+/** Cuts the link in a storm, and promotes while the applications still work at the source. */
+async function disaster(world: World, consistent: boolean): Promise<MirrorDescription> {
+  const { clusters, simulation, storms } = world;
+  const { active, standby } = clusters;
+  const { heal, mirror } = await storms.during(async () => {
+    const restoreLink = cutLink(simulation, active, standby);
+    await simulation.sleep(simulation.random.below(2_000));
+    const options = { now: true, consistent, ...WAIT };
+    return { ...(await standby.admin.mirrors.promote(MIRROR, options)), heal: restoreLink };
+  });
+  await world.stop();
+  heal();
+  return mirror;
+}
+
+export async function promoteNow(world: World): Promise<void> {
+  const safeBeforeMs = world.simulation.nowMs - MARKERS_MS;
+  await world.awaitMirror();
+  await disaster(world, false);
+  const guarantee = "An immediate promotion keeps a prefix of each partition";
+  await switchOver(world, { guarantee, safeBeforeMs, isOneMoment: false });
+}
+
+export async function promoteConsistently(world: World): Promise<void> {
+  const { checker, clusters, simulation } = world;
+  const guarantee = "A consistent promotion equals a power cut";
+  const startMs = simulation.nowMs;
+  const demandRecent = ({ cutTimeMs = 0 }: MirrorDescription, assert = demand): number => {
+    const timeMs = clusters.virtualMs(cutTimeMs);
+    assert(guarantee, timeMs >= startMs, `the mirror has no cut since ${startMs} ms`);
+    return timeMs;
+  };
+  await world.awaitMirror();
+  await checker.eventually(async () =>
+    demandRecent(await clusters.standby.mirror(() => true), demandSoon),
+  );
+  const safeBeforeMs = demandRecent(await disaster(world, true));
+  await switchOver(world, { guarantee, safeBeforeMs, isOneMoment: true });
+}
+
+/** Moves the applications to the promoted standby, and makes the old source follow it. */
+async function switchOver(world: World, fork: Fork): Promise<void> {
+  const { checker, clusters, storms } = world;
+  const { active: old, standby: next } = clusters;
+  const stranded = new Map<string, string[]>();
+  for (const topic of STILL) {
+    const arrived = new Set(await next.read(topic));
+    stranded.set(
+      topic,
+      (await old.read(topic)).filter((line) => !arrived.has(line)),
+    );
+  }
+  clusters.standby = old;
+  await world.moveTo(next, fork);
+  // The request fails while the other cluster is away, and an operator repeats it.
+  const reverse = (): Promise<unknown> =>
+    old.admin.mirrors.reverse(MIRROR, { from: next.address, ...WAIT }).catch((error: unknown) => {
+      const isAway = isMillraceError(error) && error.code === "INVALID_REQUEST";
+      (isAway ? demandSoon : demand)("The cluster heals", false, `the reversal fails: ${error}`);
+    });
+  await storms.during(() => checker.eventually(reverse));
+  const { topics } = await old.mirror(() => true);
+  for (const { lostRecords, lostTopic, name } of topics) {
+    const isLossless = fork.safeBeforeMs === Infinity;
+    demand(fork.guarantee, !isLossless || lostRecords === 0, `${name} lost ${lostRecords} records`);
+    const lost = stranded.get(name);
+    if (lost !== undefined) {
+      const guarantee = "A reversal keeps the records that never arrived";
+      const found = difference(
+        lostTopic === null || lostRecords === 0 ? [] : await old.read(lostTopic),
+        lost,
+      );
+      demand(guarantee, found === "", `${name}: ${found}`);
+      demand(
+        guarantee,
+        lostRecords === lost.length,
+        `${name} lost ${lost.length} records, not ${lostRecords}`,
+      );
+    }
+  }
+}

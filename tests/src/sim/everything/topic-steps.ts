@@ -1,0 +1,116 @@
+// What an operator does to one topic of the active cluster.
+
+import type { Site } from "../mirrors/site.js";
+import { checkReplicas } from "./cluster-checks.js";
+import { demand, demandSoon } from "./guarantees.js";
+import { EVENTS, type World } from "./world.js";
+
+const WAIT = { timeoutMs: 120_000 };
+
+const idAt = async ({ admin }: Site): Promise<string> =>
+  (await admin.describeTopic(EVENTS)).topicId;
+
+export async function addPartition({ clusters, storms }: World): Promise<void> {
+  const { admin } = clusters.active;
+  const { partitions } = await admin.describeTopic(EVENTS);
+  await storms.during(() => admin.createPartitions(EVENTS, partitions.length + 1));
+}
+
+export async function trim(world: World): Promise<void> {
+  const { checker, clusters, events, simulation, storms } = world;
+  const { admin } = clusters.active;
+  await storms.during(async () => {
+    const [{ offset: end = 0 } = {}] = await admin.listOffsets(EVENTS, "latest");
+    const { starts } = checker.ledger(EVENTS);
+    const beforeOffset = Math.max(starts.get(0) ?? 0, (end ?? 0) - simulation.random.below(10));
+    starts.set(0, beforeOffset);
+    events.reader.expectStartOver();
+    await admin.deleteRecords(EVENTS, [{ partition: 0, beforeOffset }]);
+  });
+}
+
+/** Deletes the topic, often while a broker is away, and lets `bringBack` make its successor. */
+async function replace(world: World, bringBack: () => Promise<unknown>): Promise<void> {
+  const { checker, clusters, events, simulation, storms } = world;
+  const { active, oldRelease, standby } = clusters;
+  const { random } = simulation;
+  await events.writer.stop();
+  const deletedId = await idAt(active);
+  events.reader.expectStartOver();
+  const work = async (): Promise<void> => {
+    await active.admin.deleteTopic(EVENTS);
+    await bringBack();
+  };
+  const away = active.machines.length > 1 ? active.host.hosts[random.below(5)] : undefined;
+  if (away === undefined) {
+    await storms.during(work);
+  } else {
+    away.crash({}, 9_000);
+    await simulation.sleep(1_000);
+    await work();
+  }
+  await standby.admin.deleteTopics([EVENTS]);
+  events.writer.start(active);
+  await simulation.sleep(2_000);
+  await active.until(() => away?.isServing ?? true);
+  await simulation.sleep(1_000);
+  await checker.eventually(() => checkReplicas(active, EVENTS));
+  const isNew = (await idAt(active)) !== deletedId || oldRelease.reusedId === deletedId;
+  demand("An id has one meaning", isNew, `the id of the deleted topic ${EVENTS} has returned`);
+}
+
+export const recreate = (world: World): Promise<void> =>
+  replace(world, async () => {
+    const { admin } = world.clusters.active;
+    await admin.createTopic(EVENTS, { partitions: 1 + world.simulation.random.below(2) });
+    world.checker.ledger(EVENTS).clear();
+  });
+
+function checkRestored({ checker, clusters }: World, timeMs: number): Promise<void> {
+  const safeBeforeMs = clusters.virtualMs(timeMs);
+  const fork = {
+    guarantee: "A restore equals a power cut",
+    safeBeforeMs,
+    isOneMoment: false,
+  } as const;
+  return checker.fork(clusters.active, fork, [checker.ledger(EVENTS)]);
+}
+
+/** `restore --topic` onto a second broker, and `mirrors create --once` from there. */
+export async function drill(world: World): Promise<void> {
+  const { checker, clusters, events, simulation } = world;
+  const { active, oldRelease } = clusters;
+  const backup = await clusters.backUp();
+  const source = await clusters.restore(backup, EVENTS);
+  const isOld = oldRelease.site === active;
+  if (isOld) {
+    // The cursors of that release cannot tell the two topics apart.
+    await events.reader.stop();
+    events.reader.forget();
+    oldRelease.reusedId = await idAt(active);
+  }
+  await replace(world, async () => {
+    await simulation.sleep(simulation.random.below(5_000));
+    await checker.eventually(async () => {
+      const options = { from: source.address, once: true, ...WAIT };
+      await active.admin.mirrors.create(EVENTS, options).catch((error: unknown) => {
+        demandSoon("The cluster heals", false, `the copy fails: ${error}`);
+      });
+    });
+    await checkRestored(world, backup.name.timeMs);
+  });
+  source.retire();
+  oldRelease.reusedId = undefined;
+  if (isOld) {
+    events.reader.start(active);
+  }
+}
+
+/** `topics restore`. */
+export async function restoreTopic(world: World): Promise<void> {
+  await world.clusters.backUp();
+  await replace(world, async () => {
+    const { timeMs } = await world.clusters.active.admin.restoreTopic(EVENTS);
+    await checkRestored(world, timeMs);
+  });
+}

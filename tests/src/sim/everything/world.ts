@@ -1,0 +1,204 @@
+// Two clusters, a store and all applications. The steps of a seed act on them.
+
+import { Producer } from "@millrace/client-producer";
+import type { Simulation } from "@millrace/simulation";
+import type { Planted } from "../cluster/planted-bugs.js";
+import type { Site } from "../mirrors/site.js";
+import type { Application, Context } from "./applications/application.js";
+import { Auditor } from "./applications/auditor.js";
+import { Billing } from "./applications/billing.js";
+import { COUNTS, Counts } from "./applications/counts.js";
+import { HttpReader } from "./applications/http-reader.js";
+import { Packers } from "./applications/packers.js";
+import { Schemas } from "./applications/schemas.js";
+import { Timers } from "./applications/timers.js";
+import { Transfers } from "./applications/transfers.js";
+import { KEYS, Writer } from "./applications/writer.js";
+import { Checker } from "./checker.js";
+import { checkCopy, checkHealth, checkReplicas } from "./cluster-checks.js";
+import { Clusters } from "./clusters.js";
+import { demandSoon, type Fork } from "./guarantees.js";
+import type { Plan } from "./plan.js";
+import { Storms } from "./storm.js";
+
+/** The topic that operators delete, widen, trim and restore. */
+export const EVENTS = "events";
+
+const tiered = {
+  "remote.storage.enable": "true",
+  "local.retention.bytes": "1",
+  "segment.bytes": "800",
+};
+const compacted = { "cleanup.policy": "compact", "segment.ms": "3000" };
+/** The partition counts of the topics without compaction. */
+const topics = {
+  orders: 2,
+  [EVENTS]: 1,
+  debits: 2,
+  credits: 1,
+  jobs: 1,
+  "jobs-dead": 1,
+  invoices: 1,
+  "orders-dead": 1,
+  reminders: 1,
+  timers: 1,
+  typed: 1,
+  totals: 1,
+};
+
+export class World {
+  readonly simulation: Simulation;
+  readonly checker: Checker;
+  readonly clusters: Clusters;
+  readonly storms: Storms;
+  readonly events: { readonly writer: Writer; readonly reader: HttpReader };
+  readonly producers: readonly Application[];
+  readonly consumers: readonly Application[];
+  readonly #plan: Plan;
+  readonly #orders: Writer;
+  readonly #counts: Counts;
+
+  constructor(options: Omit<Context, "checker">, plan: Plan, planted: Planted) {
+    const context = { ...options, checker: new Checker(options.simulation, options.log) };
+    this.simulation = context.simulation;
+    this.checker = context.checker;
+    this.clusters = new Clusters(context, planted);
+    this.storms = new Storms(this.simulation, this.clusters);
+    this.#plan = plan;
+    this.#orders = new Writer(context, "orders", 300);
+    this.#counts = new Counts(context, COUNTS);
+    this.events = {
+      writer: new Writer(context, EVENTS, 400),
+      reader: new HttpReader(context, EVENTS),
+    };
+    this.producers = [
+      this.#orders,
+      this.events.writer,
+      new Writer(context, "jobs", 600),
+      new Writer(context, "settings", 700),
+      new Transfers(context, "transfers"),
+      new Timers(context, "timers"),
+      new Schemas(context, "schemas"),
+    ];
+    this.consumers = [
+      new Billing(context, "billing"),
+      new Packers(context),
+      new Auditor(context, "auditor"),
+      new HttpReader(context, "orders"),
+      this.events.reader,
+      this.#counts,
+    ];
+    this.checker.ledger("settings").isCompacted = true;
+  }
+
+  get applications(): Application[] {
+    return [...this.producers, ...this.consumers];
+  }
+
+  async start(): Promise<void> {
+    const { activeNodes, isOld, standbyNodes, tieredTopics } = this.#plan;
+    await this.clusters.startActive(activeNodes, isOld);
+    const { active } = this.clusters;
+    await Promise.all([
+      ...Object.entries(topics).map(([name, partitions]) =>
+        active.admin.createTopic(name, {
+          partitions,
+          config: tieredTopics.includes(name) ? tiered : {},
+        }),
+      ),
+      active.admin.createTopic("settings", { partitions: 1, config: compacted }),
+    ]);
+    this.#startApplications(active);
+    await this.clusters.startStandby(standbyNodes);
+  }
+
+  async stop(applications: readonly Application[] = this.applications): Promise<void> {
+    await Promise.all(applications.map((application) => application.stop()));
+  }
+
+  /** Checks what a restored or promoted cluster has, and starts the stopped applications there. */
+  async moveTo(site: Site, fork: Fork): Promise<void> {
+    await this.checker.fork(site, fork);
+    if (!fork.isOneMoment) {
+      this.checker.tornAtMs = this.simulation.nowMs;
+    }
+    for (const application of this.applications) {
+      application.fork(fork);
+    }
+    this.clusters.active = site;
+    this.#startApplications(site);
+  }
+
+  /** Waits until the standby has every topic and record of the time of the call. */
+  async awaitMirror(): Promise<void> {
+    const { active, standby } = this.clusters;
+    const ends = new Map<string, number[]>();
+    for (const topic of [...Object.keys(topics), "settings"]) {
+      ends.set(topic, await active.endOffsets(topic));
+    }
+    await this.checker.eventually(async () => {
+      const [mirror] = await standby.admin.mirrors.list();
+      for (const { cause, message, subject } of mirror?.problems ?? []) {
+        await this.#remedy(cause, subject);
+        demandSoon("The cluster heals", false, `the mirror is ${cause}: ${message}`);
+      }
+      const names = (await standby.admin.listTopics()).map(({ name }) => name);
+      for (const [topic, wanted] of ends) {
+        const found = names.includes(topic) ? await standby.endOffsets(topic) : [];
+        const isThere = wanted.every((end, partition) => (found[partition] ?? -1) >= end);
+        demandSoon(
+          "A mirror equals its source",
+          isThere,
+          `${topic} ends at ${found}, not ${wanted}`,
+        );
+      }
+    });
+  }
+
+  /** Stops the applications when they have done their work, and checks every guarantee. */
+  async finish(): Promise<void> {
+    const { checker, clusters } = this;
+    const { active, standby } = clusters;
+    await this.stop(this.producers);
+    // One more order for each key makes the stream application show its state.
+    const producer = new Producer({ client: active.client });
+    await Promise.all(Array.from({ length: KEYS }, () => this.#orders.send(producer)));
+    for (const ledger of checker.ledgers) {
+      ledger.check(await active.records(ledger.topic));
+    }
+    for (const application of this.applications) {
+      await checker.eventually(() => application.check(active));
+    }
+    await this.stop();
+    await this.awaitMirror();
+    for (const topic of Object.keys(topics)) {
+      await checker.eventually(() => checkCopy(active, standby, topic));
+    }
+    for (const site of clusters.both) {
+      await checker.eventually(() => checkHealth(site));
+      for (const topic of Object.keys(topics)) {
+        await checker.eventually(() => checkReplicas(site, topic));
+      }
+    }
+    // A result that is repeated comes after the first.
+    for (const application of this.applications) {
+      await application.check(active);
+    }
+    await clusters.restoreAny();
+  }
+
+  #startApplications(site: Site): void {
+    for (const application of this.applications) {
+      application.start(site);
+    }
+  }
+
+  /** Follows docs/mirrors.md for the topics that an operator has trimmed, deleted or reset. */
+  async #remedy(cause: string, subject: string): Promise<void> {
+    const topic = subject.replace(/-\d+$/, "");
+    const isReset = topic.startsWith(`${COUNTS}.`) && this.#counts.resetAtMs > 0;
+    if (["trimmed", "deleted", "recreated"].includes(cause) && (topic === EVENTS || isReset)) {
+      await this.clusters.standby.admin.deleteTopics([topic]);
+    }
+  }
+}
