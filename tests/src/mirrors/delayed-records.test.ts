@@ -1,5 +1,7 @@
 // Waiting delayed records follow a mirror, and exactly one of the two clusters delivers each.
 
+import { ClusterClient } from "@millrace/client-core";
+import { Transactions } from "@millrace/client-producer/transactions";
 import { expect, it } from "vitest";
 import { clientOf } from "../backups/shop.js";
 import { valuesOf, World } from "../backups/world.js";
@@ -38,6 +40,25 @@ it.each([1, 3])("move with a planned switch-over and back, on %i brokers", (node
     { eu: { nodes }, us: { nodes } },
   ),
 );
+
+it("move with a promotion while a transaction with a delayed record is open", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    await later(eu, "committed", 30_000);
+    const client = new ClusterClient({ runtime: eu.client.runtime, bootstrap: eu.address });
+    const request = client.request.bind(client);
+    client.request = (target, api, ...rest) =>
+      api === "endTxn" ? new Promise(() => {}) : request(target, api, ...rest);
+    void new Transactions(client).run(
+      (tx) => void tx.send({ topic: "orders", value: "open", delayMs: 1_000 }),
+    );
+    await simulation.sleep(1_000);
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.mirror(({ cutTimeMs }) => cutTimeMs !== undefined);
+    await us.admin.mirrors.promote("orders", { now: true });
+    await eu.admin.mirrors.reverse("orders", { from: us.address });
+    await simulation.sleep(40_000);
+    expect(await valuesIn(us)).toEqual(["committed"]);
+  }));
 
 it("are not repeated by promote --now if they were delivered after the last cut", () =>
   withSites(async ({ eu, simulation, us }) => {

@@ -17,7 +17,6 @@ import {
   abortedAtPromotion,
   branchKind,
   mirrorCredentials,
-  scheduleEnd,
   topicHistory,
 } from "@millrace/protocol/internal";
 import { isRestoring } from "../backups/restore-entries.js";
@@ -77,6 +76,13 @@ const mirrorSchema = map({
 });
 
 const offsets = array(integer());
+
+/** The protocol's `scheduleEnd` has tuples, which JSON would not write as lists. */
+const scheduleEnd = map({
+  stableOffset: integer(0),
+  endOffset: integer(0),
+  undecided: array(map({ producerId: integer(0), firstOffset: integer(0) })),
+});
 
 const topicSchema = map({
   mirror: anyText,
@@ -185,10 +191,15 @@ export function takesMarkers(image: MetadataImage, topicId: TopicId): boolean {
   return phase === "writable" || phase === "blocked" || phase === "saving";
 }
 
-const entryRecord = (resourceName: string, key: string, entry: object | null): MetadataRecord => ({
-  kind: "config",
-  body: { resourceType: "cluster", resourceName, key, value: entry && JSON.stringify(entry) },
-});
+/** Reads the entry back first, because no broker can start with one that it cannot read. */
+function entryRecord(resourceName: string, key: string, entry: object | null): MetadataRecord {
+  const value = entry && JSON.stringify(entry);
+  if (value !== null) {
+    const schema: Schema<unknown> = resourceName === MIRRORS ? mirrorSchema : topicSchema;
+    parseEntry(schema, value, `the new entry ${key}`);
+  }
+  return { kind: "config", body: { resourceType: "cluster", resourceName, key, value } };
+}
 
 export const mirrorRecord = (name: string, mirror: Mirror | null): MetadataRecord =>
   entryRecord(MIRRORS, name, mirror);
