@@ -44,8 +44,9 @@ describe.each([...suites])("the suite $name", (suite) => {
   });
 
   it("gives the same run, to the event, for the same seed", async () => {
-    const first = await suite.run({ seed: 3 });
-    const second = await suite.run({ seed: 3 });
+    const seed = Math.min(3, seeds);
+    const first = await suite.run({ seed });
+    const second = await suite.run({ seed });
     expect([second.traceHash, second.eventCount]).toEqual([first.traceHash, first.eventCount]);
   });
 
