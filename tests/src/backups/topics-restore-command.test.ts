@@ -47,6 +47,7 @@ it("follows the hint of topics delete, and brings a permanently deleted schema b
   expect(await (await registry("/subjects/invoices-value/versions/1")).json()).toEqual(before);
   const again = await run(["topics", "restore", "invoices"]);
   expect(again.error).toMatchObject({ code: "TOPIC_ALREADY_EXISTS", hint: undefined });
+  expect(again.error.message).toContain("exists (restored from the backup of");
 });
 
 it("needs the rights to alter the cluster, to create the topic and to read the original", async () => {

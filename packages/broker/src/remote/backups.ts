@@ -80,7 +80,8 @@ export async function findBackup(
   }
   const subject = topic === undefined ? "" : ` of the topic ${topic}`;
   const time = Number.isFinite(atMs) ? ` up to ${new Date(atMs).toISOString()}` : "";
-  const message = `there is no backup${subject}${time}: check the URL with millrace backup list`;
+  const owner = clusterId ? ` in the cluster ${clusterId}` : "";
+  const message = `there is no backup${subject}${owner}${time}: check the URL with millrace backup list`;
   throw new MillraceError("RESOURCE_NOT_FOUND", message);
 }
 

@@ -108,9 +108,12 @@ function repeatedBy({ controller: { image } }: BrokerServices, request: Request)
     name === topic && atMs === null
       ? ". If it was deleted and created again, also add --at with a time before the deletion"
       : "";
+  // A command that was interrupted may be repeated after the restore has ended.
+  const origin =
+    restore?.state === "done" ? ` (restored from the backup of ${timeText(timeMs)})` : "";
   const message = isRunning
     ? `topic ${name} is being restored from the backup of ${timeText(timeMs)}: wait, choose another name with --as, or cancel that with millrace topics delete ${name}`
-    : `topic ${name} exists, and a restore never changes it: choose another name with --as, such as ${name}-restored${earlier}`;
+    : `topic ${name} exists${origin}, and a restore never changes it: choose another name with --as, such as ${name}-restored${earlier}`;
   throw new MillraceError("TOPIC_ALREADY_EXISTS", message);
 }
 
