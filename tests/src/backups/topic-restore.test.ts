@@ -317,6 +317,22 @@ describe("a topic's restore", () => {
       }
     }));
 
+  it("points to the first topic of a name after the second was deleted too", () =>
+    World.run(async (world) => {
+      const { admin } = world.prod;
+      await admin.createTopic(TOPIC, { partitions: 1 });
+      await backUpAndDelete(world);
+      await admin.restoreTopic(TOPIC);
+      await backUpAndDelete(world);
+      const { timeMs, warnings } = await admin.restoreTopic(TOPIC, { as: "again" });
+      expect(warnings).toEqual([]);
+      await admin.createTopic(TOPIC, { partitions: 1 });
+      await backUpAndDelete(world);
+      expect((await admin.restoreTopic(TOPIC)).warnings).toEqual([
+        expect.stringContaining(`--at ${new Date(timeMs).toISOString()}`),
+      ]);
+    }));
+
   it("hides the topic from clients and backups, and goes on without its caller", () =>
     World.run(
       async (world) => {

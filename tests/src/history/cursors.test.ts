@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { openTransaction } from "../backups/open-transaction.js";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
+import { Site } from "../sim/mirrors/site.js";
 import { loseInElection, restart, switchOver, UNCLEAN } from "./forks.js";
 
 async function get(simulation: Simulation, broker: string, offset: string) {
@@ -134,9 +135,15 @@ describe("a cursor behind a fork continues there", () => {
       await prod.admin.deleteTopic("orders");
       await prod.admin.restoreTopic("orders");
       await prod.write("orders", ["c", "d"]);
-      expect(await follow(simulation, "prod-1", valid)).toEqual(["b", "c", "d"]);
-      const repeated = isOpen ? ["b"] : [];
-      expect(await follow(simulation, "prod-1", lost)).toEqual([410, ...repeated, "c", "d"]);
+      expect((await get(simulation, "prod-1", lost)).status).toBe(410);
+      const copy = await Site.start(simulation, "us");
+      await copy.admin.mirrors.create("orders", { from: prod.address });
+      await switchOver(prod, copy, "orders");
+      for (const broker of ["prod-1", "us-1"]) {
+        expect(await follow(simulation, broker, valid)).toEqual(["b", "c", "d"]);
+        const repeated = isOpen ? ["b"] : [];
+        expect(await follow(simulation, broker, lost)).toEqual([410, ...repeated, "c", "d"]);
+      }
       expect(await follow(simulation, "prod-1", await cursorAt(simulation, "prod-1"))).toEqual([]);
     }),
   );

@@ -28,6 +28,8 @@ const REQUIRED_VERSION = 10;
 const PRODUCER_RANGE = 2 ** 32;
 const PRODUCER_RANGES = 2 ** 21;
 const NAMED_PARTITIONS_MAX = 3;
+/** A deleted topic's restore reads this many earlier backups for a topic of the same name. */
+const NAMESAKE_BACKUPS_MAX = 12;
 
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 
@@ -39,11 +41,12 @@ interface Found {
 /** Yields the backups that have the topic, newest first. A damaged one becomes a warning. */
 async function* backupsOf(
   archive: Archive,
-  { atMs, topic }: Request,
+  { atMs, topic }: Pick<Request, "atMs" | "topic">,
   warnings: string[],
+  countMax = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Found, undefined> {
   const names = (await archive.snapshots()).filter(({ timeMs }) => atMs === null || timeMs <= atMs);
-  for (const name of names.reverse()) {
+  for (const name of names.reverse().slice(0, countMax)) {
     try {
       const backup = await openBackup(archive, name);
       const source = backup.image.topicsByName.get(topic);
@@ -59,7 +62,35 @@ async function* backupsOf(
   }
 }
 
-/** Chooses the backup, and says if an earlier topic of that name may be the one that is meant. */
+/** Says if an earlier topic of that name may be the one that is meant. */
+async function namesakeWarnings(context: BackupContext, found: Found): Promise<string[]> {
+  const { clusterId, controller } = context.broker;
+  const { name: topic, topicId } = found.source;
+  const isPresent = controller.image.topicsById.has(topicId);
+  // A deleted topic that was itself restored has the records of its original.
+  const { topicIds } = historyOf({ clusterId, image: found.backup.image }, topicId);
+  const ownIds = isPresent ? [topicId] : [topicId, ...topicIds];
+  const earlier = { topic, atMs: found.backup.name.timeMs - 1 };
+  const countMax = isPresent ? undefined : NAMESAKE_BACKUPS_MAX;
+  for await (const { backup, source } of backupsOf(
+    await context.openArchive(),
+    earlier,
+    [],
+    countMax,
+  )) {
+    if (!ownIds.includes(source.topicId)) {
+      const at = `restore with --at ${timeText(backup.name.timeMs)}`;
+      return [
+        isPresent
+          ? `This is a copy of the present topic ${topic}. For the deleted topic of that name, ${at}.`
+          : `This is the last topic named ${topic}. For the one that was deleted before it, ${at}.`,
+      ];
+    }
+  }
+  return [];
+}
+
+/** Chooses the newest backup that has the topic. */
 async function choose(
   context: BackupContext,
   request: Request,
@@ -77,15 +108,8 @@ async function choose(
     const message = `${topic} is an internal topic: only millrace restore brings it back, in a new cluster`;
     throw new MillraceError("INVALID_TOPIC_EXCEPTION", message);
   }
-  if (atMs === null && context.broker.controller.image.topicsById.has(found.source.topicId)) {
-    for await (const { backup, source } of backups) {
-      if (source.topicId !== found.source.topicId) {
-        warnings.push(
-          `This is a copy of the present topic ${topic}. For the deleted topic of that name, restore with --at ${timeText(backup.name.timeMs)}.`,
-        );
-        break;
-      }
-    }
+  if (atMs === null) {
+    warnings.push(...(await namesakeWarnings(context, found)));
   }
   return found;
 }
