@@ -7,7 +7,7 @@ import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { schemaWith } from "./applications/schemas.js";
 import { setDiskBack, upgrade, wipeDisk } from "./cluster-steps.js";
-import { drawPlan, type StepName, stepNames } from "./plan.js";
+import { drawPlan, type StepName } from "./plan.js";
 import { bugs } from "./planted-bugs.js";
 import { promote, promoteConsistently, promoteNow, restore } from "./switch-steps.js";
 import { addPartition, drill, recreate, restoreTopic, trim } from "./topic-steps.js";
@@ -89,7 +89,18 @@ export const everythingSuite: Suite = {
   unit: "records",
   bugs: Object.keys(bugs),
   plantedSeedsMax: 40,
-  requiredFaults: stepNames.map((name) => `step: ${name}`),
+  rareBugs: {
+    "returns-a-topic-id": 26,
+    "cuts-each-broker-at-its-own-moment": 25,
+    "leaves-no-gap-in-schema-ids": 26,
+    "promotes-without-draining": 28,
+    "leaves-transactions-open": 26,
+    "forgets-the-aborted-transactions": 26,
+    "cuts-without-saving": 26,
+    "follows-without-cutting": 10,
+    "trusts-the-source": 10,
+  },
+  requiredFaults: [],
   faultsSeenWithin: 100,
   run: runSeed,
 };

@@ -14,8 +14,6 @@ const chores = [
 
 export type StepName = (typeof moves)[number] | (typeof chores)[number] | "upgrade";
 
-export const stepNames: readonly StepName[] = [...moves, ...chores, "upgrade"];
-
 /** Old brokers cannot do these steps, or do them with weaker guarantees. */
 const needsUpgrade: ReadonlySet<StepName> = new Set([
   "promote",

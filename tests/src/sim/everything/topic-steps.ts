@@ -80,9 +80,11 @@ function checkRestored({ checker, clusters }: World, timeMs: number): Promise<vo
 export async function drill(world: World): Promise<void> {
   const { checker, clusters, events, simulation } = world;
   const { active, oldRelease } = clusters;
+  const isOld = oldRelease.site === active;
+  // A reused id matters when the deleted topic's backups expire one by one, so it needs several.
+  await (isOld && simulation.sleep(9_000));
   const backup = await clusters.backUp();
   const source = await clusters.restore(backup, EVENTS);
-  const isOld = oldRelease.site === active;
   if (isOld) {
     // The cursors of that release cannot tell the two topics apart.
     await events.reader.stop();
