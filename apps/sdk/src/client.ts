@@ -40,6 +40,7 @@ import {
 import { SchemaRegistry } from "@millrace/client-schemas";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
+import { Children, closeBudget } from "./children.js";
 import { createOutlet } from "./dead-letter-outlet.js";
 import { type ConsoleLike, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
@@ -126,16 +127,18 @@ function runtimeWith(create: RuntimeFactory, tls: TlsOptions | undefined): Clien
   }
 }
 
-interface Child {
-  close(options: CloseOptions): Promise<void>;
-}
+const closedError = (): MillraceError =>
+  new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
 
 export abstract class Client implements AsyncDisposable {
   /** The cluster's schema registry. */
   readonly schemas: SchemaRegistry;
   readonly #cluster: ClusterClient;
   readonly #lookUps: PendingWork;
-  readonly #children = new Children();
+  /** Consumers and tables close first, because their handlers may still send. */
+  readonly #readers = new Children();
+  readonly #others = new Children();
+  #areReadersClosed = false;
   #closed: Promise<void> | undefined;
   readonly #tracing: { readonly by: Tracing; readonly about: TracedClient } | undefined;
   #transactions: LateTransactions | undefined;
@@ -222,7 +225,7 @@ export abstract class Client implements AsyncDisposable {
     options?: TransactionOptions,
   ): Promise<T> {
     const client = this.#open;
-    this.#transactions ??= this.#adopt(new LateTransactions(client));
+    this.#transactions ??= this.#others.add(new LateTransactions(client));
     return await this.#transactions.run(callback, options);
   }
 
@@ -250,8 +253,8 @@ export abstract class Client implements AsyncDisposable {
         (({ record, ...attempt }, work) =>
           tracing.by.traceAttempt(record, work, { ...tracing.about, ...attempt })),
     };
-    const all = { ...copyOptions(options), ...surroundings, client: this.#open };
-    return this.#adopt(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
+    const all = { ...copyOptions(options), ...surroundings, client: this.#openForReaders };
+    return this.#readers.add(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
   }
 
   /**
@@ -275,8 +278,8 @@ export abstract class Client implements AsyncDisposable {
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> = {},
   ): Table<KeyIn, KeyOut, ValueIn, ValueOut> {
-    const { metadata, runtime } = this.#open;
-    return this.#adopt(
+    const { metadata, runtime } = this.#openForReaders;
+    return this.#readers.add(
       new Table(this, { metadata, runtime, lookUps: this.#lookUps }, name, options),
     );
   }
@@ -310,12 +313,13 @@ export abstract class Client implements AsyncDisposable {
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
   admin(options: AdminOptions = {}): Admin {
-    return this.#adopt(new Admin({ ...copyOptions(options), client: this.#open }));
+    return this.#others.add(new Admin({ ...copyOptions(options), client: this.#open }));
   }
 
   /**
-   * Flushes and closes all producers, then closes consumers, admin clients and connections. Records
-   * and transactions that are still unsent after `timeoutMs` (default 30,000) fail with `CLOSED`.
+   * Closes the consumers and waits for their running handlers, which may still send. Then flushes
+   * and closes producers, admin clients and connections. After `timeoutMs` (default 30,000) in all,
+   * handlers are aborted, and unsent records and transactions fail with `CLOSED`.
    * Further calls return the first call's promise.
    */
   async close(options: CloseOptions = {}): Promise<void> {
@@ -329,8 +333,15 @@ export abstract class Client implements AsyncDisposable {
   }
 
   get #open(): ClusterClient {
-    if (this.#closed !== undefined) {
-      throw new MillraceError("CLOSED", "the client is closed", { details: { definite: true } });
+    if (this.#areReadersClosed) {
+      throw closedError();
+    }
+    return this.#cluster;
+  }
+
+  get #openForReaders(): ClusterClient {
+    if (this.isClosed) {
+      throw closedError();
     }
     return this.#cluster;
   }
@@ -338,52 +349,24 @@ export abstract class Client implements AsyncDisposable {
   #createProducer(options: ProducerOptions, isDeadLetter: boolean): Producer {
     const all = { ...copyOptions(options), client: this.#open };
     const tracing = this.#tracing;
-    return this.#adopt(
+    return this.#others.add(
       tracing === undefined
         ? new Producer(all)
         : new TracedProducer(all, tracing.by, { ...tracing.about, isDeadLetter }),
     );
   }
 
-  #adopt<T extends Child>(child: T): T {
-    this.#children.add(child);
-    return child;
-  }
-
   async #close(options: CloseOptions): Promise<void> {
-    try {
-      const lookUps = this.#lookUps;
-      await this.#children.close(lookUps.isIdle ? options : await lookUps.beforeClose(options));
-    } finally {
-      await this.#cluster.close();
+    const remaining = closeBudget(this.#cluster.runtime.clock, options);
+    const errors = this.#readers.isEmpty ? [] : await this.#readers.close(options);
+    this.#areReadersClosed = true;
+    if (!this.#lookUps.isIdle) {
+      await this.#lookUps.beforeClose(remaining());
     }
-  }
-}
-
-/**
- * The producers, consumers and admin clients to close with the client, while they are referenced.
- * An unreferenced producer has nothing left to send, because records in flight reference it.
- */
-class Children {
-  readonly #references = new Set<WeakRef<Child>>();
-  readonly #registry = new FinalizationRegistry<WeakRef<Child>>((reference) => {
-    this.#references.delete(reference);
-  });
-
-  add(child: Child): void {
-    const reference = new WeakRef(child);
-    this.#references.add(reference);
-    this.#registry.register(child, reference);
-  }
-
-  /** Closes all, whatever happens to one; then throws the first error. */
-  async close(options: CloseOptions): Promise<void> {
-    const open = [...this.#references].flatMap((reference) => reference.deref() ?? []);
-    const outcomes = await Promise.allSettled(open.map((child) => child.close(options)));
-    for (const outcome of outcomes) {
-      if (outcome.status === "rejected") {
-        throw outcome.reason;
-      }
+    errors.push(...(await this.#others.close(remaining())));
+    await this.#cluster.close();
+    if (errors.length > 0) {
+      throw errors[0];
     }
   }
 }

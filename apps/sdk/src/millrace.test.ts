@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
 import { type RunningServer, startServer } from "@millrace/server";
@@ -128,6 +129,30 @@ describe("Millrace", () => {
       .catch((error: unknown) => error);
     await client.close({ timeoutMs: 20 });
     expect(await lost).toMatchObject({ code: "CLOSED", details: { definite: true } });
+  });
+
+  it.each([
+    ["group", {}],
+    ["queue", { mode: "queue" }],
+  ])("lets the running handler of a %s send while it closes", async (group, options) => {
+    const client = quiet(server.url);
+    const [topics, next] = [`jobs-${group}`, `next-${group}`];
+    await client.admin().createTopic(topics);
+    await client.admin().createTopic(next);
+    const producer = client.producer();
+    await producer.send({ topic: topics, value: "job" });
+    let closing: Promise<void> | undefined;
+    await client.consumer({ group, topics, from: "earliest", ...options }).run(async () => {
+      closing = client.close();
+      await sleep(50);
+      await producer.send({ topic: next, value: "sent" });
+      await client.transaction((it) => it.send({ topic: next, value: "committed" }));
+      expect(() => client.consumer({ topics })).toThrow("closed");
+    });
+    await closing;
+    await using reader = quiet(server.url);
+    const records = await read(reader.consumer({ topics: next, from: "earliest" }), 2);
+    expect(records.map((record) => record.text())).toEqual(["sent", "committed"]);
   });
 
   it("sends what producers hold before it closes, and then is closed for everybody", async () => {

@@ -1,8 +1,8 @@
 // Work that must end before producers close: schema look-ups, behind which records wait.
 
-import { readOptions } from "@millrace/client-core";
-import { type CloseOptions, closeOptions } from "@millrace/client-producer";
+import type { CloseOptions } from "@millrace/client-producer";
 import type { Clock } from "@millrace/runtime";
+import { closeBudget } from "./children.js";
 
 export class PendingWork {
   readonly #clock: Clock;
@@ -29,15 +29,14 @@ export class PendingWork {
 
   /** Waits within the time limit of a `close`, and returns the options with the remaining time. */
   async beforeClose(options: CloseOptions): Promise<CloseOptions> {
-    const { timeoutMs } = readOptions(options, closeOptions);
-    const startMs = this.#clock.monotonicMs();
+    const remaining = closeBudget(this.#clock, options);
     await new Promise<void>((resolve) => {
-      const timer = this.#clock.setTimer(timeoutMs, resolve);
+      const timer = this.#clock.setTimer(remaining().timeoutMs, resolve);
       void this.ended().then(() => {
         timer.cancel();
         resolve();
       });
     });
-    return { timeoutMs: Math.max(0, timeoutMs - Math.round(this.#clock.monotonicMs() - startMs)) };
+    return remaining();
   }
 }

@@ -1,0 +1,45 @@
+// The objects that a client creates, and closes with itself.
+
+import { readOptions } from "@millrace/client-core";
+import { type CloseOptions, closeOptions } from "@millrace/client-producer";
+import type { Clock } from "@millrace/runtime";
+
+interface Child {
+  close(options: CloseOptions): Promise<void>;
+}
+
+/**
+ * Producers, consumers or admin clients to close with the client, while they are referenced.
+ * An unreferenced producer has nothing left to send, because records in flight reference it.
+ */
+export class Children {
+  readonly #references = new Set<WeakRef<Child>>();
+  readonly #registry = new FinalizationRegistry<WeakRef<Child>>((reference) => {
+    this.#references.delete(reference);
+  });
+
+  get isEmpty(): boolean {
+    return this.#references.size === 0;
+  }
+
+  add<T extends Child>(child: T): T {
+    const reference = new WeakRef(child);
+    this.#references.add(reference);
+    this.#registry.register(child, reference);
+    return child;
+  }
+
+  /** Closes all children, whatever happens to one. Resolves to their errors. */
+  async close(options: CloseOptions): Promise<unknown[]> {
+    const open = [...this.#references].flatMap((reference) => reference.deref() ?? []);
+    const outcomes = await Promise.allSettled(open.map((child) => child.close(options)));
+    return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
+  }
+}
+
+/** Starts the time limit of a `close`. Returns a function that gives the time that is left. */
+export function closeBudget(clock: Clock, options: CloseOptions): () => { timeoutMs: number } {
+  const { timeoutMs } = readOptions(options, closeOptions);
+  const startMs = clock.monotonicMs();
+  return () => ({ timeoutMs: Math.max(0, timeoutMs - Math.round(clock.monotonicMs() - startMs)) });
+}
