@@ -594,6 +594,19 @@ describe("the rights of the native protocol", () => {
       }
     }));
 
+  it("leave the internal topics out of a cut whose wildcard covers nothing", () =>
+    run(async ({ prepare, world }) => {
+      await prepare();
+      const namesFor = async (user: string) => {
+        const client = await WireClient.open(world.clientRuntime.network, BROKER_URL);
+        await logIn(world, client, user);
+        const { body } = await client.request("takeMirrorCut", { pattern: "*" });
+        return body.topics.map(({ name }) => name);
+      };
+      expect(await namesFor("admin")).toContain("__consumer_offsets");
+      expect(await namesFor("alice")).toEqual([]);
+    }));
+
   it("let no user, not even an administrator, do what only nodes may", () =>
     run(async ({ world }) => {
       const admin = await WireClient.open(world.clientRuntime.network, BROKER_URL);

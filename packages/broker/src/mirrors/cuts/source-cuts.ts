@@ -180,7 +180,8 @@ function selectTopics(image: MetadataImage, pattern: string, access: Access): To
   const internal = [CONSUMER_OFFSETS_TOPIC, SCHEDULED_TOPIC]
     .flatMap((name) => image.topicsByName.get(name) ?? [])
     .filter(({ isInternal }) => isInternal);
-  return [...topics, ...internal];
+  // A caller that may read nothing neither pauses the coordinators nor sees their offsets.
+  return topics.length === 0 ? [] : [...topics, ...internal];
 }
 
 /** @throws MillraceError `UNSUPPORTED_VERSION` */
