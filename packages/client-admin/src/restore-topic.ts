@@ -32,7 +32,7 @@ export interface RestoredTopic {
   /** The backup's time. Records that were acknowledged later may be missing. */
   readonly timeMs: number;
   readonly sizeBytes: number;
-  /** What else the topic lacks, or what the caller may not expect. */
+  /** Warnings about data that the topic lacks, and about surprising results. */
   readonly warnings: readonly string[];
 }
 

@@ -29,7 +29,7 @@ export interface PartitionChanges {
   isrExpansions: number;
 }
 
-/** What a node knows about its list of deleted topics. */
+/** The completeness of a node's list of deleted topics. */
 export interface RemovalHistory {
   /** The list names every topic that the cluster has ever deleted. */
   isComplete: boolean;

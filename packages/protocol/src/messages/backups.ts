@@ -57,7 +57,7 @@ export const restoreTopicResponse = map({
   topicId,
   /** The time of the backup. */
   timeMs: safeInteger,
-  /** What the topic will lack, or what the caller may not expect. */
+  /** Warnings about data that the topic will lack, and about surprising results. */
   warnings: array(text()),
 });
 

@@ -8,7 +8,7 @@ import { type Backup, openBackup } from "../backups.js";
 
 const DAMAGED_PREFIX = "restore-damaged-";
 
-/** What the command asks for, apart from its backup. */
+/** The options of a restore, apart from its backup. */
 export interface Selection {
   readonly nodeId?: number | undefined;
   readonly topic?: string | undefined;

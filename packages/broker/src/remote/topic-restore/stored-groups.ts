@@ -1,4 +1,4 @@
-// What a backup's `__consumer_offsets` says about one topic: the positions of its groups, and the
+// Reads a backup's `__consumer_offsets` for one topic: the positions of its groups, and the
 // outcomes of the transactions that have no markers yet.
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";

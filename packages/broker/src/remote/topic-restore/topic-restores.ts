@@ -35,7 +35,7 @@ interface Source extends StoredGroups {
 interface Job {
   readonly restoreId: TopicId;
   readonly restore: TopicRestore;
-  /** What all parts need of the backup. */
+  /** The backup's shared data, which is read once for all parts. */
   source?: Promise<Source> | undefined;
 }
 
