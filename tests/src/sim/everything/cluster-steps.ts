@@ -1,4 +1,4 @@
-// What happens to the brokers of a cluster.
+// The faults and administrative steps that affect a cluster's brokers.
 
 import { METADATA_VERSION_MAX } from "@millrace/controller";
 import { cutLink } from "../mirrors/site.js";

@@ -51,7 +51,7 @@ export abstract class Application {
     await this.#stop?.();
   }
 
-  /** Gives up the expectations that the fork may have taken back. */
+  /** Drops the expectations about records that the fork may have lost. */
   fork(_fork: Fork): void {}
 
   /** Checks the application's results, after the producers have stopped. */
