@@ -98,6 +98,7 @@ it("answers every admin call after the controller is killed", async () => {
       allOk(admin.alterPartitionReassignments("b", [{ partition: 0, replicas: living }])),
     deleteTopic: () => admin.deleteTopic("a"),
     deleteTopics: () => allOk(admin.deleteTopics(["b"])),
+    restoreTopic: () => refused(admin.restoreTopic("b"), "INVALID_CONFIG"),
     drainBroker: () => admin.drainBroker(deadId, { isDraining: false }),
     unregisterBroker: () => refused(admin.unregisterBroker(deadId), "POLICY_VIOLATION"),
     "users.create": () => admin.users.create("ann", "a long first password"),
