@@ -134,7 +134,7 @@ export function anyValueOf(schema: AnySchema): fc.Arbitrary<unknown> {
       });
     case "textMap":
       return fc.dictionary(
-        fc.string({ minLength: 1 }).filter((key) => !(key in {})),
+        fc.string({ minLength: 1 }).filter((key) => !(key in {}) && key !== "prototype"),
         textOf(40),
         {
           noNullPrototype: true,
