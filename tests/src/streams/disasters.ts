@@ -2,7 +2,8 @@
 //
 // Real processes: 200,000 flights flow through the flights application on three brokers, which lose
 // all their disks half way. The application continues on a restored broker or a promoted mirror,
-// with its old disk store. Exit code 1 when a result differs from SQL over the surviving input.
+// with its old disk store if it has one. Exit code 1 when a result differs from SQL over the
+// surviving input.
 
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { rmSync } from "node:fs";
@@ -30,9 +31,11 @@ const {
   flights: count,
   rounds,
   seed,
+  store,
   way,
 } = commandOptions("streams:disaster", about, {
   way: { kind: "text", of: ["restore", "promote"], default: "restore", help: "the recovery" },
+  store: { kind: "text", of: ["disk", "memory"], default: "disk", help: "the state's place" },
   rounds: { kind: "count", default: 10, help: "how many disasters" },
   flights: { kind: "count", default: 200_000, help: "how many flights in each" },
   seed: { kind: "seed", help: "the same moments again" },
@@ -46,7 +49,7 @@ const millrace = (...argv: string[]): Promise<unknown> =>
   promisify(execFile)(process.execPath, [CLI, ...argv]);
 
 const startWorker = (url: string, folder: string): ChildProcess =>
-  spawn(process.execPath, [WORKER, url, join(folder, "state")], {
+  spawn(process.execPath, [WORKER, url, ...(store === "disk" ? [join(folder, "state")] : [])], {
     stdio: ["ignore", "ignore", "inherit"],
   });
 
