@@ -121,6 +121,7 @@ describe("POST", () => {
       [`${topic}?kye=1`, { body: "a" }, 400],
       [`${topic}?headers=Authorization`, { body: "a" }, 400],
       [topic, { body: "a", headers: { "content-encoding": "gzip" } }, 400],
+      [topic, { body: "a", headers: { "content-encoding": "br" } }, 400],
       [topic, lines(""), 400],
       [topic, { body: "a".repeat(990) }, 413],
       [topic, { body: "a".repeat(1001) }, 413],

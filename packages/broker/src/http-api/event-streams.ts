@@ -3,14 +3,13 @@
 import { isMillraceError } from "@millrace/protocol";
 import type { Clock, HttpResponse } from "@millrace/runtime";
 import { eventStream, problemOf } from "../http/responses.js";
+import { inChunks } from "./chunks.js";
 import { cursorOf } from "./errors.js";
 import { type SharedReads, WAIT_MS } from "./shared-reads.js";
 import { type Step, type TopicReader, take } from "./topic-reader.js";
 
 /** A silent stream gets a comment within 15 seconds, so that proxies keep it open. */
 const SILENCE_MS = 15_000 - WAIT_MS;
-/** A long cursor multiplies the size of small records, so a step is written in pieces. */
-const CHUNK_LENGTH = 16 * 1024;
 
 export class EventStreams {
   readonly #clock: Clock;
@@ -71,20 +70,19 @@ export class EventStreams {
   *#write(step: Step): Generator<string> {
     const release = this.#shared.hold(step.sizeBytes);
     try {
-      let chunk = "";
-      for (const { json } of take(step)) {
-        chunk += `id: ${step.cursor}\ndata: ${json}\n\n`;
-        if (chunk.length >= CHUNK_LENGTH) {
-          yield chunk;
-          chunk = "";
-        }
-      }
-      if (chunk !== "") {
-        yield chunk;
-      }
+      // A long cursor multiplies the size of small records, so a step is written in chunks.
+      yield* inChunks(eventsOf(step));
     } finally {
       release();
     }
+  }
+}
+
+function* eventsOf(step: Step): Generator<string> {
+  for (const { json } of take(step)) {
+    yield `id: ${step.cursor}\ndata: `;
+    yield* json;
+    yield "\n\n";
   }
 }
 

@@ -7,11 +7,13 @@ import {
   MillraceError,
   type NodeId,
   type RequestOf,
+  type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { FetchedPartition } from "../fetching/fetch-session.js";
+import type { NativeOperation } from "../handlers/base/handler.js";
 import { checkPositions } from "../handlers/records/check-positions.js";
 import { longPoll, releaseAll } from "../handlers/records/fetch.js";
 import { listOffsets } from "../handlers/records/list-offsets.js";
@@ -37,6 +39,22 @@ const TRAVEL_MS = 3_000;
 function nodeCall(broker: BrokerServices): Call {
   const caller = { ...createCaller(broker, { user: undefined, remoteAddress: "" }), isNode: true };
   return { ...createCall(broker, caller), access: broker.callers.access(caller, {}) };
+}
+
+async function askLeader<Api extends "checkPositions" | "listOffsets">(
+  broker: BrokerServices,
+  leader: NodeId,
+  [api, operation]: readonly [Api, NativeOperation<Api>],
+  request: RequestOf<Api>,
+): Promise<ResponseOf<Api>> {
+  const { body } =
+    leader === broker.nodeId
+      ? await operation.handle(broker, request, nodeCall(broker))
+      : await broker.nodes.request(leader, api, request, {
+          channel: "clients",
+          timeoutMs: TRAVEL_MS,
+        });
+  return body;
 }
 
 /**
@@ -123,13 +141,7 @@ export async function checkAt(
     })),
   };
   try {
-    const { body } =
-      leader === broker.nodeId
-        ? await checkPositions.handle(broker, request, nodeCall(broker))
-        : await broker.nodes.request(leader, "checkPositions", request, {
-            channel: "clients",
-            timeoutMs: TRAVEL_MS,
-          });
+    const body = await askLeader(broker, leader, ["checkPositions", checkPositions], request);
     return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
       partition,
       offset,
@@ -165,13 +177,7 @@ export async function listAt(
       currentLeaderEpoch: -1,
     })),
   };
-  const { body } =
-    leader === broker.nodeId
-      ? await listOffsets.handle(broker, request, nodeCall(broker))
-      : await broker.nodes.request(leader, "listOffsets", request, {
-          channel: "clients",
-          timeoutMs: TRAVEL_MS,
-        });
+  const body = await askLeader(broker, leader, ["listOffsets", listOffsets], request);
   return body.partitions.map(({ errorCode, errorMessage, offset, partition }) => {
     if (errorCode !== 0) {
       throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);

@@ -1,8 +1,8 @@
 // The OpenAPI description of the routes under /v1. A test holds every response against it.
 
 import { PARTITIONS_MAX } from "./cursor.js";
+import { encodings } from "./encode-line.js";
 import { LIMIT_DEFAULT, LIMIT_MAX, liveModes } from "./read-request.js";
-import { encodings } from "./record-lines.js";
 
 export const LINK_SECONDS_DEFAULT = 3_600;
 export const LINK_SECONDS_MAX = 7 * 86_400;

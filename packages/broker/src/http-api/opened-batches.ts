@@ -4,6 +4,7 @@
 import {
   type BatchAt,
   isBatchCrcValid,
+  MAX_MESSAGE_BYTES_DEFAULT,
   MillraceError,
   type RecordBatch,
   readBatch,
@@ -48,7 +49,8 @@ export class OpenedBatches {
     }
     const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
     const batch = await readBatch(bytes, position, options);
-    if (header.codec !== "none" && !this.#kept.has(key)) {
+    const isWorthKeeping = header.codec !== "none" || header.sizeBytes > MAX_MESSAGE_BYTES_DEFAULT;
+    if (isWorthKeeping && !this.#kept.has(key)) {
       this.#keep(key, batch);
     }
     return batch;

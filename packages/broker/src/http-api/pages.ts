@@ -2,7 +2,9 @@
 
 import type { Clock, HttpResponse } from "@millrace/runtime";
 import { text } from "../http/responses.js";
+import { inChunks } from "./chunks.js";
 import type { ReadRequest } from "./read-request.js";
+import type { EncodedRecord } from "./shared-reads.js";
 import { type Step, type TopicReader, take } from "./topic-reader.js";
 
 /** Proxies commonly cut a connection that is silent for 30 seconds. */
@@ -19,7 +21,7 @@ export async function page(
   const deadlineMs = clock.monotonicMs() + (live === undefined ? FAILOVER_MS : LONG_POLL_MS);
   for (;;) {
     const step = await reader.step();
-    const records = Array.from(take(step, maxRecords), ({ json }) => json);
+    const records = [...take(step, maxRecords)];
     const leftMs = deadlineMs - clock.monotonicMs();
     const isOver = leftMs <= 0 || !reader.isOpen;
     if (records.length > 0 || (live === undefined && step.isUpToDate)) {
@@ -35,11 +37,28 @@ export async function page(
   }
 }
 
-function pageOf({ cursor, isUpToDate, reads }: Step, records: readonly string[]): HttpResponse {
+function pageOf(step: Step, records: readonly EncodedRecord[]): HttpResponse {
+  const headers = { "content-type": "application/json" };
+  const pieces = piecesOf(step, records);
+  return records.some(({ isLarge }) => isLarge)
+    ? { ...text(200, "", headers), stream: streamOf(pieces) }
+    : text(200, [...pieces].join(""), headers);
+}
+
+function* piecesOf(
+  { cursor, isUpToDate, reads }: Step,
+  records: readonly EncodedRecord[],
+): Generator<string> {
   const readCount = reads.reduce((sum, read) => sum + read.records.length, 0);
   const upToDate = isUpToDate && records.length === readCount;
-  const list = records.length === 0 ? "" : `\n${records.join(",\n")}\n`;
-  return text(200, `{"records":[${list}],"cursor":"${cursor}","upToDate":${upToDate}}\n`, {
-    "content-type": "application/json",
-  });
+  yield '{"records":[';
+  for (const [index, { json }] of records.entries()) {
+    yield index === 0 ? "\n" : ",\n";
+    yield* json;
+  }
+  yield `${records.length === 0 ? "" : "\n"}],"cursor":"${cursor}","upToDate":${upToDate}}\n`;
+}
+
+async function* streamOf(pieces: Iterable<string>): AsyncGenerator<string> {
+  yield* inChunks(pieces);
 }

@@ -3,8 +3,8 @@
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "@millrace/protocol";
 import type { RouteRequest } from "../http/route.js";
 import { Cursor } from "./cursor.js";
+import { encodings } from "./encode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown, wholeNumber } from "./parameters.js";
-import { encodings } from "./record-lines.js";
 import type { ReadOptions } from "./shared-reads.js";
 
 export const LIMIT_DEFAULT = 1_000;

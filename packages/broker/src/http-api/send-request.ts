@@ -4,9 +4,11 @@ import { textBytes } from "@millrace/client-core";
 import { type DecodedRecord, InputError, quoteInput } from "@millrace/client-core/internal";
 import type { RecordHeader } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
+import { isGzip } from "../http/request-bodies.js";
 import type { RouteRequest } from "../http/route.js";
+import { decodeLine } from "./decode-line.js";
+import type { Encoding } from "./encode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "./parameters.js";
-import { decodeLine, type Encoding } from "./record-lines.js";
 
 export interface SendRequest {
   readonly topic: string;
@@ -25,9 +27,9 @@ const decoder = createTextDecoder({ fatal: true });
 export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Array): SendRequest {
   refuseUnknown(query, ["key", "partition", "headers", "encoding"]);
   const { "content-encoding": compression = "identity", "content-type": type = "" } = http.headers;
-  if (compression.toLowerCase() !== "identity") {
+  if (compression.toLowerCase() !== "identity" && !isGzip(http)) {
     throw invalid(
-      `the Content-Encoding ${quoteInput(compression)} is not supported: send the body uncompressed`,
+      `the Content-Encoding ${quoteInput(compression)} is not supported: use gzip, or send the body uncompressed`,
     );
   }
   const key = query.get("key");

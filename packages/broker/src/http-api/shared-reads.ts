@@ -2,12 +2,20 @@
 // wait, one fetch and one encoded result. Each leader's reads take turns, which bounds the memory
 // for batches and gives other clients the event loop in between.
 
-import { batchHeaders, errorName, isMillraceError, MillraceError } from "@millrace/protocol";
+import {
+  batchHeaders,
+  errorName,
+  isMillraceError,
+  MillraceError,
+  RecordWalker,
+} from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
+import { inChunks } from "./chunks.js";
 import type { Position } from "./cursor.js";
+import { type Encoding, encodeLine, type RecordAt } from "./encode-line.js";
+import { isLarge, LargeLines, noRoom } from "./large-lines.js";
 import { type Fetched, fetchAt, type Place } from "./leader-reads.js";
 import { OpenedBatches } from "./opened-batches.js";
-import { type Encoding, encodeLine } from "./record-lines.js";
 
 export interface ReadOptions {
   readonly encoding: Encoding;
@@ -15,7 +23,12 @@ export interface ReadOptions {
 }
 
 export interface EncodedRecord {
-  readonly json: string;
+  /** The pieces of the record's line. */
+  readonly json: Iterable<string>;
+  /** The size of the line, or of the record if that is large. */
+  readonly sizeBytes: number;
+  /** The line must never be in memory as a whole. */
+  readonly isLarge: boolean;
   /** The position behind the record. */
   readonly next: Position;
 }
@@ -49,9 +62,13 @@ const HELD_BYTES_MAX = 16 * 1024 * 1024;
 const keyOf = ({ leader, positions, topicId }: Place): string =>
   `${leader} ${topicId} ${positions.map((at) => `${at.partition}.${at.offset}.${at.epoch}`).join()}`;
 
+const placeOf = (topicId: string, { offset, partition }: Position): string =>
+  `${topicId} ${partition} ${offset}`;
+
 export class SharedReads {
   readonly #broker: BrokerServices;
   readonly #batches: OpenedBatches;
+  readonly #largeLines = new LargeLines();
   /** The reads that have not begun. A reader must not join a later stage, which may be stale. */
   readonly #queued = new Map<string, Promise<PartitionRead[]>>();
   readonly #lastByLeader = new Map<number, Promise<unknown>>();
@@ -136,19 +153,25 @@ export class SharedReads {
   }
 
   async #read(place: Place, { encoding, maxRecords }: ReadOptions): Promise<PartitionRead[]> {
+    const isWaiting = (at: Position): boolean =>
+      this.#largeLines.isWaiting(placeOf(place.topicId, at));
+    const ready = place.positions.filter((at) => !isWaiting(at));
+    const reads = place.positions.filter(isWaiting).map((at) => failed([], at, noRoom()));
+    if (ready.length === 0) {
+      return reads;
+    }
     // The first partition with records may use the whole read, so that place rotates.
-    const first = this.#turn++ % place.positions.length;
-    const positions = [...place.positions.slice(first), ...place.positions.slice(0, first)];
+    const first = this.#turn++ % ready.length;
+    const positions = [...ready.slice(first), ...ready.slice(0, first)];
     const isTight = this.#isCrowded || this.#heldBytes > HELD_BYTES_MAX;
     const maxBytes = isTight ? SMALL_READ_BYTES : READ_BYTES;
     let fetched: Fetched[];
     try {
       fetched = await fetchAt(this.#broker, { ...place, positions }, { maxBytes, maxWaitMs: 0 });
     } catch (error) {
-      return positions.map((next) => failed([], next, error));
+      return place.positions.map((next) => failed([], next, error));
     }
     const room = { bytes: maxBytes, records: maxRecords };
-    const reads: PartitionRead[] = [];
     for (const [index, each] of fetched.entries()) {
       reads.push(await this.#encode(each, positions[index] as Position, { encoding, room }));
     }
@@ -181,15 +204,16 @@ export class SharedReads {
           break;
         }
         const { lastOffset, leaderEpoch: epoch } = at.header;
-        for (const record of await this.#batches.open(`${topicId} ${partition}`, batches, at)) {
+        const { payload } = await this.#batches.open(`${topicId} ${partition}`, batches, at);
+        for (const record = new RecordWalker(at.header, payload); record.next(); ) {
           if (isFull()) {
             return { records, next, isAtEnd: false };
           }
           if (record.offset >= from.offset) {
-            const json = encodeLine(partition, record, encoding);
+            const line = this.#line(record, { topicId, at: next, encoding });
             next = { partition, offset: record.offset + 1, epoch };
-            records.push({ json, next });
-            room.bytes -= json.length;
+            records.push({ ...line, next });
+            room.bytes -= line.sizeBytes;
             room.records -= 1;
           }
         }
@@ -199,6 +223,24 @@ export class SharedReads {
       return failed(records, next, error);
     }
     return { records, next, isAtEnd: next.offset >= answer.lastStableOffset };
+  }
+
+  /** @throws MillraceError `BROKER_OVERLOADED`, `CORRUPT_MESSAGE` */
+  #line(
+    record: RecordAt,
+    { at, encoding, topicId }: { topicId: string; at: Position; encoding: Encoding },
+  ): Omit<EncodedRecord, "next"> {
+    if (!isLarge(record)) {
+      const line = [...inChunks(encodeLine(at.partition, record, encoding))];
+      const sizeBytes = line.reduce((sum, { length }) => sum + length, 0);
+      return { json: line, sizeBytes, isLarge: false };
+    }
+    // The walker moves on before the line is written.
+    const kept = { ...record };
+    const json = this.#largeLines.admit(placeOf(topicId, at), kept.bytes, () =>
+      encodeLine(at.partition, kept, encoding),
+    );
+    return { json, sizeBytes: kept.end - kept.start, isLarge: true };
   }
 }
 

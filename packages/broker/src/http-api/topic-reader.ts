@@ -195,7 +195,7 @@ export class TopicReader {
     }
     const sizeBytes = reads
       .flatMap(({ records }) => records)
-      .reduce((sum, { json }) => sum + json.length, 0);
+      .reduce((sum, record) => sum + record.sizeBytes, 0);
     const isUpToDate = reads.every(({ isAtEnd }) => isAtEnd);
     return { cursor, reads, sizeBytes, isUpToDate, problem: errors[0] };
   }

@@ -56,6 +56,7 @@ export const monitoringRoutes: readonly Route[] = [
     // A scraper may have its credentials before the broker has its users.
     isOpenToAll,
     ignoresCertificates: true,
+    takesAnyOrigin: true,
     whileStarting: () => metricsResponse(startingMetrics()),
   }),
 ];

@@ -8,6 +8,7 @@ import { createCaller } from "../requests/caller.js";
 import { preflight, sharedWith } from "./cors.js";
 import { logIn, loginRequired } from "./login.js";
 import { decodeParams, parseQuery, splitAt } from "./query.js";
+import { RequestBodies } from "./request-bodies.js";
 import { errorResponse, eventStream, failure } from "./responses.js";
 import type { OperationRoute, Route, RouteRequest, Site } from "./route.js";
 import { Router } from "./router.js";
@@ -26,7 +27,6 @@ export interface HttpContext {
 
 /** An error repeats this much of a path. */
 const PATH_LENGTH_MAX = 200;
-const noBody = new Uint8Array(0);
 
 /** An EventSource gives up after any status but 200, and reconnects after an empty stream. */
 const starting = ({ headers }: HttpRequest): HttpResponse =>
@@ -47,6 +47,7 @@ function responseTo(error: unknown, route?: OperationRoute): HttpResponse {
 
 export class RouteTable {
   readonly #router = new Router<Route>();
+  readonly #bodies = new RequestBodies();
 
   constructor(routes: readonly Route[]) {
     for (const route of routes) {
@@ -87,9 +88,11 @@ export class RouteTable {
     if (broker === undefined) {
       return route.whileStarting?.() ?? starting(http);
     }
-    const response = await runOperation(route, request, { ...context, broker }).catch(
-      (error: unknown) => responseTo(error, route),
-    );
+    const response = await runOperation(route, request, {
+      ...context,
+      broker,
+      bodies: this.#bodies,
+    }).catch((error: unknown) => responseTo(error, route));
     return { ...response, headers: { ...response.headers, ...route.headers } };
   }
 
@@ -122,12 +125,12 @@ export class RouteTable {
 async function runOperation(
   route: OperationRoute,
   request: RouteRequest,
-  context: HttpContext & { readonly broker: BrokerServices },
+  context: HttpContext & { readonly broker: BrokerServices; readonly bodies: RequestBodies },
 ): Promise<HttpResponse> {
-  const { broker, listenerName, originProblem, publicHostProblem } = context;
+  const { bodies, broker, listenerName, originProblem, publicHostProblem } = context;
   const { http } = request;
   // A browser sends a foreign page's POST without asking first, with the credentials that it has.
-  const foreignPage = originProblem?.();
+  const foreignPage = route.takesAnyOrigin === true ? undefined : originProblem?.();
   if (foreignPage !== undefined) {
     throw new MillraceError("CLUSTER_AUTHORIZATION_FAILED", foreignPage);
   }
@@ -145,7 +148,6 @@ async function runOperation(
   }
   const { maxBodyBytes } = route;
   const maxBytes = typeof maxBodyBytes === "function" ? maxBodyBytes(request) : maxBodyBytes;
-  const body = maxBytes === undefined ? undefined : await http.readBody?.(maxBytes);
   const caller = createCaller(broker, {
     user,
     remoteAddress: `${http.remoteAddress}:0`,
@@ -154,7 +156,12 @@ async function runOperation(
     signal: http.signal,
   });
   try {
-    return await route.run(broker, caller, request, body ?? noBody);
+    const limits = { compute: broker.runtime.compute, maxBytes };
+    return await bodies.with(
+      http,
+      limits,
+      async (body) => await route.run(broker, caller, request, body),
+    );
   } catch (error) {
     const isDenied = isMillraceError(error) && error.code.endsWith("_AUTHORIZATION_FAILED");
     throw isDenied && user === undefined ? loginRequired(http) : error;

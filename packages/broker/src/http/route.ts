@@ -59,6 +59,11 @@ interface OperationRouteOptions extends RoutePattern {
   readonly loginFromUrl?: (request: RouteRequest) => (() => Promise<User>) | undefined;
   /** A client certificate is neither required nor a login. */
   readonly ignoresCertificates?: boolean;
+  /**
+   * The route only reads, and serves requests from foreign origins too. Their responses lack CORS
+   * headers, so a browser shows them to no page.
+   */
+  readonly takesAnyOrigin?: boolean;
   /** Anonymous callers must use a host name that no foreign web page can have. */
   readonly refusesPublicHosts?: boolean;
   /** Returns whether anonymous callers get the full response, so that credentials are ignored. */

@@ -118,7 +118,10 @@ function numberOf(field: string, json: unknown): number | undefined {
   }
   if (typeof json !== "number" || !Number.isSafeInteger(json) || json < 0) {
     const expected = field === "timestamp" ? "milliseconds since 1970" : "a whole number from 0 on";
-    throw malformed(`"${field}" must be ${expected}, got ${quoteInput(JSON.stringify(json))}.`);
+    // Writing a deeply nested value would overflow the stack.
+    const nested = Array.isArray(json) ? "a list" : "an object";
+    const given = typeof json === "object" ? nested : quoteInput(JSON.stringify(json));
+    throw malformed(`"${field}" must be ${expected}, got ${given}.`);
   }
   return json;
 }

@@ -18,6 +18,7 @@ export { queueActions, queueProgress, queueStateSteps } from "../messages/queues
 export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
 export { tokenRight } from "../messages/tokens.js";
 export { cutBatch } from "../record-batch/compacted-batch.js";
+export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchProducerId } from "../record-batch/patch.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export {

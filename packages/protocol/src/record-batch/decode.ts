@@ -32,24 +32,50 @@ export interface HeadersPlace {
  */
 export function readRecordHeaders({ bytes, start, end, offset }: HeadersPlace): RecordHeader[] {
   const reader = new VarintReader(bytes, start, end);
-  const count = reader.readInt();
-  // A header takes two bytes at least.
-  if (reader.isMalformed || count < 0 || count * 2 > end - reader.position) {
-    throw corrupt(offset, "has an impossible number of headers");
-  }
+  const count = readHeaderCount(reader, offset);
   if (count === 0) {
     return [];
   }
   const decoder = createTextDecoder();
   const headers: RecordHeader[] = [];
   for (let index = 0; index < count; index++) {
-    const key = readField(reader, offset);
-    if (key === null) {
-      throw corrupt(offset, "has a header without a key");
-    }
+    const key = readHeaderKey(reader, offset);
     headers.push({ key: decoder.decode(key), value: readField(reader, offset) });
   }
   return headers;
+}
+
+/**
+ * Yields the headers one by one, since a record can have millions. The keys stay bytes.
+ * @throws ProtocolError `CORRUPT_MESSAGE`
+ */
+export function* walkRecordHeaders({
+  bytes,
+  start,
+  end,
+  offset,
+}: HeadersPlace): Generator<{ readonly key: Uint8Array; readonly value: Uint8Array | null }> {
+  const reader = new VarintReader(bytes, start, end);
+  for (let left = readHeaderCount(reader, offset); left > 0; left--) {
+    yield { key: readHeaderKey(reader, offset), value: readField(reader, offset) };
+  }
+}
+
+function readHeaderCount(reader: VarintReader, offset: Offset): number {
+  const count = reader.readInt();
+  // A header takes two bytes at least.
+  if (reader.isMalformed || count < 0 || count * 2 > reader.end - reader.position) {
+    throw corrupt(offset, "has an impossible number of headers");
+  }
+  return count;
+}
+
+function readHeaderKey(reader: VarintReader, offset: Offset): Uint8Array {
+  const key = readField(reader, offset);
+  if (key === null) {
+    throw corrupt(offset, "has a header without a key");
+  }
+  return key;
 }
 
 function readField(reader: VarintReader, offset: Offset): Uint8Array | null {

@@ -1,64 +1,34 @@
-// A record as one line of JSON, in both directions. A JSON value keeps its source text, because
-// parsing and writing it again would round large numbers.
+// Reads a record from one line of JSON. A JSON value keeps its source text, because parsing and
+// writing it again would round large numbers.
 
 import {
-  base64Of,
   type DecodedRecord,
   decodeRecordObject,
   InputError,
-  jsonBytes,
   parseRecordLine,
 } from "@millrace/client-core/internal";
-import type { DecodedRecord as StoredRecord } from "@millrace/protocol";
-
-export const encodings = ["text", "json", "base64"] as const;
-export type Encoding = (typeof encodings)[number];
-
-const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]/g;
-
-/** Returns `"name":…`, or `"nameBase64":…` for bytes that the encoding cannot hold. */
-function member(name: string, bytes: Uint8Array | null, encoding: Encoding = "text"): string {
-  if (bytes === null) {
-    return `"${name}":null`;
-  }
-  const text = encoding === "base64" ? undefined : jsonBytes(bytes);
-  if (typeof text === "string" && encoding === "text") {
-    return `"${name}":${JSON.stringify(text)}`;
-  }
-  if (typeof text === "string" && isJson(text)) {
-    // Valid JSON has line breaks only between tokens. In an event stream they would end the data.
-    return `"${name}":${text.replace(/[\r\n]/g, " ")}`;
-  }
-  return `"${name}Base64":"${base64Of(bytes)}"`;
-}
-
-/** The text `null` does not count, because a reader would take it for a tombstone. */
-function isJson(text: string): boolean {
-  try {
-    return JSON.parse(text) !== null;
-  } catch {
-    return false;
-  }
-}
-
-/** Returns the record's JSON, which has no line break. */
-export function encodeLine(partition: number, record: StoredRecord, encoding: Encoding): string {
-  const headers = record.headers.map(
-    ({ key, value }) => `{"key":${JSON.stringify(key)},${member("value", value)}}`,
-  );
-  const members = [
-    `"partition":${partition},"offset":${record.offset},"timestamp":${record.timestamp}`,
-    member("key", record.key),
-    member("value", record.value, encoding),
-    `"headers":[${headers.join(",")}]`,
-  ];
-  return `{${members.join(",")}}`;
-}
+import type { Encoding } from "./encode-line.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 const isObject = (json: unknown): json is Fields =>
   typeof json === "object" && json !== null && !Array.isArray(json);
+
+/** Yields the strings and the punctuation of valid JSON. A pattern for strings would recurse. */
+function* tokensOf(json: string): Generator<{ readonly token: string; readonly index: number }> {
+  const starts = /["{}[\],:]/g;
+  for (let match = starts.exec(json); match !== null; match = starts.exec(json)) {
+    const { index } = match;
+    let last = index;
+    if (match[0] === '"') {
+      for (last++; json[last] !== '"'; last++) {
+        last += Number(json[last] === "\\");
+      }
+    }
+    starts.lastIndex = last + 1;
+    yield { token: json.slice(index, last + 1), index };
+  }
+}
 
 /** Returns the source text of each member of a valid JSON object. */
 function memberTexts(object: string): Map<string, string> {
@@ -66,7 +36,7 @@ function memberTexts(object: string): Map<string, string> {
   let depth = 0;
   let name = "";
   let valueAt = -1;
-  for (const { 0: token, index } of object.matchAll(JSON_TOKENS)) {
+  for (const { token, index } of tokensOf(object)) {
     if (depth === 1 && valueAt < 0 && token.startsWith('"')) {
       name = JSON.parse(token);
     } else if (depth === 1 && token === ":") {
@@ -105,7 +75,7 @@ function headerList(headers: unknown): unknown {
 }
 
 /**
- * Reads a line that {@link encodeLine} or `millrace consume --json` wrote. A key or value that is
+ * Reads a line that `encodeLine` or `millrace consume --json` wrote. A key or value that is
  * other JSON becomes its source text; with the encoding `json` every value but null does.
  * @throws InputError
  */
