@@ -29,8 +29,14 @@ export async function runServer(options: RunServerOptions): Promise<ServerExitCo
 }
 
 async function serve(options: RunServerOptions): Promise<ServerExitCode> {
-  const settings = await readServerSettings(options.flags, options.environment);
+  const warnings: string[] = [];
+  const settings = await readServerSettings(options.flags, options.environment, (warning) => {
+    warnings.push(warning);
+  });
   const logger = loggerOf(settings);
+  for (const warning of warnings) {
+    logger.warn({}, warning);
+  }
   const stop = awaitSignal(options);
   try {
     const server = await startServer({ ...settings, logger, signal: stop.signal });

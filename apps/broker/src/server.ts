@@ -98,7 +98,7 @@ export async function startServerNode(
   { fingerprint, logger, siblings }: NodeParts,
 ): Promise<RunningServer & Pick<Node, "health" | "metrics">> {
   const runtime: ServerRuntime = createNodeRuntime({ logger });
-  const configWithoutTls = await nodeConfig(options);
+  const configWithoutTls = await nodeConfig(options, logger);
   assertRestoreFinished(configWithoutTls.dataDirectory);
   const tlsFiles = await openTls(options, runtime);
   const config: NodeConfig = {
@@ -251,7 +251,7 @@ async function openIdentityProvider(
 }
 
 /** Settings with defaults filled in and checked against each other. */
-async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
+async function nodeConfig(options: ServerOptions, logger?: Logger): Promise<NodeConfig> {
   const host = options.host ?? serverDefaults.host;
   const problem = exposureProblem(options);
   if (!isLoopback(host) && problem !== undefined && options.allowInsecureListen !== true) {
@@ -286,7 +286,7 @@ async function nodeConfig(options: ServerOptions): Promise<NodeConfig> {
     createsFirstUser: options.secure ?? false,
     renewsFirstUser: options.newAdminPassword ?? false,
     broker: parseBrokerConfig(plainConfig(options.config ?? {})),
-    topics: await topicSpecs(options.topics),
+    topics: await topicSpecs(options.topics, logger),
     softwareVersion: softwareVersion(),
   };
 }
@@ -335,14 +335,19 @@ function isLoopback(host: string): boolean {
   return isLoopbackHost(host.toLowerCase()) && (isIP(host) !== 0 || /^[a-z\d[\]:.]+$/i.test(host));
 }
 
-async function topicSpecs(topics: ServerOptions["topics"]): Promise<readonly TopicSpec[]> {
+async function topicSpecs(
+  topics: ServerOptions["topics"],
+  logger: Logger | undefined,
+): Promise<readonly TopicSpec[]> {
   if (topics === undefined) {
     return [];
   }
   if (typeof topics !== "string") {
     return topics;
   }
-  return parseTopicsFile(await readSettingFile("topics file", topics));
+  return parseTopicsFile(await readSettingFile("topics file", topics), (warning) =>
+    logger?.warn({}, warning),
+  );
 }
 
 function warn(config: NodeConfig, logger: Logger): void {

@@ -45,7 +45,10 @@ export async function printError(
 /**
  * Commands that must work whatever the profile file contains: those that mend it, and plain help.
  */
-function readDefaults(argv: readonly string[], env: CommandContext["env"]): CommandDefaults {
+function readDefaults(
+  argv: readonly string[],
+  { env, terminal }: Pick<CommandContext, "env" | "terminal">,
+): CommandDefaults {
   const [first] = commandWords(argv);
   const isIndependent = first === undefined || first === "profile" || first.startsWith("complet");
   if (isIndependent) {
@@ -55,7 +58,7 @@ function readDefaults(argv: readonly string[], env: CommandContext["env"]): Comm
       return {};
     }
   }
-  return commandDefaults(argv, env);
+  return commandDefaults(argv, env, (warning) => terminal.note(`warning: ${warning}`));
 }
 
 async function execute(context: CommandContext, argv: readonly string[]): Promise<number> {
@@ -102,7 +105,7 @@ export async function runCommandLine(
   const base = { ...surroundings, exitCode: exitCodes.OK };
   let defaults: CommandDefaults;
   try {
-    defaults = readDefaults(argv, base.env);
+    defaults = readDefaults(argv, base);
   } catch (error) {
     return printError({ ...base, defaults: {} }, error, argv.includes("--json"));
   }

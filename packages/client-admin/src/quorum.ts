@@ -1,6 +1,6 @@
 // The metadata quorum, behind `Admin.quorum`.
 
-import { readArgument } from "@millrace/client-core";
+import { type RequestOptions, readArgument } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import * as takes from "./arguments.js";
 import { readCallOptions } from "./call-options.js";
@@ -37,7 +37,7 @@ export interface QuorumDescription {
 export interface ClusterUpgrade {
   readonly from: number;
   readonly to: number;
-  /** Brokers that know none as new as the controller's release does. */
+  /** Brokers that run an earlier release than another broker. */
   readonly olderBrokers: readonly NodeId[];
 }
 
@@ -106,7 +106,26 @@ export class Quorum {
         body,
         attempt,
       );
-      return answer.body;
+      const { olderBrokers } = answer.body;
+      return {
+        ...answer.body,
+        olderBrokers: olderBrokers.length > 0 ? olderBrokers : await this.#olderBrokers(attempt),
+      };
     });
+  }
+
+  /** A controller of an earlier release takes its version for the newest, so each broker is asked. */
+  async #olderBrokers(attempt: RequestOptions & { readonly timeoutMs: number }): Promise<NodeId[]> {
+    const { client } = this.#context;
+    const { brokers } = (await client.request("any", "describeCluster", {}, attempt)).body;
+    const timeoutMs = Math.ceil(Math.min(attempt.timeoutMs, CONTROLLER_TIMEOUT_MS));
+    const request = { validateOnly: true, timeoutMs };
+    const lists = brokers.map(({ nodeId }) =>
+      client.request({ nodeId }, "upgradeCluster", request, { ...attempt, timeoutMs }).then(
+        ({ body }) => body.olderBrokers,
+        () => [],
+      ),
+    );
+    return [...new Set((await Promise.all(lists)).flat())].sort((a, b) => a - b);
   }
 }

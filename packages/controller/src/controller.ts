@@ -113,6 +113,7 @@ export class Controller implements ClusterMetadata {
     });
     this.#router = new CommandRouter({
       ...common,
+      policy,
       quorum,
       leader: this.#leader,
       follower: this.#follower,

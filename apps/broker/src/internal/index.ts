@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 export { rememberOwner } from "./directory-owner.js";
-export { parseJsonText } from "./json-text.js";
+export { parseJsonText, type Warn } from "./json-text.js";
 export { type KeepRunningOptions, keepRunning } from "./keep-running.js";
 export {
   type ByteOrderMark,

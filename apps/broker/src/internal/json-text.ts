@@ -23,8 +23,13 @@ function adviceFor(line: string): string | undefined {
   return /\\[^"\\/bfnrtu]/.test(line) ? "write a backslash twice, as in C:\\\\data" : undefined;
 }
 
-/** @throws TextError that names the line of a syntax error, or of a name that occurs twice */
-export function parseJsonText(given: string): unknown {
+export type Warn = (warning: string) => void;
+
+/**
+ * The last value of a name that occurs twice wins, as with `JSON.parse`, and `warn` hears of it.
+ * @throws TextError that names the line of a syntax error
+ */
+export function parseJsonText(given: string, warn: Warn | undefined): unknown {
   const text = given.replace(/^\ufeff/, "");
   if (text.trim() === "") {
     throw new TextError("not JSON: the text is empty");
@@ -38,7 +43,7 @@ export function parseJsonText(given: string): unknown {
       onObjectProperty: (name, _offset, _length, line) => {
         const names = openObjects.at(-1);
         if (names?.has(name) === true) {
-          throw new TextError(`line ${line + 1}: ${JSON.stringify(name)} occurs twice; remove one`);
+          warn?.(`line ${line + 1}: ${JSON.stringify(name)} occurs twice, and the last value wins`);
         }
         if (name === "__proto__") {
           // The parser would take it for the object's prototype.

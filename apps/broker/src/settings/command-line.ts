@@ -2,6 +2,7 @@
 // what they say together with the environment and the configuration file.
 
 import { type Command, Option } from "commander";
+import type { Warn } from "../internal/json-text.js";
 import { cleanEnvironment } from "../internal/text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 import { mergeSettings } from "./server-settings.js";
@@ -48,6 +49,7 @@ export function serverFlags(values: Readonly<Record<string, unknown>>): ServerFl
 export async function readServerSettings(
   { configFile, ...flags }: ServerFlags,
   environment: Readonly<Record<string, string | undefined>>,
+  warn?: Warn,
 ): Promise<ServerSettings> {
   // The file's name is no broker key, though its variable begins like one.
   const {
@@ -58,6 +60,6 @@ export async function readServerSettings(
   const path = configFile || fromEnvironment || undefined;
   const file =
     path === undefined ? undefined : { path, content: await readSettingFile("--config", path) };
-  const settings = mergeSettings({ file, environment: rest, flags });
+  const settings = mergeSettings({ file, environment: rest, flags, warn });
   return clusterSecret ? { ...settings, clusterSecret } : settings;
 }

@@ -5,7 +5,7 @@
 import { isBrokerConfigKey } from "@millrace/broker";
 import { nearMissOf } from "@millrace/client-core/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
-import { parseJsonText } from "../internal/json-text.js";
+import { parseJsonText, type Warn } from "../internal/json-text.js";
 import { type ServerOption, type ServerSettings, serverOptions } from "./server-options.js";
 
 /**
@@ -20,6 +20,8 @@ export interface SettingsSources {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** As commander leaves them: text, true, or a list of texts, by option name. */
   readonly flags?: Readonly<Partial<Record<keyof ServerSettings, unknown>>>;
+  /** Hears of mistakes in the file that do not stop the start. */
+  readonly warn?: Warn | undefined;
 }
 
 type Values = Partial<Record<keyof ServerSettings, unknown>>;
@@ -31,7 +33,7 @@ function invalid(source: string, problem: string): MillraceError {
 /** @throws MillraceError `INVALID_CONFIG_VALUE` naming what is wrong and where it was said. */
 export function mergeSettings(sources: SettingsSources): ServerSettings {
   const layers = [
-    fromFile(sources.file),
+    fromFile(sources),
     fromEnvironment(sources.environment ?? {}),
     fromFlags(sources.flags ?? {}),
   ];
@@ -44,11 +46,11 @@ export function mergeSettings(sources: SettingsSources): ServerSettings {
   return merged as ServerSettings;
 }
 
-function fromFile(file: SettingsSources["file"]): Values {
+function fromFile({ file, warn }: SettingsSources): Values {
   if (file === undefined) {
     return {};
   }
-  const json = parseJson(file.path, file.content);
+  const json = parseJson(file.path, file.content, warn);
   const names: readonly string[] = serverOptions.map(({ name }) => name);
   const unknown = Object.keys(json).find((key) => !names.includes(key));
   if (unknown !== undefined) {
@@ -87,10 +89,10 @@ export function checkSettings(given: object, sourceOf = (name: string): string =
   return values;
 }
 
-function parseJson(path: string, content: string): object {
+function parseJson(path: string, content: string, warn: Warn | undefined): object {
   let json: unknown;
   try {
-    json = parseJsonText(content);
+    json = parseJsonText(content, (warning) => warn?.(`${path}: ${warning}`));
   } catch (error) {
     const isProperties = /^\s*[a-z][\w.]*\s*=/m.test(content);
     const advice = isProperties ? '; write broker keys as {"config": {"num.partitions": 3}}' : "";

@@ -35,10 +35,23 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
   });
 });
 
+it("takes the last value of a repeated name, with a warning", async () => {
+  const warnings: string[] = [];
+  const warn = (warning: string) => warnings.push(warning);
+  const configFile = saved('{"config": {"num.partitions": 1,\n"num.partitions": 3}}');
+  expect(await readServerSettings({ configFile }, {}, warn)).toEqual({
+    config: { "num.partitions": "3" },
+  });
+  expect(parseTopicsFile('[{"name": "a", "name": "b"}]', warn)).toMatchObject([{ name: "b" }]);
+  expect(warnings).toEqual([
+    `${configFile}: line 2: "num.partitions" occurs twice, and the last value wins`,
+    'topics file: line 1: "name" occurs twice, and the last value wins',
+  ]);
+});
+
 describe("a configuration file with a mistake", () => {
   it.each([
     [Buffer.from('{\n"rack": "Köln"}', "latin1"), "line 2 is not UTF-8"],
-    ['{"port": 1,\n"port": 2}', 'line 2: "port" occurs twice'],
     ['{"port": 1\n"host": "a"}', "line 2, column 1"],
     ["{\u201cport\u201d: 1}", "straight double quotes"],
     ["", "empty"],

@@ -6,7 +6,7 @@ import { topicConfig } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
-import { parseJsonText } from "../internal/json-text.js";
+import { parseJsonText, type Warn } from "../internal/json-text.js";
 import { plainConfig } from "./setting-files.js";
 
 export interface TopicSpec {
@@ -34,10 +34,10 @@ function invalid(path: string, problem: string): MillraceError {
  * @throws MillraceError `INVALID_CONFIG_VALUE` with the path of what is wrong, like
  *   `/2/partitions`.
  */
-export function parseTopicsFile(content: string): TopicSpec[] {
+export function parseTopicsFile(content: string, warn?: Warn): TopicSpec[] {
   let json: unknown;
   try {
-    json = parseJsonText(content);
+    json = parseJsonText(content, (warning) => warn?.(`topics file: ${warning}`));
   } catch (error) {
     throw new MillraceError("INVALID_CONFIG_VALUE", `topics file: ${reasonOf(error)}`);
   }

@@ -169,12 +169,15 @@ function checkWeekday(text: string, weekday: string | undefined, day: Day): void
   }
 }
 
-/**
- * Returns the moment of a date, a time of day or both, or undefined if the text is something else.
- * Without a zone they are local, and a date alone is the start of that day.
- * @throws InputError
- */
-export function tryParseCalendarTime(text: string, nowMs: number): number | undefined {
+interface Parts {
+  readonly weekday: string | undefined;
+  readonly dateText: string;
+  readonly clock: RegExpExecArray | null;
+  /** Undefined if the text names no zone. */
+  readonly offsetMs: number | undefined;
+}
+
+function partsOf(text: string): Parts {
   const spelled = text
     .toLowerCase()
     .replace(/(?:,?\s)+/g, " ")
@@ -186,6 +189,20 @@ export function tryParseCalendarTime(text: string, nowMs: number): number | unde
   const rest = plain.replace(CLOCK, "");
   const offsetMs = agreedOffsetMs(text, [clock?.[6], LAST_ZONE.exec(rest)?.[1]]);
   const dateText = rest.replace(LAST_ZONE, "").trim();
+  return { weekday, dateText, clock, offsetMs };
+}
+
+/** Returns whether the text is a date or a time of day without a zone. @throws InputError */
+export const isLocalTime = (text: string, nowMs: number): boolean =>
+  tryParseCalendarTime(text, nowMs) !== undefined && partsOf(text).offsetMs === undefined;
+
+/**
+ * Returns the moment of a date, a time of day or both, or undefined if the text is something else.
+ * Without a zone they are local, and a date alone is the start of that day.
+ * @throws InputError
+ */
+export function tryParseCalendarTime(text: string, nowMs: number): number | undefined {
+  const { clock, dateText, offsetMs, weekday } = partsOf(text);
   const day = dayOf(dateText, nowMs + (offsetMs ?? localOffsetMs(nowMs)));
   if (day === undefined || (clock === null && dateText === "")) {
     refuseZoneName(text, clock === null ? "" : dateText);

@@ -22,4 +22,9 @@ export {
   parseRecordLine,
   type StoredRecord,
 } from "./record-json.js";
-export { parseMoment, parseStartPosition, type StartPosition } from "./start-position.js";
+export {
+  localMomentOf,
+  parseMoment,
+  parseStartPosition,
+  type StartPosition,
+} from "./start-position.js";

@@ -1,6 +1,6 @@
 // Moments and start positions, for the command line and the dashboard.
 
-import { tryParseCalendarTime } from "./calendar-time.js";
+import { isLocalTime, tryParseCalendarTime } from "./calendar-time.js";
 import { TIME_TEXT_LENGTH_MAX, tryParseDuration } from "./duration.js";
 import { InputError, quoteInput } from "./input-error.js";
 
@@ -76,6 +76,13 @@ export function parseMoment(text: string, nowMs: number): number {
     throw new InputError("malformed", `Expected ${MOMENT_FORMS}, got ${quoteInput(text)}.`);
   }
   return atMs;
+}
+
+/** Returns the moment of a valid start position, if it depends on the local time zone. */
+export function localMomentOf(text: string, nowMs: number): number | undefined {
+  const time = text.trim().replace(/^timestamp:\s*/i, "");
+  const isCalendarTime = !/^(?:offset:|last:|\d+$)/i.test(time) && isLocalTime(time, nowMs);
+  return isCalendarTime ? tryParseMoment(time, nowMs) : undefined;
 }
 
 /**

@@ -6,7 +6,7 @@ import {
   commonVersion,
   hasVoters,
   metadataVersion,
-  NEWEST_KNOWN,
+  olderBrokers,
   versionRecords,
 } from "../image/metadata-version.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
@@ -63,15 +63,12 @@ export function upgradeMetadata(
   const from = metadataVersion(image);
   // A node alone stays where the release before can take its data back.
   const to = brokers.length > 1 ? Math.max(from, commonVersion(brokers)) : from;
-  const olderBrokers = brokers
-    .filter(({ maxMetadataVersion }) => maxMetadataVersion < NEWEST_KNOWN)
-    .map((broker) => broker.nodeId);
   return {
     ok: true,
     records:
       validateOnly || brokers.length === 1
         ? []
         : versionRecords(image, to, { nodeId, directoryId }),
-    response: { from, to, olderBrokers },
+    response: { from, to, olderBrokers: olderBrokers(image) },
   };
 }

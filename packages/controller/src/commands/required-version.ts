@@ -24,7 +24,7 @@ const SECURITY_AND_TRANSACTIONS = 2;
 const KAFKA_TOPIC_SETTINGS = 4;
 const SCHEMA_REGISTRY = 5;
 const MIRRORS = 6;
-const QUEUES = 7;
+export const QUEUES_VERSION = 7;
 const BACKUPS = 8;
 const TIERING = 9;
 const ONE_HISTORY = 10;
@@ -94,7 +94,7 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (needsQueues(record)) {
     return {
-      level: QUEUES,
+      level: QUEUES_VERSION,
       subject: "a queue (share group), a delayed record or a stream application",
     };
   }

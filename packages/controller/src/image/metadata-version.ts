@@ -65,6 +65,12 @@ export function commonVersion(brokers: Iterable<Pick<BrokerImage, "maxMetadataVe
   return Math.min(NEWEST_KNOWN, ...Array.from(brokers, (broker) => broker.maxMetadataVersion));
 }
 
+/** Returns the brokers whose release does not know the newest version. */
+export const olderBrokers = ({ brokers }: Pick<MetadataImage, "brokers">): number[] =>
+  [...brokers.values()]
+    .filter(({ maxMetadataVersion }) => maxMetadataVersion < NEWEST_KNOWN)
+    .map(({ nodeId }) => nodeId);
+
 /** Raises the version. From 3 on the log names its voters: so far that is the one that decides. */
 export function versionRecords(
   image: Pick<MetadataImage, "features" | "voters">,

@@ -28,6 +28,7 @@ export {
 } from "../backups/restore-entries.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
+export { QUEUES_VERSION } from "../commands/required-version.js";
 export {
   areQueuesAndStreamsEnabled,
   configuredGroups,
@@ -37,7 +38,7 @@ export {
   resetDurationMs,
 } from "../image/group-config.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
-export { commonVersion } from "../image/metadata-version.js";
+export { commonVersion, olderBrokers } from "../image/metadata-version.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {
   DELETED_ENTRIES_MAX,

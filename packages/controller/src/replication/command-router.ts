@@ -1,10 +1,13 @@
 // Routes each command to the active controller, on this node or another.
 
 import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
+import { randomUuid } from "@millrace/runtime";
 import type { ControllerRuntime, ForwardedAnswer, OtherNodes } from "../cluster-metadata.js";
 import type { AlterVotersRequest } from "../commands/alter-voters.js";
 import type { BrokerIncarnation } from "../commands/broker-session.js";
+import type { TopicPolicy } from "../commands/command.js";
 import type { CommandName } from "../commands/index.js";
+import { olderControllerProblem } from "../commands/older-controller.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import type { Quorum } from "../quorum/quorum.js";
 import type { VoterKeeper } from "../quorum/voter-keeper.js";
@@ -21,6 +24,7 @@ export interface CommandRouterOptions {
   readonly nodeId: NodeId;
   readonly nodes: OtherNodes | undefined;
   readonly store: MetadataStore;
+  readonly policy: TopicPolicy;
   readonly quorum: Quorum;
   readonly leader: MetadataLeader;
   readonly follower: MetadataFollower;
@@ -96,6 +100,7 @@ export class CommandRouter {
     if (controllerId === -1 || controllerId === nodeId || nodes === undefined) {
       throw noController();
     }
+    this.#checkVersion(name, request, controllerId);
     try {
       const { response, endOffset } = await nodes.at(controllerId).submit(name, request);
       await store.view.whenAt(endOffset, { clock: runtime.clock });
@@ -105,6 +110,28 @@ export class CommandRouter {
         this.#options.follower.doubt();
       }
       throw error;
+    }
+  }
+
+  /** @throws MillraceError `POLICY_VIOLATION` if the command needs a newer release */
+  #checkVersion(name: CommandName, request: unknown, controllerId: NodeId): void {
+    const { policy, runtime, store } = this.#options;
+    const problem = olderControllerProblem(
+      store.view.image,
+      { name, request },
+      {
+        nowMs: runtime.clock.nowMs(),
+        monotonicMs: runtime.clock.monotonicMs(),
+        offset: store.view.endOffset,
+        controllerId,
+        controllerDirectoryId: "",
+        lastChangeOffset: -1,
+        randomUuid: () => randomUuid(runtime.random),
+        policy,
+      },
+    );
+    if (problem !== undefined) {
+      throw new MillraceError(problem.error, problem.message);
     }
   }
 

@@ -1,5 +1,6 @@
 // Describes and changes the metadata quorum.
 
+import { olderBrokers } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { onCluster } from "../../requests/authorization.js";
 import { within } from "../../within.js";
@@ -63,6 +64,8 @@ export const upgradeCluster: NativeOperation<"upgradeCluster"> = {
   async handle(broker, request) {
     const { timeoutMs, validateOnly } = request;
     const work = broker.controller.submit("upgradeMetadata", { validateOnly });
-    return { body: await within(broker.runtime.clock, timeoutMs, work) };
+    const { from, to } = await within(broker.runtime.clock, timeoutMs, work);
+    // A controller of an earlier release takes its own version for the newest.
+    return { body: { from, to, olderBrokers: olderBrokers(broker.controller.image) } };
   },
 };

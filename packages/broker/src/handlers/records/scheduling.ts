@@ -1,7 +1,9 @@
 // Preparing, listing and cancelling delayed records. The records themselves arrive by `produce`.
 
+import { QUEUES_VERSION } from "@millrace/controller/internal";
 import type { DecodedRecord } from "@millrace/protocol";
 import { decodeEnvelope, idTokenOf } from "@millrace/protocol/internal";
+import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
 import { demandKey, targetTopic } from "../../scheduling/envelope-check.js";
 import { readChanges } from "../../scheduling/schedule-changes.js";
 import type { Target } from "../../scheduling/schedule-log.js";
@@ -18,6 +20,10 @@ export const prepareSchedule: NativeOperation<"prepareSchedule"> = {
   async handle(broker, { topicId }, { access }) {
     const { requiresKey } = await targetTopic(broker, topicId, access);
     await broker.schedulers.prepare();
+    // A controller of an earlier release may have created the schedule without raising the version.
+    if (broker.controller.quorum.metadataVersion < QUEUES_VERSION) {
+      await enableQueuesAndStreams(broker);
+    }
     return { body: { requiresKey } };
   },
 };

@@ -3,6 +3,7 @@
 import type { ConsumerRecord } from "@millrace/client-consumer";
 import { AUDIT_TOPIC, type AuditEvent, isMillraceError } from "@millrace/protocol";
 import { Command, Option } from "commander";
+import { notingZone } from "../../assumed-zone.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import {
@@ -135,7 +136,7 @@ export function auditCommand(context: CommandContext): Command {
     .description("show the audit log: changes, logins and refusals")
     .addOption(
       new Option("--from <position>", "earliest, last:N, 10m (back from now), a date")
-        .argParser((text) => parseStartPosition(text))
+        .argParser(notingZone(context, parseStartPosition))
         .default(FROM_DEFAULT as StartPosition, "last:100"),
     )
     .option("--user <name>", "only what this user did")

@@ -23,12 +23,15 @@ async function upgrade(context: CommandContext, options: UpgradeOptions): Promis
   const outcome = await withClient(context, options, (client) =>
     new Admin({ client }).quorum.upgrade({ validateOnly, signal }),
   );
+  const { from, olderBrokers, to } = outcome;
+  const isHeldBack = from === to && olderBrokers.length > 0;
   if (options.json) {
-    terminal.out(jsonText({ ...outcome, isDone: !validateOnly }));
+    terminal.out(jsonText({ ...outcome, isDone: !validateOnly && !isHeldBack }));
     return;
   }
-  const { from, olderBrokers, to } = outcome;
-  if (from === to) {
+  if (isHeldBack) {
+    terminal.out(`The cluster's metadata stay at version ${to} until all brokers are upgraded.`);
+  } else if (from === to) {
     terminal.out(
       `The cluster's metadata have version ${to}, the newest that this cluster can use.`,
     );

@@ -2,6 +2,7 @@
 
 import { formatMoment } from "@millrace/client-core/internal";
 import { Argument, Command, Option } from "commander";
+import { notingZone } from "../../assumed-zone.js";
 import { usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -129,7 +130,7 @@ export function consumeCommand(context: CommandContext): Command {
         "--from <position>",
         "earliest, latest, offset:N, last:N (of each partition), 10m (back from now), a date, a Unix time",
       )
-        .argParser((text) => parseStartPosition(text))
+        .argParser(notingZone(context, parseStartPosition))
         .default("latest" as StartPosition, "latest"),
     )
     .option("-g, --group <name>", "consume as a member of this group, from its committed offsets")

@@ -10,6 +10,8 @@ import {
   type SentRecords,
 } from "@millrace/client-producer";
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { notingZone } from "../../assumed-zone.js";
+import type { CommandContext } from "../../context.js";
 import { asArgument, parseDurationMs } from "../../parse.js";
 
 export interface TimeOptions {
@@ -28,7 +30,7 @@ function parseDeliverAt(text: string): number {
   return asArgument(() => parseMoment(text, Date.now()));
 }
 
-export const addTimeOptions = (command: Command): Command =>
+export const addTimeOptions = (command: Command, context: CommandContext): Command =>
   command
     .option(
       "--delay <duration>",
@@ -37,7 +39,7 @@ export const addTimeOptions = (command: Command): Command =>
     )
     .addOption(
       new Option("--deliver-at <time>", "deliver the records at this date or Unix time")
-        .argParser(parseDeliverAt)
+        .argParser(notingZone(context, parseDeliverAt))
         .conflicts("delay"),
     )
     .option(

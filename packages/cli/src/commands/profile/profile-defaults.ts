@@ -1,7 +1,7 @@
 // Which profile counts for a command line, and what options default to because of it. An explicit
 // --profile beats MILLRACE_BOOTSTRAP, which beats a profile that was chosen earlier.
 
-import { cleanEnvironment } from "@millrace/server/internal";
+import { cleanEnvironment, type Warn } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
 import type { CommandDefaults } from "../../context.js";
 import { exitCodes } from "../../exit-codes.js";
@@ -37,10 +37,14 @@ interface ChosenProfile {
  * Undefined where no file can be read and none is needed: a service or a container often runs as a
  * user without a home of its own. A file that can be read but not understood is told.
  */
-function findFile(env: Environment, isNeeded: boolean): readonly [string, ProfileFile] | undefined {
+function findFile(
+  env: Environment,
+  isNeeded: boolean,
+  warn: Warn | undefined,
+): readonly [string, ProfileFile] | undefined {
   try {
     const path = profilePath(env);
-    return [path, readProfileFile(path)];
+    return [path, readProfileFile(path, warn)];
   } catch (error) {
     if (isNeeded || error instanceof CliError) {
       throw error;
@@ -49,10 +53,14 @@ function findFile(env: Environment, isNeeded: boolean): readonly [string, Profil
   }
 }
 
-function chooseProfile(argv: readonly string[], env: Environment): ChosenProfile | undefined {
+function chooseProfile(
+  argv: readonly string[],
+  env: Environment,
+  warn: Warn | undefined,
+): ChosenProfile | undefined {
   const given = earlyOption(argv, "--profile");
   const named = given ?? (env["MILLRACE_PROFILE"] || undefined);
-  const [path, file] = findFile(env, named !== undefined) ?? [];
+  const [path, file] = findFile(env, named !== undefined, warn) ?? [];
   const name = named ?? file?.current;
   if (name === undefined || file === undefined) {
     return undefined;
@@ -69,9 +77,13 @@ function chooseProfile(argv: readonly string[], env: Environment): ChosenProfile
 }
 
 /** @throws CliError when the profile does not exist or its file cannot be understood */
-export function commandDefaults(argv: readonly string[], given: Environment): CommandDefaults {
+export function commandDefaults(
+  argv: readonly string[],
+  given: Environment,
+  warn?: Warn,
+): CommandDefaults {
   const env = cleanEnvironment(given);
-  const chosen = chooseProfile(argv, env);
+  const chosen = chooseProfile(argv, env, warn);
   const fromProfile =
     chosen?.profile.bootstrap === undefined
       ? undefined

@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { decodeText, parseJsonText } from "@millrace/server/internal";
+import { decodeText, parseJsonText, type Warn } from "@millrace/server/internal";
 import { CliError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
 
@@ -67,7 +67,7 @@ export function profilePath(env: Readonly<Record<string, string | undefined>>): 
 }
 
 /** An absent file holds no profiles. @throws CliError when it cannot be understood */
-export function readProfileFile(path: string): ProfileFile {
+export function readProfileFile(path: string, warn?: Warn): ProfileFile {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(path);
@@ -79,7 +79,9 @@ export function readProfileFile(path: string): ProfileFile {
   }
   try {
     const text = decodeText(bytes);
-    return parseProfileFile(text.trim() === "" ? {} : parseJsonText(text));
+    return parseProfileFile(
+      text.trim() === "" ? {} : parseJsonText(text, (warning) => warn?.(`${path}: ${warning}`)),
+    );
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new CliError(`${path} cannot be understood: ${why}.`, {

@@ -111,7 +111,9 @@ async function start(
   context: CommandContext,
   values: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  const settings = await readServerSettings(serverFlags(values), context.env);
+  const settings = await readServerSettings(serverFlags(values), context.env, (warning) =>
+    context.terminal.note(`warning: ${warning}`),
+  );
   // With a banner on the terminal, a log line about the same is one too many.
   const isQuiet = context.terminal.isTerminal && values["json"] !== true;
   const logger = createPinoLogger({
