@@ -1,7 +1,8 @@
-// npm run record-release -- NAME [CHECKOUT] [--data-only]
+// npm run record-release -- NAME [CHECKOUT] [--data-only | --program-only]
 //
-// Records a release in tests/releases/NAME: the report of its public API, and data directories that it
-// wrote. CHECKOUT is a built checkout of the release; the default is this one.
+// Records a release in tests/releases/NAME: the report of its public API, data directories that it
+// wrote, and the output of the program.mjs that is there. CHECKOUT is a built checkout of the release;
+// the default is this one.
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -9,6 +10,7 @@ import { parseArgs } from "node:util";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { apiOf, formatReport } from "./api-report.js";
 import { load, ownRoot, recordsFolder } from "./checkout.js";
+import { runFrozenProgram } from "./frozen-program.js";
 import { loadCode } from "./sample-cluster.js";
 import type { Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
@@ -33,15 +35,27 @@ async function loadAvro(): Promise<void> {
 
 const { positionals, values } = parseArgs({
   allowPositionals: true,
-  options: { "data-only": { type: "boolean" } },
+  options: { "data-only": { type: "boolean" }, "program-only": { type: "boolean" } },
 });
 const [name, checkout = ownRoot] = positionals;
-if (name === undefined || existsSync(join(recordsFolder, name))) {
-  console.error("cannot record the release: give a NAME that tests/releases does not have yet");
+const folder = join(recordsFolder, name ?? "");
+const lastFile = values["program-only"] === true ? "program.out" : "broker-stopped.json";
+if (name === undefined || existsSync(join(folder, lastFile))) {
+  console.error("cannot record the release: give a NAME that tests/releases has no record of");
   process.exit(64);
 }
 
 const root = resolve(checkout);
+if (values["data-only"] !== true) {
+  if (!existsSync(join(folder, "program.mjs"))) {
+    console.error(`cannot record the release: write ${folder}/program.mjs first`);
+    process.exit(64);
+  }
+  writeFileSync(join(folder, "program.out"), await runFrozenProgram(name, root));
+}
+if (values["program-only"] === true) {
+  process.exit(0);
+}
 const code = await loadCode(root);
 const hasCluster = code.server.serverOptions.some((option) => option.name === "join");
 const scope = scopeOf();
@@ -56,7 +70,6 @@ for (const brokers of hasCluster ? [1, 3] : [1]) {
 }
 const report = values["data-only"] === true ? undefined : formatReport((await apiOf(root)).paths());
 
-const folder = join(recordsFolder, name);
 mkdirSync(folder, { recursive: true });
 for (const sample of samples) {
   saveSample(
