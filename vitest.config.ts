@@ -13,6 +13,7 @@ const packages = [
   "raft",
   "groups",
   "transactions",
+  "schema-formats",
   "schema-registry",
   "storage",
   "client-core",

@@ -32,7 +32,7 @@ const first = {
     /node_modules|apps.sdk|packages.(client-|protocol|runtime|dashboard.src.page.(ui|data))/.test(
       id,
     ) &&
-    !/codecs|client-(consumer|producer|schemas)|protobufjs|node_modules.long|record-batch|right-text|ui.(table|dialog)|data.(records|work|queues)|client-admin.dist.internal.(work-watch|group-health|dead-letter)|client-core.dist.internal.(calendar|duration|input|record|start)|data.(typed-time|shared)/.test(
+    !/codecs|client-(consumer|producer|schemas)|record-batch|right-text|ui.(table|dialog)|data.(records|work|queues)|client-admin.dist.internal.(work-watch|group-health|dead-letter)|client-core.dist.internal.(calendar|duration|input|record|start)|data.(typed-time|shared)/.test(
       id,
     ),
 };

@@ -121,6 +121,19 @@ describe("avro", () => {
     expect(() => avro(record([{ name: "a", type: "Missing" }]))).toThrow(/INVALID_ARGUMENT/);
   });
 
+  it("takes comments, an absolute name, and a spelled default", () => {
+    const reader = avro(`// The registry accepts all of these.
+      {"type":"record","name":".R","fields":[{"name":"x","type":["double","null"],"default":"NaN"},
+        {"name":"next","type":["null",".R"],"default":null}]}`);
+    expect(read(reader, new Uint8Array(), avro(record([])))).toEqual({ x: Number.NaN, next: null });
+  });
+
+  it("reports an unusable default only when it needs it", () => {
+    const lax = avro(record([{ name: "odd-name", type: "long", default: "none" }]));
+    expect(read(lax, write(lax, { "odd-name": 1 }))).toEqual({ "odd-name": 1n });
+    faultOf(() => write(lax, {}));
+  });
+
   it("refuses arbitrary bytes, and a count that the data cannot hold", () => {
     expectOnlyDataErrors(serde);
     faultOf(() => read(avro({ type: "array", items: "null" }), write(avro("long"), 2 ** 40)));

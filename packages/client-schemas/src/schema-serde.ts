@@ -56,3 +56,24 @@ export function referencesInOrder({ references }: SchemaSource): readonly Refere
   references.forEach(visit);
   return [...ordered.values()];
 }
+
+/**
+ * Parses a schema behind its references, each of them once. As in the registry, a name belongs to
+ * the schema that lists it, so two schemas may reference different versions under one name.
+ */
+export function parseWithReferences<Parsed>(
+  source: SchemaSource,
+  parse: (text: string, references: ReadonlyMap<string, Parsed>) => Parsed,
+): Parsed {
+  const known = new Map<string, Map<unknown, Parsed>>();
+  const visit = ({ schema, references }: Omit<ReferencedSchema, "name">): Parsed => {
+    const byReferences = known.get(schema) ?? new Map<unknown, Parsed>();
+    const key = references?.length ? references : undefined;
+    const parsed =
+      byReferences.get(key) ??
+      parse(schema, new Map(references?.map((each) => [each.name, visit(each)])));
+    known.set(schema, byReferences.set(key, parsed));
+    return parsed;
+  };
+  return visit(source);
+}

@@ -1,13 +1,11 @@
 // The limits that keep one schema from stalling a broker.
 
+export { DEPTH_MAX, NAME_LENGTH_MAX } from "@millrace/schema-formats/internal";
+
 /** The largest schema, in bytes of UTF-8. */
 export const SCHEMA_BYTES_MAX = 1024 * 1024;
-/** The deepest nesting inside a schema, and the longest chain of references. */
-export const DEPTH_MAX = 100;
 /** The longest subject, which is also the longest name that an ACL can hold. */
 export const SUBJECT_LENGTH_MAX = 249;
-/** The longest full name of a type. */
-export const NAME_LENGTH_MAX = 1024;
 /** The most references of one schema. */
 export const REFERENCES_MAX = 1000;
 /** The most text that one request reads from referenced schemas, in characters. */

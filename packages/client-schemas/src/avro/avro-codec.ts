@@ -1,18 +1,37 @@
 // The Avro codec of one schema.
 
+import {
+  type AvroType,
+  finish,
+  type ParsedAvro,
+  parseAvro,
+} from "@millrace/schema-formats/internal";
+import { parsing } from "../encoding/data-error.js";
 import type { Origin } from "../encoding/scalars.js";
-import type { SchemaCodec, SchemaSource } from "../schema-serde.js";
-import { parseAvro } from "./avro-type.js";
+import { parseWithReferences, type SchemaCodec, type SchemaSource } from "../schema-serde.js";
 import { readAvro } from "./read-avro.js";
 import { writeAvro } from "./write-avro.js";
 
+/** @throws DataError */
+export function avroTypeOf(source: SchemaSource): AvroType {
+  // A program may list references side by side, each using those before it.
+  let earlier: ParsedAvro[] = [];
+  return parsing(() =>
+    parseWithReferences<ParsedAvro>(source, (text, references) => {
+      const parsed = finish(parseAvro(text, [...earlier, ...references.values()], true));
+      earlier = [parsed];
+      return parsed;
+    }),
+  ).root;
+}
+
 export function avroCodec<In, Out>(source: SchemaSource, origin: Origin): SchemaCodec<In, Out> {
-  const type = parseAvro(source);
+  const type = avroTypeOf(source);
   return {
     source,
     write: (value) => writeAvro(type, value, origin),
     readerOf(writer) {
-      const writerType = parseAvro(writer);
+      const writerType = avroTypeOf(writer);
       return (payload) => readAvro(payload, writerType, type) as Out;
     },
   };

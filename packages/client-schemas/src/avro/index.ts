@@ -25,7 +25,7 @@ export function avro<In = unknown, Out = In>(
 ): SchemaSerde<In, Out> {
   const { references } = readSerdeOptions(options, {});
   // A bare name such as "string" is a schema, too.
-  const isJsonText = typeof schema === "string" && /^\s*["[{]/.test(schema);
+  const isJsonText = typeof schema === "string" && /^\s*["[{/]/.test(schema);
   const text = isJsonText ? schema.trim() : exactJson(schema);
   return createSerde("avro", () =>
     avroCodec({ schemaType: "AVRO", schema: text, references }, "program"),

@@ -1,16 +1,16 @@
 // Reads Avro's binary encoding, with the specification's schema resolution: data of the writer's
 // type becomes a value of the reader's type.
 
-import { ByteReader } from "../encoding/byte-reader.js";
-import { at, DataError, deeper } from "../encoding/data-error.js";
 import {
   type AvroField,
-  type AvroRecord,
   type AvroType,
-  defaultOf,
-  nameOf,
-  wrap,
-} from "./avro-type.js";
+  type EnumType,
+  type RecordType,
+  typeName,
+} from "@millrace/schema-formats/internal";
+import { ByteReader } from "../encoding/byte-reader.js";
+import { at, DataError, deeper } from "../encoding/data-error.js";
+import { defaultOf, wrap } from "./avro-values.js";
 
 const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
   int: ["long", "float", "double"],
@@ -24,22 +24,20 @@ const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>>
 const EXTRA_VALUES_MAX = 1_000_000;
 const VALUES_PER_BYTE_MAX = 16;
 
-const unqualified = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
-
 function isSameType(writer: AvroType, reader: AvroType): boolean {
-  if (writer.kind !== reader.kind || !("name" in reader) || nameOf(writer) === reader.name) {
+  if (writer.kind !== reader.kind || !("name" in reader && "name" in writer)) {
     return writer.kind === reader.kind;
   }
-  return [reader.name, ...reader.aliases].map(unqualified).includes(unqualified(nameOf(writer)));
+  return reader.shortName === writer.shortName || reader.aliases.has(writer.shortName);
 }
 
 const isPromotable = (writer: AvroType, reader: AvroType): boolean =>
   promotions[writer.kind]?.includes(reader.kind) === true;
 
 const unreadable = (writer: AvroType, reader: AvroType): DataError =>
-  new DataError(`the writer's ${nameOf(writer)} cannot be read as ${nameOf(reader)}`);
+  new DataError(`the writer's ${typeName(writer)} cannot be read as ${typeName(reader)}`);
 
-function fieldFor(name: string, writer: AvroRecord, { fields }: AvroRecord): AvroField | undefined {
+function fieldFor(name: string, writer: RecordType, { fields }: RecordType): AvroField | undefined {
   return (
     fields.get(name) ??
     [...fields.values()].find(
@@ -64,7 +62,7 @@ class AvroReader {
     if (reader.kind === "union") {
       const { branches } = reader;
       const branch =
-        branches.find((each) => each.kind === writer.kind && nameOf(each) === nameOf(writer)) ??
+        branches.find((each) => each.kind === writer.kind && typeName(each) === typeName(writer)) ??
         branches.find((each) => isSameType(writer, each)) ??
         branches.find((each) => isPromotable(writer, each));
       if (branch === undefined) {
@@ -107,9 +105,9 @@ class AvroReader {
         return this.#symbol(this.#choose(writer.symbols), reader as typeof writer);
       case "array":
       case "map":
-        return this.#items(writer, (reader as typeof writer).items, depth);
+        return this.#items(writer, (reader as typeof writer).element, depth);
       case "record":
-        return this.#record(writer, reader as AvroRecord, depth);
+        return this.#record(writer, reader as RecordType, depth);
     }
   }
 
@@ -130,7 +128,7 @@ class AvroReader {
     return choice;
   }
 
-  #symbol(symbol: string, reader: Extract<AvroType, { kind: "enum" }>): unknown {
+  #symbol(symbol: string, reader: EnumType): unknown {
     const known = reader.symbols.includes(symbol) ? symbol : reader.default;
     if (known === undefined) {
       throw new DataError(`the enum ${reader.name} has neither the symbol ${symbol} nor a default`);
@@ -149,7 +147,11 @@ class AvroReader {
     }
   }
 
-  #items(writer: Extract<AvroType, { items: AvroType }>, reader: AvroType, depth: number): unknown {
+  #items(
+    writer: Extract<AvroType, { element: AvroType }>,
+    reader: AvroType,
+    depth: number,
+  ): unknown {
     const { input } = this;
     const isMap = writer.kind === "map";
     const items: unknown[] = [];
@@ -160,14 +162,14 @@ class AvroReader {
       }
       for (let left = Math.abs(count); left > 0; left--) {
         const key = isMap ? input.text(input.zigzag()) : items.length;
-        const item = this.#member(key, writer.items, reader, depth);
+        const item = this.#member(key, writer.element, reader, depth);
         items.push(isMap ? [key, item] : item);
       }
     }
     return isMap ? Object.fromEntries(items as [string, unknown][]) : items;
   }
 
-  #record(writer: AvroRecord, reader: AvroRecord, depth: number): unknown {
+  #record(writer: RecordType, reader: RecordType, depth: number): unknown {
     const values = new Map<string, unknown>();
     for (const { name, type } of writer.fields.values()) {
       const field = fieldFor(name, writer, reader);

@@ -1,17 +1,15 @@
 // Checks a value and writes it in Avro's binary encoding.
 
+import {
+  type AvroType,
+  type RecordType,
+  typeName,
+  type UnionType,
+} from "@millrace/schema-formats/internal";
 import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper, mismatch } from "../encoding/data-error.js";
 import * as scalars from "../encoding/scalars.js";
-import {
-  type AvroRecord,
-  type AvroType,
-  type AvroUnion,
-  appearanceOf,
-  appearanceOfValue,
-  defaultOf,
-  nameOf,
-} from "./avro-type.js";
+import { appearanceOf, appearanceOfValue, defaultOf, isWrapped } from "./avro-values.js";
 
 const INT = { bits: 32, isSigned: true } as const;
 const LONG = { bits: 64, isSigned: true } as const;
@@ -59,10 +57,10 @@ class AvroWriter {
         this.#symbol(type.symbols, value);
         break;
       case "array":
-        this.#items(type.items, [...scalars.listOf(value).entries()], depth);
+        this.#items(type.element, [...scalars.listOf(value).entries()], depth);
         break;
       case "map":
-        this.#items(type.items, Object.entries(scalars.fieldsOf(value)), depth);
+        this.#items(type.element, Object.entries(scalars.fieldsOf(value)), depth);
         break;
       case "record":
         this.#record(type, scalars.fieldsOf(value), depth);
@@ -115,7 +113,7 @@ class AvroWriter {
     this.out.byte(0);
   }
 
-  #record({ fields }: AvroRecord, value: scalars.Fields, depth: number): void {
+  #record({ fields }: RecordType, value: scalars.Fields, depth: number): void {
     scalars.refuseUnknown(value, fields);
     for (const field of fields.values()) {
       const given = scalars.fieldOf(value, field.name);
@@ -125,21 +123,22 @@ class AvroWriter {
     }
   }
 
-  #union({ branches, isWrapped }: AvroUnion, value: unknown, depth: number): void {
+  #union(union: UnionType, value: unknown, depth: number): void {
+    const { branches } = union;
     const appearance = appearanceOfValue(value);
-    const isTagged = isWrapped && appearance !== "null";
+    const isTagged = isWrapped(union) && appearance !== "null";
     const entries = isTagged && scalars.isFields(value) ? Object.entries(value) : [];
     const [tag, content] = entries.length === 1 ? (entries[0] ?? []) : [];
     const others = branches.filter(({ kind }) => kind !== "null");
     const branch = isTagged
-      ? others.find((each) => nameOf(each) === tag)
+      ? others.find((each) => typeName(each) === tag)
       : (branches.find((each) => appearanceOf(each) === appearance) ??
         // The only candidate gives the better message, and accepts a number that JSON spells.
         (others.length === 1 ? others[0] : undefined));
     if (branch === undefined) {
-      const names = branches.map(nameOf).join(", ");
+      const names = branches.map(typeName).join(", ");
       throw mismatch(
-        isWrapped ? `{ TYPE: value } with a TYPE of ${names}` : `one of ${names}`,
+        isWrapped(union) ? `{ TYPE: value } with a TYPE of ${names}` : `one of ${names}`,
         value,
       );
     }

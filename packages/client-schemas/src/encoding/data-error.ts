@@ -1,6 +1,7 @@
 // The error for data that does not match its schema.
 
 import { kindOf } from "@millrace/client-core";
+import { SchemaError } from "@millrace/schema-formats/internal";
 
 export class DataError extends Error {
   override readonly name = "DataError";
@@ -19,6 +20,15 @@ export function at(step: string | number, error: unknown): unknown {
     error.path.unshift(step);
   }
   return error;
+}
+
+/** Runs a parser. A schema that cannot be parsed makes its data unreadable. */
+export function parsing<T>(parse: () => T): T {
+  try {
+    return parse();
+  } catch (cause) {
+    throw cause instanceof SchemaError ? new DataError(cause.message, { cause }) : cause;
+  }
 }
 
 export function mismatch(expected: string, value: unknown): DataError {

@@ -12,7 +12,7 @@ import { protobufCodec } from "./protobuf-codec.js";
 export interface ProtobufOptions {
   /** The message's name. Default: the file's first message. */
   readonly message?: string | undefined;
-  /** The imported files, except Google's well-known types. */
+  /** The imported files, except the registry's built-in files. */
   readonly references?: readonly ReferencedSchema[] | undefined;
 }
 

@@ -108,8 +108,10 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
 );
 
 /** An enum's value is its name, or its number if this version of the schema has no name for it. */
-export function enumScalar(values: Readonly<Record<string, number>>): Scalar {
-  const numbers = new Map(Object.entries(values));
+export function enumScalar(
+  values: readonly { readonly name: string; readonly number: number }[],
+): Scalar {
+  const numbers = new Map(values.map(({ name, number }) => [name, number]));
   const names = new Map([...numbers].reverse().map(([name, number]) => [number, name]));
   return {
     wireType: wireTypes.VARINT,

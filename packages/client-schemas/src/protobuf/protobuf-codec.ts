@@ -3,7 +3,8 @@
 import { DataError } from "../encoding/data-error.js";
 import type { Origin } from "../encoding/scalars.js";
 import type { PayloadReader, SchemaCodec, SchemaSource } from "../schema-serde.js";
-import { ProtoFile } from "./proto-file.js";
+import { ProtoMessages } from "./proto-messages.js";
+import { ProtoTypes } from "./proto-types.js";
 import { readProtobuf } from "./read-protobuf.js";
 import { writeProtobuf } from "./write-protobuf.js";
 
@@ -13,18 +14,18 @@ export function protobufCodec<In, Out>(
   name: string | undefined,
   origin: Origin,
 ): SchemaCodec<In, Out> {
-  const file = new ProtoFile(source);
-  const indexes = name === undefined ? [0] : file.indexesOf(name);
-  const message = file.messageAt(indexes);
+  const types = new ProtoTypes(source);
+  const indexes = name === undefined ? [0] : types.indexesOf(name);
+  const message = new ProtoMessages(types, origin).at(indexes);
   return {
     source,
     indexes,
     write: (value) => writeProtobuf(message, value, { origin, depth: 0 }),
     readerOf(writer) {
-      const writerFile = new ProtoFile(writer);
+      const writerTypes = new ProtoTypes(writer);
       return (payload, path) => {
         // Field numbers alone would let one message pass for another.
-        const written = writerFile.messageAt(path).name;
+        const written = writerTypes.messageAt(path).declaration.name;
         if (written !== message.name) {
           throw new DataError(`the record holds the message ${written}, not ${message.name}`);
         }
@@ -36,6 +37,6 @@ export function protobufCodec<In, Out>(
 
 /** Returns a reader for every message of a file. */
 export function anyMessageReader(source: SchemaSource): PayloadReader<unknown> {
-  const file = new ProtoFile(source);
-  return (payload, path) => readProtobuf(file.messageAt(path), payload);
+  const messages = new ProtoMessages(new ProtoTypes(source), "json");
+  return (payload, path) => readProtobuf(messages.at(path), payload);
 }

@@ -4,7 +4,7 @@ import { ByteReader } from "../encoding/byte-reader.js";
 import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import type { Fields } from "../encoding/scalars.js";
-import type { ProtoField, ProtoMessage } from "./proto-file.js";
+import type { ProtoField, ProtoMessage } from "./proto-messages.js";
 import { type Scalar, wireTypes } from "./proto-scalars.js";
 
 const sized = (input: ByteReader): Uint8Array => input.take(input.varint());
@@ -127,7 +127,7 @@ function valueOfField(field: ProtoField, items: unknown[], depth: number): unkno
 export function readProtobuf(message: ProtoMessage, bytes: Uint8Array, depth = 0): Fields {
   const found = readOccurrences(message, bytes);
   const entries: [string, unknown][] = [];
-  for (const field of message.fields.values()) {
+  for (const field of message.byNumber.values()) {
     try {
       entries.push([field.name, valueOfField(field, found.get(field) ?? [], depth)]);
     } catch (error) {

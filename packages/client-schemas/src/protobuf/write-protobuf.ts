@@ -3,7 +3,7 @@
 import { ByteWriter } from "../encoding/byte-writer.js";
 import { at, DataError, deeper } from "../encoding/data-error.js";
 import { fieldOf, fieldsOf, listOf, type Origin, refuseUnknown } from "../encoding/scalars.js";
-import type { ProtoField, ProtoMessage } from "./proto-file.js";
+import type { ProtoField, ProtoMessage } from "./proto-messages.js";
 import { type Scalar, wireTypes, writeSized } from "./proto-scalars.js";
 
 interface Context {
@@ -106,7 +106,8 @@ export function writeProtobuf(message: ProtoMessage, value: unknown, context: Co
       }
       chosen.add(field.oneof);
     }
-    writeField(out, field, member, context);
+    const fitsForm = Array.isArray(member) === field.isRepeated;
+    writeField(out, fitsForm ? field : (field.otherForm ?? field), member, context);
   });
   return out.finish();
 }

@@ -1,7 +1,7 @@
 // The registry's interface to a schema format.
 
-import { abridged } from "../registry-error.js";
-import type { Work } from "./work.js";
+import { SchemaError, type Work } from "@millrace/schema-formats/internal";
+import { abridged, invalidSchema } from "../registry-error.js";
 
 export const schemaTypes = ["AVRO", "JSON", "PROTOBUF"] as const;
 export type SchemaType = (typeof schemaTypes)[number];
@@ -15,6 +15,8 @@ export interface ParsedSchema {
   normalized(): Work<string>;
   /** Returns a Protobuf schema as a base64 file descriptor. */
   serialized?(): Work<string>;
+  /** Returns a Protobuf text without its map entry types, if that moves a nested message. */
+  withoutMapEntries?(): string | undefined;
 }
 
 /** A place where the reader's schema cannot read the writer's data. */
@@ -26,11 +28,24 @@ export interface Incompatibility {
 export interface Format<Parsed extends ParsedSchema = ParsedSchema> {
   /**
    * @param references the referenced schemas, by the name under which the text uses them
-   * @throws RegistryError `invalidSchema`
+   * @throws SchemaError, RegistryError `invalidSchema`
    */
   parse(text: string, references: ReadonlyMap<string, Parsed>): Work<Parsed>;
   /** @throws TooComplex */
   compare(reader: Parsed, writer: Parsed, budget: Budget): Work<readonly Incompatibility[]>;
+}
+
+/** @throws RegistryError `invalidSchema` */
+export function* parseSchema<Parsed extends ParsedSchema>(
+  format: Format<Parsed>,
+  text: string,
+  references: ReadonlyMap<string, Parsed>,
+): Work<Parsed> {
+  try {
+    return yield* format.parse(text, references);
+  } catch (error) {
+    throw error instanceof SchemaError ? invalidSchema(error.message) : error;
+  }
 }
 
 /** Counted steps give every node the same verdict under any load, which a clock would not. */

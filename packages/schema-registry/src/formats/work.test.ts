@@ -1,7 +1,7 @@
+import { inSlices } from "@millrace/schema-formats/internal";
 import { describe, expect, it } from "vitest";
 import { incompatibilities } from "./format.js";
 import { loadFormat } from "./load-format.js";
-import { inSlices } from "./work.js";
 
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => index);
 

@@ -1,9 +1,8 @@
 // The schema in a request's body, and the search for it among a subject's versions.
 
 import { createTextEncoder } from "@millrace/runtime";
+import { alphabetically, inSlices, type Work } from "@millrace/schema-formats/internal";
 import type { ParsedSchema } from "../formats/format.js";
-import { alphabetically } from "../formats/json-text.js";
-import { inSlices, type Work } from "../formats/work.js";
 import { SCHEMA_BYTES_MAX } from "../limits.js";
 import { invalidSchema, RegistryError, refusal } from "../registry-error.js";
 import { contentOf } from "../state/fields.js";
@@ -19,6 +18,8 @@ export interface Candidate {
   readonly parsed: ParsedSchema;
   readonly isNormalized: boolean;
   readonly loader: SchemaLoader;
+  /** The same Protobuf file with its maps spelled differently, which moves nested messages. */
+  readonly respelled?: Candidate | undefined;
 }
 
 const encoder = createTextEncoder();
@@ -66,14 +67,23 @@ export async function readCandidate(call: Call, body: Fields): Promise<Candidate
   assertSize(given.schema, "the schema");
   const references = given.references.map((each) => pinned(call, each, flag(call, "deleted")));
   const loader = new SchemaLoader(call);
-  const parsed = await loader.parse({ ...given, references }, call.subject);
   const isNormalized =
     flag(call, "normalize") || call.state.configOf(call.subject).normalize === true;
-  const content = await inSlices(
-    inStoredForm({ ...given, references }, parsed, isNormalized),
-    call.pause,
-  );
-  return { content, parsed, isNormalized, loader };
+  const candidateOf = async (schema: string): Promise<Candidate> => {
+    const sent = { ...given, references, schema };
+    const parsed = await loader.parse(sent, call.subject);
+    const content = await inSlices(inStoredForm(sent, parsed, isNormalized), call.pause);
+    return { content, parsed, isNormalized, loader };
+  };
+  const asSent = await candidateOf(given.schema);
+  const withoutEntries = asSent.parsed.withoutMapEntries?.();
+  if (withoutEntries === undefined) {
+    return asSent;
+  }
+  // Java's serializer sends text, and skips map entry types in a record's path if it normalizes.
+  const skipsEntries = flag(call, "normalize") && asSent.parsed.descriptor === undefined;
+  const other = await candidateOf(withoutEntries);
+  return skipsEntries ? { ...other, respelled: asSent } : { ...asSent, respelled: other };
 }
 
 /** Fingerprints without metadata and rules, so that each version is parsed once for searches. */

@@ -1,8 +1,8 @@
 // Applies a subject's compatibility level to a new schema.
 
+import { inSlices } from "@millrace/schema-formats/internal";
 import { INCOMPATIBILITIES_MAX, incompatibilities, type ParsedSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
-import { inSlices } from "../formats/work.js";
 import { RegistryError } from "../registry-error.js";
 import { isFields } from "../state/fields.js";
 import { stableJson } from "../state/fingerprint.js";

@@ -122,7 +122,11 @@ export async function register(call: Call): Promise<Plan> {
 
 export async function lookUp(call: Call): Promise<Plan> {
   const versions = existingVersions(call, flag(call, "deleted"));
-  const found = await findVersion(call, await readCandidate(call, bodyOf(call)), versions);
+  const candidate = await readCandidate(call, bodyOf(call));
+  const { respelled } = candidate;
+  const found =
+    (await findVersion(call, candidate, versions)) ??
+    (respelled && (await findVersion(call, respelled, versions)));
   if (found === undefined) {
     throw refusal("schemaNotFound", "Schema not found");
   }

@@ -1,8 +1,8 @@
 // Parses schemas together with their references, for one request.
 
-import type { ParsedSchema } from "../formats/format.js";
+import { inSlices } from "@millrace/schema-formats/internal";
+import { type ParsedSchema, parseSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
-import { inSlices } from "../formats/work.js";
 import { DEPTH_MAX, REFERENCED_LENGTH_MAX } from "../limits.js";
 import { invalidSchema } from "../registry-error.js";
 import type { Content, Version } from "../state/records.js";
@@ -51,7 +51,10 @@ export class SchemaLoader {
       throw tooDeep();
     }
     const format = await loadFormat(content.schemaType);
-    const parsed = await inSlices(format.parse(content.schema, references), this.#call.pause);
+    const parsed = await inSlices(
+      parseSchema(format, content.schema, references),
+      this.#call.pause,
+    );
     return { parsed, height };
   }
 

@@ -1,7 +1,7 @@
 // Reads schemas by id or guid. An id is readable through any subject that the caller may read.
 
+import { alphabetically } from "@millrace/schema-formats/internal";
 import { schemaTypes } from "../formats/format.js";
-import { alphabetically } from "../formats/json-text.js";
 import { abridged, refusal } from "../registry-error.js";
 import type { Version } from "../state/records.js";
 import { type Call, flag, PlainText, type Plan, page } from "./call.js";

@@ -1,6 +1,6 @@
 // Versions as responses show them.
 
-import { inSlices } from "../formats/work.js";
+import { inSlices } from "@millrace/schema-formats/internal";
 import type { Fields, Version } from "../state/records.js";
 import type { Call } from "./call.js";
 import { SchemaLoader } from "./schema-loader.js";

@@ -1,10 +1,17 @@
 // Compares two schema texts of one format.
 
-import { type Format, incompatibilities, type ParsedSchema } from "../formats/format.js";
-import { finish } from "../formats/work.js";
+import { finish } from "@millrace/schema-formats/internal";
+import {
+  type Format,
+  incompatibilities,
+  type ParsedSchema,
+  parseSchema,
+} from "../formats/format.js";
 
 export const parse = (format: Format, schema: unknown, references = new Map()) =>
-  finish(format.parse(typeof schema === "string" ? schema : JSON.stringify(schema), references));
+  finish(
+    parseSchema(format, typeof schema === "string" ? schema : JSON.stringify(schema), references),
+  );
 
 /** Returns why `reader` cannot read the data of `writer`. */
 export const compare = (format: Format, reader: unknown, writer: unknown) =>

@@ -1,9 +1,13 @@
 // Whether a field's default is a value of its type. A reader cannot use any other default.
 
+import {
+  type AvroType,
+  every,
+  type Json,
+  JsonNumber,
+  type Work,
+} from "@millrace/schema-formats/internal";
 import type { Budget } from "../format.js";
-import { type Json, JsonNumber } from "../json-text.js";
-import { every, type Work } from "../work.js";
-import type { AvroType } from "./avro-type.js";
 
 const isInteger = (value: Json | undefined, bits: number): boolean =>
   value instanceof JsonNumber &&
@@ -24,14 +28,19 @@ export function* isValueOf(type: AvroType, value: Json | undefined, budget: Budg
       return isInteger(value, 64);
     case "float":
     case "double":
-      return value instanceof JsonNumber;
+      // JSON has no literal for these numbers.
+      return (
+        value instanceof JsonNumber ||
+        (typeof value === "string" && /^(NaN|-?Infinity)$/.test(value))
+      );
     case "bytes":
     case "string":
       return typeof value === "string";
     case "fixed":
       return typeof value === "string" && value.length === type.size;
     case "enum":
-      return typeof value === "string" && type.symbols.has(value);
+      budget.spend(type.symbols.length >> 6);
+      return typeof value === "string" && type.symbols.includes(value);
     case "array":
       return Array.isArray(value) && (yield* every(value, (item) => fits(type.element, item)));
     case "map":

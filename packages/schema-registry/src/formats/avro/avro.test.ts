@@ -7,6 +7,9 @@ import { avro } from "./avro.js";
 const record = (fields, name = "R") => ({ type: "record", name, fields });
 const field = (name, type, more = {}) => ({ name, type, ...more });
 const suit = (symbols, more = {}) => ({ type: "enum", name: "Suit", symbols, ...more });
+const decimal = (precision, scale) =>
+  field("a", { type: "bytes", logicalType: "decimal", precision, scale });
+const aliased = [field("a", "int"), field("b", "int", { aliases: ["a"] })];
 
 describe("Avro compatibility", () => {
   it.each([
@@ -16,6 +19,18 @@ describe("Avro compatibility", () => {
     ["a promotion", [field("a", ["null", "long"])], [field("a", "int")], []],
     ["a narrowing", [field("a", "int")], [field("a", "long")], ["/a"]],
     ["an alias", [field("b", "int", { aliases: ["a"] })], [field("a", "int")], []],
+    ["an alias that names another field", aliased, aliased, []],
+    ["an alias whose field is taken", aliased, [field("a", "int")], ["/b"]],
+    ["a spelled default", [field("a", "double", { default: "NaN" })], [], []],
+    ["a wider decimal", [decimal(12, 2)], [decimal(10, 2)], []],
+    ["a narrower decimal", [decimal(10, 2)], [decimal(12, 2)], ["/a"]],
+    ["another scale", [decimal(12, 3)], [decimal(10, 2)], ["/a"]],
+    [
+      "unknown logical types",
+      [field("a", { type: "string", logicalType: "varchar" })],
+      [field("a", { type: "string", logicalType: "char" })],
+      [],
+    ],
     ["a lost symbol", [field("a", suit(["A"]))], [field("a", suit(["A", "B"]))], ["/a"]],
     [
       "an enum's default",
@@ -92,6 +107,11 @@ describe("an Avro schema", () => {
     expect(parse(avro, text).canonical).toBe(
       '{"name":"R","namespace":"n","type":"record","fields":[{"name":"a","type":"long","default":9223372036854775807}]}',
     );
+  });
+
+  it("may have comments, and names the line of an error", () => {
+    expect(parse(avro, '// one\n{"type": /* two */ "int"}').canonical).toBe('"int"');
+    expect(() => parse(avro, '{\n  "type": "int",\n}')).toThrow("line 3, column 1");
   });
 
   it.each([

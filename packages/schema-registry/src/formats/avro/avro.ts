@@ -1,20 +1,15 @@
 // The Avro format.
 
-import { DEPTH_MAX } from "../../limits.js";
+import {
+  alphabetically,
+  type ParsedAvro,
+  parseAvro,
+  writeJson,
+} from "@millrace/schema-formats/internal";
 import type { Format, ParsedSchema } from "../format.js";
-import { alphabetically, parseJson, writeJson } from "../json-text.js";
-import type { AvroType, NamedType } from "./avro-type.js";
 import { AvroComparison } from "./compare-avro.js";
-import { AvroParser } from "./parse-avro.js";
 
-interface AvroSchema extends ParsedSchema {
-  readonly root: AvroType;
-  /** The named types of the schema and of its references. */
-  readonly types: ReadonlyMap<string, NamedType>;
-}
-
-/** A nested record takes three levels of JSON: the record, its fields, and the field. */
-const JSON_DEPTH_MAX = 3 * DEPTH_MAX + 3;
+type AvroSchema = ParsedSchema & ParsedAvro;
 
 const keyOrder = "name namespace type doc fields symbols items values size default".split(" ");
 const ranks = new Map(keyOrder.map((key, rank) => [key, rank]));
@@ -23,13 +18,9 @@ const byRank = (one: string, other: string): number =>
 
 export const avro: Format<AvroSchema> = {
   *parse(text, references) {
-    const types = new Map([...new Set(references.values())].flatMap((each) => [...each.types]));
-    const parser = new AvroParser(types);
-    const [root, json] = yield* parser.read(yield* parseJson(text, JSON_DEPTH_MAX));
-    for (const [name, type] of parser.defined) {
-      types.set(name, type);
-    }
+    const { json, root, types } = yield* parseAvro(text, references.values());
     return {
+      json,
       root,
       types,
       canonical: yield* writeJson(json, byRank),

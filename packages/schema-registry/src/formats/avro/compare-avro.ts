@@ -1,9 +1,15 @@
 // Avro's schema resolution, applied to every value that the writer's schema allows.
 
+import {
+  type AvroType,
+  type EnumType,
+  type LogicalType,
+  type RecordType,
+  typeName,
+  type Work,
+} from "@millrace/schema-formats/internal";
 import type { Budget, Incompatibility } from "../format.js";
-import type { Work } from "../work.js";
 import { isValueOf } from "./avro-defaults.js";
-import { type AvroType, type EnumType, type RecordType, typeName } from "./avro-type.js";
 
 /** The types that can read a written type, besides itself. */
 const promotions: Partial<Record<AvroType["kind"], readonly AvroType["kind"][]>> = {
@@ -24,6 +30,26 @@ function matches(reader: AvroType, writer: AvroType): boolean {
   return "name" in reader && "name" in writer
     ? reader.shortName === writer.shortName || reader.aliases.has(writer.shortName)
     : true;
+}
+
+/** The specification's logical types. Readers ignore all others. */
+const KNOWN_LOGICAL_TYPE =
+  /^(?:(?:big-)?decimal|uuid|date|duration|time-(?:millis|micros)|(?:local-)?timestamp-(?:millis|micros|nanos))$/;
+
+const logicalText = ({ name, precision, scale }: LogicalType): string =>
+  name === "decimal" ? `decimal(${precision},${scale})` : name;
+
+/** Returns how the reader's logical type changes the meaning of the writer's values, if it does. */
+function logicalChange(reader: LogicalType, writer: LogicalType): string | undefined {
+  if (!KNOWN_LOGICAL_TYPE.test(reader.name) || !KNOWN_LOGICAL_TYPE.test(writer.name)) {
+    return undefined;
+  }
+  if (reader.name !== writer.name || reader.scale !== writer.scale) {
+    return `${logicalText(writer)} would be misread as ${logicalText(reader)}`;
+  }
+  return reader.precision < writer.precision
+    ? `${logicalText(writer)} has more digits than ${logicalText(reader)} can hold`
+    : undefined;
 }
 
 export class AvroComparison {
@@ -68,8 +94,10 @@ export class AvroComparison {
   }
 
   *#matched(reader: AvroType, writer: AvroType, path: string): Work {
-    if (reader.logical && writer.logical && reader.logical !== writer.logical) {
-      this.#report(path, `${writer.logical} would be misread as ${reader.logical}`);
+    const change =
+      reader.logical && writer.logical && logicalChange(reader.logical, writer.logical);
+    if (change !== undefined) {
+      this.#report(path, change);
     }
     if (reader.kind === "record" && writer.kind === "record") {
       yield* this.#records(reader, writer, path);
@@ -91,7 +119,9 @@ export class AvroComparison {
     for (const field of reader.fields.values()) {
       this.#budget.spend(1 + field.aliases.length);
       const path = `${outer}/${field.name}`;
-      const sources = new Set([field.name, ...field.aliases].filter((n) => writer.fields.has(n)));
+      // A written field goes to the reader's field of the same name, before any alias.
+      const aliases = field.aliases.filter((alias) => !reader.fields.has(alias));
+      const sources = new Set([field.name, ...aliases].filter((name) => writer.fields.has(name)));
       const [source = ""] = sources;
       const written = writer.fields.get(source);
       if (sources.size > 1) {
@@ -108,9 +138,10 @@ export class AvroComparison {
   }
 
   #enums(reader: EnumType, writer: EnumType, path: string): void {
-    this.#budget.spend(writer.symbols.size >> 1);
-    const missing = [...writer.symbols].filter((symbol) => !reader.symbols.has(symbol));
-    if (missing.length > 0 && !reader.hasDefault) {
+    this.#budget.spend((reader.symbols.length + writer.symbols.length) >> 2);
+    const known = new Set(reader.symbols);
+    const missing = writer.symbols.filter((symbol) => !known.has(symbol));
+    if (missing.length > 0 && reader.default === undefined) {
       this.#report(path, `the reader's enum has no default, and lacks ${missing.join(", ")}`);
     }
   }

@@ -1,6 +1,11 @@
 // A JSON Schema as a graph of constraints, without its annotations and with `$ref` resolved.
 
-import { alphabetically, type Json, JsonNumber, printJson } from "../json-text.js";
+import {
+  alphabetically,
+  type Json,
+  JsonNumber,
+  printJson,
+} from "@millrace/schema-formats/internal";
 
 /** The disjoint kinds of JSON values. A `number` is an integer or a fraction. */
 export const kinds = [

@@ -1,8 +1,8 @@
 // The JSON Schema format: drafts 4, 6, 7, 2019-09 and 2020-12.
 
+import { alphabetically, parseJson, writeJson } from "@millrace/schema-formats/internal";
 import { DEPTH_MAX } from "../../limits.js";
 import type { Format, ParsedSchema } from "../format.js";
-import { alphabetically, parseJson, writeJson } from "../json-text.js";
 import { JsonComparison } from "./compare-json.js";
 import { JsonDocument } from "./json-document.js";
 import { assertValidSchema, resolveUri } from "./meta-schemas.js";

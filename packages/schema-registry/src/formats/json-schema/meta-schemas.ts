@@ -1,13 +1,12 @@
 // Checks a schema against the meta-schema of its draft. Ajv compiles only the meta-schemas that it
 // ships with; a user's schema is the data that they validate.
 
+import { type Json, JsonNumber, type Work } from "@millrace/schema-formats/internal";
 import { Ajv, type Options } from "ajv";
 import { Ajv2019 } from "ajv/dist/2019.js";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import draft4 from "ajv-draft-04";
 import { invalidSchema } from "../../registry-error.js";
-import { type Json, JsonNumber } from "../json-text.js";
-import type { Work } from "../work.js";
 import type { ResolveUri } from "./json-document.js";
 
 type Validator = Pick<Ajv, "defaultMeta" | "errors" | "opts" | "validate">;

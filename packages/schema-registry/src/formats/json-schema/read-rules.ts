@@ -1,6 +1,11 @@
 // Reads the keywords of a schema object that has passed its meta-schema.
 
-import { type Json, JsonNumber, type JsonObject, printJson } from "../json-text.js";
+import {
+  type Json,
+  JsonNumber,
+  type JsonObject,
+  printJson,
+} from "@millrace/schema-formats/internal";
 import {
   type Constraint,
   type Kind,

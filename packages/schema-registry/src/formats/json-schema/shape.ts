@@ -1,8 +1,8 @@
 // The known constraints on the values of a writer's schema. Every answer may describe more values
 // than the schema allows, but never fewer, so a proof that rests on it holds.
 
+import type { Json } from "@millrace/schema-formats/internal";
 import type { Budget } from "../format.js";
-import type { Json } from "../json-text.js";
 import {
   type Combination,
   type Constraint,

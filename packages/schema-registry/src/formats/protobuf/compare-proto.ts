@@ -1,8 +1,13 @@
 // Whether a reader's .proto file reads every record of a writer's, with the same values.
 
+import {
+  asMap,
+  type Definition,
+  type LinkedField,
+  type LinkedFile,
+  type Work,
+} from "@millrace/schema-formats/internal";
 import type { Budget, Incompatibility } from "../format.js";
-import type { Work } from "../work.js";
-import type { Definition, LinkedField, LinkedFile } from "./link-proto.js";
 
 /** The types that read every value of a written type unchanged, besides itself. */
 const widenings: Readonly<Record<string, readonly string[]>> = {
@@ -27,12 +32,17 @@ function typeText({ keyType, label, target, type }: LinkedField): string {
   return label === "repeated" ? `repeated ${name}` : name;
 }
 
+/** Returns a type's name without its package, because a type may move to another file. */
+function localName({ target }: LinkedField): string | undefined {
+  return target?.fullName.slice(target.file.name === "" ? 0 : target.file.name.length + 1);
+}
+
 function isReadableAs(reader: LinkedField, writer: LinkedField): boolean {
   const isSameKind = reader.target?.kind === writer.target?.kind;
   return (
     isWidening(reader.keyType ?? "", writer.keyType ?? "") &&
     isWidening(kindOf(reader), kindOf(writer)) &&
-    (!isSameKind || reader.target?.fullName === writer.target?.fullName) &&
+    (!isSameKind || localName(reader) === localName(writer)) &&
     (writer.label !== "repeated" || reader.label === "repeated")
   );
 }
@@ -57,9 +67,12 @@ export class ProtoComparison {
     // A record can hold any message of its file.
     for (const [name, written] of writer.own) {
       const read = reader.visible.get(name);
-      if (written.kind === "message" && read?.kind === "message") {
+      if (written.kind !== "message" || written.isMapEntry) {
+        continue;
+      }
+      if (read?.kind === "message") {
         this.#enqueue(read, written);
-      } else if (written.kind === "message") {
+      } else {
         this.#report(name, "the reader lacks this message");
       }
     }
@@ -71,7 +84,7 @@ export class ProtoComparison {
 
   #enqueue(reader: Definition, writer: Definition): void {
     const met = this.#met.get(reader) ?? new Set();
-    if (!met.has(writer)) {
+    if (reader !== writer && !met.has(writer)) {
       this.#met.set(reader, met.add(writer));
       this.#pairs.push([reader, writer]);
     }
@@ -90,7 +103,12 @@ export class ProtoComparison {
       if (written === undefined) {
         continue;
       }
-      this.#fields(field, written, path);
+      const [readMap, writtenMap] = [asMap(field), asMap(written)];
+      if (readMap.keyType !== undefined && writtenMap.keyType !== undefined) {
+        this.#fields(readMap, writtenMap, path);
+      } else {
+        this.#fields(field, written, path);
+      }
       if (field.oneof !== undefined) {
         const first = firstInOneof.get(field.oneof) ?? written;
         firstInOneof.set(field.oneof, first);
@@ -100,10 +118,20 @@ export class ProtoComparison {
         }
       }
     }
-    for (const { name, number, oneof } of writer.fields.values()) {
-      if (oneof !== undefined && firstInOneof.has(oneof) && !reader.fields.has(number)) {
-        const reason = `the reader's oneof ${oneof} lacks this field, and would appear unset`;
-        this.#report(`${writer.fullName}.${name}`, reason);
+    this.#removedFields(reader, writer);
+  }
+
+  #removedFields(reader: Definition, writer: Definition): void {
+    const written = [...writer.fields.values()];
+    // A oneof lives on in its name or in any of its fields.
+    const remaining = new Set([
+      ...[...reader.fields.values()].map(({ oneof }) => oneof),
+      ...written.filter(({ number }) => reader.fields.has(number)).map(({ oneof }) => oneof),
+    ]);
+    for (const { name, oneof } of written.filter(({ number }) => !reader.fields.has(number))) {
+      const path = `${writer.fullName}.${name}`;
+      if (oneof !== undefined && remaining.has(oneof)) {
+        this.#report(path, `the reader lacks this field, so the oneof ${oneof} would appear unset`);
       }
     }
   }

@@ -1,8 +1,18 @@
 // `FileDescriptorProto`, the binary form in which Confluent's clients exchange .proto files.
-// protobufjs generates code only for descriptor.proto itself; a user's schema is data to it.
 
-import protobufjs from "protobufjs";
-import descriptorProto from "protobufjs/google/protobuf/descriptor.json" with { type: "json" };
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  isFieldSet,
+  type Message,
+  type MessageInitShape,
+  ScalarType,
+  toBinary,
+} from "@bufbuild/protobuf";
+import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
+import { FileDescriptorProtoSchema, file_google_protobuf_descriptor } from "@bufbuild/protobuf/wkt";
+import { DEPTH_MAX } from "../../limits.js";
 import { invalidSchema } from "../../registry-error.js";
 
 export type OptionValues = Record<string, unknown>;
@@ -69,10 +79,6 @@ export interface FileDescriptor extends NamedDescriptor {
 export const labelNumbers = { optional: 1, required: 2, repeated: 3 } as const;
 export const typeNumbers = { group: 10, message: 11, enum: 14 } as const;
 
-const root = protobufjs.Root.fromJSON(descriptorProto as protobufjs.INamespace).resolveAll();
-const fileType = root.lookupType("google.protobuf.FileDescriptorProto");
-const { base64 } = protobufjs.util;
-
 export type OptionsKind =
   | "File"
   | "Message"
@@ -83,21 +89,46 @@ export type OptionsKind =
   | "Service"
   | "Method";
 
-/** Protobuf's default `json_name`, which is also how protobufjs names a descriptor's fields. */
+/** Protobuf's default `json_name`, which is also how the library names a descriptor's fields. */
 export const camelCase = (name: string): string =>
   name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase());
 
+interface StandardOption {
+  readonly isBoolean: boolean;
+  /** The values of an enum. */
+  readonly values: Record<string, number> | undefined;
+}
+
 /** Returns a standard option that holds one string, boolean or enum value. */
-export function standardOption(
-  kind: OptionsKind,
-  key: string,
-): { readonly type: string; readonly values: Record<string, number> | undefined } | undefined {
-  const { fields } = root.lookupType(`google.protobuf.${kind}Options`);
-  const field = Object.hasOwn(fields, key) ? fields[key] : undefined;
-  if (field === undefined || field.repeated || field.resolvedType instanceof protobufjs.Type) {
-    return undefined;
+export function standardOption(kind: OptionsKind, key: string): StandardOption | undefined {
+  const field = file_google_protobuf_descriptor.messages
+    .find(({ name }) => name === `${kind}Options`)
+    ?.fields.find(({ localName }) => localName === key);
+  if (field?.fieldKind === "enum") {
+    const values = Object.fromEntries(field.enum.values.map(({ name, number }) => [name, number]));
+    return { isBoolean: false, values };
   }
-  return { type: field.type, values: field.resolvedType?.values };
+  return field?.fieldKind === "scalar"
+    ? { isBoolean: field.scalar === ScalarType.BOOL, values: undefined }
+    : undefined;
+}
+
+/**
+ * Returns the fields that are set, in the order of their numbers. The order of options is part of
+ * the stored text, and so of a schema's identity.
+ */
+function setFields(type: DescMessage, message: Message): Record<string, unknown> {
+  const fields = type.fields.filter((field) => isFieldSet(message, field));
+  return Object.fromEntries(
+    fields
+      .sort((one, other) => one.number - other.number)
+      .map(({ localName, message: inner }) => {
+        const value = (message as Record<string, unknown>)[localName];
+        const plain = (item: unknown): unknown =>
+          inner ? setFields(inner, item as Message) : item;
+        return [localName, Array.isArray(value) ? value.map(plain) : plain(value)];
+      }),
+  );
 }
 
 /** Every .proto text has a space or a semicolon, and base64 has neither. */
@@ -107,9 +138,10 @@ export const isDescriptor = (text: string): boolean =>
 /** @throws RegistryError `invalidSchema` */
 export function decodeDescriptor(text: string): FileDescriptor {
   try {
-    const bytes = new Uint8Array(base64.length(text));
-    base64.decode(text, bytes, 0);
-    return fileType.toObject(fileType.decode(bytes));
+    // The file, a field and its options add levels to those of the messages.
+    const options = { readUnknownFields: false, recursionLimit: DEPTH_MAX + 10 };
+    const file = fromBinary(FileDescriptorProtoSchema, base64Decode(text), options);
+    return setFields(FileDescriptorProtoSchema, file);
   } catch (error) {
     const cause = (error as Error).message;
     throw invalidSchema(`the text is neither a .proto file nor a base64 descriptor (${cause})`);
@@ -117,6 +149,8 @@ export function decodeDescriptor(text: string): FileDescriptor {
 }
 
 export function encodeDescriptor(descriptor: FileDescriptor): string {
-  const bytes = fileType.encode(descriptor).finish();
-  return base64.encode(bytes, 0, bytes.length);
+  const fields = descriptor as MessageInitShape<typeof FileDescriptorProtoSchema>;
+  return base64Encode(
+    toBinary(FileDescriptorProtoSchema, create(FileDescriptorProtoSchema, fields)),
+  );
 }

@@ -1,5 +1,17 @@
 // Converts a file descriptor into a syntax tree. Custom options stay in the descriptor alone.
 
+import {
+  type Declaration,
+  type Enum,
+  type Extension,
+  type Field,
+  type Import,
+  type Message,
+  type Option,
+  type ProtoFile,
+  type Range,
+  scalarTypes,
+} from "@millrace/schema-formats/internal";
 import { invalidSchema } from "../../registry-error.js";
 import {
   camelCase,
@@ -14,18 +26,6 @@ import {
   standardOption,
   typeNumbers,
 } from "./descriptor.js";
-import {
-  type Declaration,
-  type Enum,
-  type Extension,
-  type Field,
-  type Import,
-  type Message,
-  type Option,
-  type ProtoFile,
-  type Range,
-  scalarTypes,
-} from "./proto-file.js";
 
 const scalarNames = new Map([...scalarTypes].map(([name, number]) => [number, name]));
 
@@ -102,18 +102,10 @@ const enumOf = (descriptor: EnumDescriptor): Enum => ({
   reservedNames: (descriptor.reservedName ?? []).map((name) => checked(name)),
 });
 
-function messageOf(descriptor: MessageDescriptor, scope: string, isProto3: boolean): Message {
+function messageOf(descriptor: MessageDescriptor, isProto3: boolean): Message {
   const { nestedType = [], oneofDecl = [] } = descriptor;
-  const fullName = `${scope}.${descriptor.name}`;
-  const isEntry = ({ options }: MessageDescriptor): boolean => options?.["mapEntry"] === true;
-  const entries = new Map(nestedType.filter(isEntry).map((entry) => [entry.name, entry.field]));
   const fields = (descriptor.field ?? []).map((each): Field => {
     const field = fieldOf(each, isProto3);
-    const local = field.type.startsWith(`${fullName}.`) ? fullName.length + 1 : 0;
-    const [key, value] = entries.get(field.type.slice(local)) ?? [];
-    if (key !== undefined && value !== undefined) {
-      return { ...field, label: "", keyType: typeOf(key), type: typeOf(value) };
-    }
     const oneof = each.proto3Optional === true ? undefined : oneofDecl[each.oneofIndex ?? -1]?.name;
     return oneof === undefined ? field : { ...field, label: "", oneof };
   });
@@ -121,7 +113,7 @@ function messageOf(descriptor: MessageDescriptor, scope: string, isProto3: boole
     ...declarationOf("Message", descriptor),
     fields,
     oneofs: oneofDecl.map((oneof) => declarationOf("Oneof", oneof)),
-    messages: nestedType.filter((n) => !isEntry(n)).map((n) => messageOf(n, fullName, isProto3)),
+    messages: nestedType.map((nested) => messageOf(nested, isProto3)),
     enums: (descriptor.enumType ?? []).map(enumOf),
     extensions: extensionsOf(descriptor.extension, isProto3),
     extensionRanges: rangesOf(descriptor.extensionRange, 1),
@@ -154,7 +146,7 @@ export function fromDescriptor(file: FileDescriptor): ProtoFile {
     syntax,
     options: optionsOf("File", file),
     imports: importsOf(file),
-    messages: (file.messageType ?? []).map((each) => messageOf(each, name && `.${name}`, isProto3)),
+    messages: (file.messageType ?? []).map((each) => messageOf(each, isProto3)),
     enums: (file.enumType ?? []).map(enumOf),
     extensions: extensionsOf(file.extension, isProto3),
     services: (file.service ?? []).map((service) => ({

@@ -1,17 +1,17 @@
 // Writes a syntax tree as the text of a .proto file.
 
-import { alphabetically } from "../json-text.js";
-import type {
-  Container,
-  Enum,
-  Field,
-  Message,
-  Method,
-  Option,
-  ProtoFile,
-  Range,
-  Reserving,
-} from "./proto-file.js";
+import {
+  alphabetically,
+  type Container,
+  type Enum,
+  type Field,
+  type Message,
+  type Method,
+  type Option,
+  type ProtoFile,
+  type Range,
+  type Reserving,
+} from "@millrace/schema-formats/internal";
 
 const quoted = (text: string): string => (/(?<!\\)"/.test(text) ? `'${text}'` : `"${text}"`);
 const rangeText = ([first, last]: Range): string =>

@@ -1,11 +1,13 @@
+import { finish } from "@millrace/schema-formats/internal";
 import fc from "fast-check";
 import protobufjs from "protobufjs";
 import { describe, expect, it } from "vitest";
 import { compare, compareParsed, normalized, parse } from "../../test-support/compare.js";
-import { finish } from "../work.js";
 import { protobuf } from "./protobuf.js";
 
 const file = (body, rest = "") => `syntax = "proto3"; message M { ${body} } ${rest}`;
+const declaredMap = (type) =>
+  `repeated AEntry a = 1; message AEntry { option map_entry = true; string key = 1; ${type} value = 2; }`;
 
 describe("Protobuf compatibility", () => {
   it.each([
@@ -21,6 +23,22 @@ describe("Protobuf compatibility", () => {
       "bool a = 1; bool b = 2;",
       ["M.b"],
     ],
+    [
+      "a renamed oneof that loses a field",
+      "oneof p { bool a = 1; }",
+      "oneof o { bool a = 1; bool b = 2; }",
+      ["M.b"],
+    ],
+    [
+      "a dissolved oneof that loses a field",
+      "bool a = 1;",
+      "oneof o { bool a = 1; bool b = 2; }",
+      ["M.b"],
+    ],
+    ["a removed oneof", "", "oneof o { bool a = 1; bool b = 2; }", []],
+    ["a map that gets an entry type", declaredMap("string"), "map<string, string> a = 1;", []],
+    ["a map that loses its entry type", "map<string, string> a = 1;", declaredMap("string"), []],
+    ["an entry type's value", declaredMap("bool"), declaredMap("string"), ["M.a"]],
     ["recursion", "M a = 1;", "M a = 1;", []],
   ])("judges %s", (_, reader, writer, paths) => {
     expect(compare(protobuf, file(reader), file(writer)).map(({ path }) => path)).toEqual(paths);
@@ -36,6 +54,17 @@ describe("Protobuf compatibility", () => {
     expect(compareParsed(protobuf, holder("bool"), holder("string"))).toMatchObject([
       { path: "p.N.a" },
     ]);
+  });
+
+  it("follows a message into another package, and compares its fields", () => {
+    const imported = parse(
+      protobuf,
+      file("p.N n = 1;", 'import "n.proto";'),
+      new Map([["n.proto", parse(protobuf, "package p; message N { optional bool a = 1; }")]]),
+    );
+    const own = (type) => parse(protobuf, file("N n = 1;", `message N { ${type} a = 1; }`));
+    expect(compareParsed(protobuf, own("bool"), imported)).toEqual([]);
+    expect(compareParsed(protobuf, own("string"), imported)).toMatchObject([{ path: "N.a" }]);
   });
 
   it("lets protobufjs read the same values whenever it finds no incompatibility", () => {
@@ -120,6 +149,41 @@ describe("a Protobuf schema", () => {
   });
 
   it.each([
+    ["white space in a name", file("M\n .N a = 1; M . N b = 2; message N {}"), "M.N b = 2;"],
+    [
+      "a nested type of descriptor.proto",
+      file(
+        "google.protobuf.FieldDescriptorProto.Type a = 1;",
+        'import "google/protobuf/descriptor.proto";',
+      ),
+      "FieldDescriptorProto.Type a = 1;",
+    ],
+    ["an extension inside an option", file("bool a = 1 [(x).(y).z = 1];"), "[(x).(y).z = 1]"],
+  ])("may have %s", (_, schema, printed) => {
+    expect(parse(protobuf, schema).canonical).toContain(printed);
+  });
+
+  it("keeps only those entry types of a descriptor that stand before a message", () => {
+    const throughDescriptor = (body) =>
+      parse(protobuf, finish(parse(protobuf, file(body)).serialized()));
+    const plain = parse(protobuf, file("map<string, bool> a = 1; message N {}")).canonical;
+    expect(throughDescriptor(`message N {} ${declaredMap("bool")}`).canonical).toBe(plain);
+    const counted = throughDescriptor(`${declaredMap("bool")} message N {}`);
+    expect(counted.canonical).toMatch(/message AEntry.*message N/s);
+    expect(counted.withoutMapEntries()).toBe(plain);
+  });
+
+  it("keeps 100 levels through its descriptor", () => {
+    const deep = parse(
+      protobuf,
+      "message M { optional bool a = 1 [lazy = true];".repeat(100) + "}".repeat(100),
+    );
+    expect(parse(protobuf, finish(deep.serialized())).canonical).toBe(deep.canonical);
+  });
+
+  it.each([
+    ["an edition", 'edition = "2023";'],
+    ["a group", "message M { optional group G = 1 {} }"],
     ["a cut text", "message M { int32 a = "],
     ["an open comment", "/* message"],
     ["an unknown type", file("N a = 1;")],

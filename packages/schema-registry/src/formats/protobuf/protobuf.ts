@@ -1,12 +1,16 @@
 // The Protobuf format: a .proto text, or a file descriptor in base64.
 
+import {
+  type LinkedFile,
+  linkProto,
+  parseProto,
+  type Work,
+} from "@millrace/schema-formats/internal";
 import type { Format, ParsedSchema } from "../format.js";
-import type { Work } from "../work.js";
 import { ProtoComparison } from "./compare-proto.js";
 import { decodeDescriptor, encodeDescriptor, isDescriptor } from "./descriptor.js";
 import { fromDescriptor } from "./from-descriptor.js";
-import { type LinkedFile, linkProto } from "./link-proto.js";
-import { parseProto } from "./parse-proto.js";
+import { hasCountedEntries, withMaps } from "./map-entries.js";
 import { printProto } from "./print-proto.js";
 import { toDescriptor } from "./to-descriptor.js";
 
@@ -17,7 +21,7 @@ interface ProtobufSchema extends ParsedSchema {
 function* textOf(descriptor: string): Work<string> {
   const decoded = decodeDescriptor(descriptor);
   yield;
-  const file = fromDescriptor(decoded);
+  const file = withMaps(fromDescriptor(decoded), true);
   yield;
   return printProto(file);
 }
@@ -34,6 +38,8 @@ export const protobuf: Format<ProtobufSchema> = {
       linked,
       descriptor,
       canonical: printProto(file),
+      withoutMapEntries: () =>
+        hasCountedEntries(file) ? printProto(withMaps(file, false)) : undefined,
       *normalized() {
         yield;
         return printProto(linked.qualified, true);

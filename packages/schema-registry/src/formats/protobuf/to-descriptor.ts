@@ -2,6 +2,19 @@
 
 import { createTextDecoder } from "@millrace/runtime";
 import {
+  type Declaration,
+  type Enum,
+  type Extension,
+  type Field,
+  type Import,
+  isString,
+  type LinkedFile,
+  type Message,
+  type Range,
+  scalarTypes,
+  Tokens,
+} from "@millrace/schema-formats/internal";
+import {
   camelCase,
   type EnumDescriptor,
   type FieldDescriptor,
@@ -15,18 +28,6 @@ import {
   standardOption,
   typeNumbers,
 } from "./descriptor.js";
-import type { LinkedFile } from "./link-proto.js";
-import {
-  type Declaration,
-  type Enum,
-  type Extension,
-  type Field,
-  type Import,
-  type Message,
-  type Range,
-  scalarTypes,
-} from "./proto-file.js";
-import { isString, Tokens } from "./tokens.js";
 
 const decoder = createTextDecoder();
 const escapes: Readonly<Record<string, number>> = { a: 7, b: 8, t: 9, n: 10, v: 11, f: 12, r: 13 };
@@ -67,7 +68,7 @@ function namedOf(kind: OptionsKind, { name, options }: Declaration): NamedDescri
         ? standard.values[option.value]
         : 0;
     } else if (standard !== undefined) {
-      values[key] = standard.type === "bool" ? option.value === "true" : stringOf(option.value);
+      values[key] = standard.isBoolean ? option.value === "true" : stringOf(option.value);
     }
   }
   return { name, options: Object.keys(values).length > 0 ? values : undefined };

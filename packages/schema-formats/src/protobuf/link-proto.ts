@@ -1,41 +1,21 @@
 // Resolves the type names of a file by Protobuf's scoping rules, and checks its declarations.
 
-import { DEPTH_MAX, NAME_LENGTH_MAX } from "../../limits.js";
-import { invalidSchema } from "../../registry-error.js";
-import { builtInFiles, isBuiltInEnum } from "./built-in-files.js";
+import { DEPTH_MAX, NAME_LENGTH_MAX } from "../limits.js";
+import { SchemaError } from "../schema-error.js";
+import { finish } from "../work.js";
+import { builtInFiles } from "./built-in-files.js";
+import type { Definition, LinkedExtension, LinkedField, LinkedFile } from "./linked-file.js";
+import { parseProto } from "./parse-proto.js";
 import {
   type Container,
+  type Extension,
   type Field,
+  isMapEntry,
   type Message,
   type ProtoFile,
   type Range,
   scalarTypes,
 } from "./proto-file.js";
-
-export interface Definition {
-  readonly kind: "message" | "enum";
-  readonly fullName: string;
-  /** The fields of a message, by number. A built-in message lists none. */
-  readonly fields: Map<number, LinkedField>;
-  /** The numbers of a proto2 enum, which is closed: a reader drops every other value. */
-  readonly closedValues?: ReadonlySet<number> | undefined;
-}
-
-export interface LinkedField extends Field {
-  /** Undefined for a scalar type. */
-  readonly target: Definition | undefined;
-}
-
-export interface LinkedFile {
-  /** The file with full type names, each with a leading dot. */
-  readonly qualified: ProtoFile;
-  /** The file's own types, by full name. */
-  readonly own: ReadonlyMap<string, Definition>;
-  /** The types that an importer sees: its own, and those of its public imports. */
-  readonly exported: ReadonlySet<Definition>;
-  /** The types that the file itself sees, by full name. */
-  readonly visible: ReadonlyMap<string, Definition>;
-}
 
 class Scope {
   readonly parent: Scope | undefined;
@@ -47,7 +27,7 @@ class Scope {
     this.parent = parent;
     this.fullName = parent?.fullName ? `${parent.fullName}.${name}` : name;
     if (this.fullName.length > NAME_LENGTH_MAX) {
-      throw invalidSchema(
+      throw new SchemaError(
         `a full name has at most ${NAME_LENGTH_MAX} characters: ${this.fullName}`,
       );
     }
@@ -76,16 +56,14 @@ class Scope {
   }
 }
 
-function builtIn(path: string): Definition[] {
-  const names = builtInFiles.get(path);
-  if (names === undefined) {
-    throw invalidSchema(`the import "${path}" is unknown: register that file and add a reference`);
+const linkedBuiltIns = new Map<string, LinkedFile>();
+
+function builtIn(path: string): LinkedFile | undefined {
+  const text = builtInFiles().get(path);
+  if (text !== undefined && !linkedBuiltIns.has(path)) {
+    linkedBuiltIns.set(path, linkProto(finish(parseProto(text)), new Map()));
   }
-  return names.map((fullName) => ({
-    kind: isBuiltInEnum(fullName) ? "enum" : "message",
-    fullName,
-    fields: new Map(),
-  }));
+  return linkedBuiltIns.get(path);
 }
 
 /** Returns the first number that lies in one of the ranges. */
@@ -106,19 +84,33 @@ class Linker {
   readonly #root = new Scope();
   readonly #own = new Map<string, Definition>();
   readonly #visible = new Map<string, Definition>();
+  readonly #extensions: LinkedExtension[] = [];
+  readonly #file: ProtoFile;
+  readonly #isLenient: boolean;
 
-  link(file: ProtoFile, references: ReadonlyMap<string, LinkedFile>): LinkedFile {
+  constructor(file: ProtoFile, isLenient: boolean) {
+    this.#file = file;
+    this.#isLenient = isLenient;
+  }
+
+  link(references: ReadonlyMap<string, LinkedFile>): LinkedFile {
+    const file = this.#file;
     if (file.name.split(".").length > DEPTH_MAX) {
-      throw invalidSchema(`the package is nested deeper than ${DEPTH_MAX} levels`);
+      throw new SchemaError(`the package is nested deeper than ${DEPTH_MAX} levels`);
     }
     const exported = new Set<Definition>();
-    const imported = new Set<string>();
+    const imported = new Map<string, LinkedFile>();
     for (const { modifier, path } of file.imports) {
       if (imported.has(path)) {
-        throw invalidSchema(`the file "${path}" is imported twice`);
+        this.#violation(`the file "${path}" is imported twice`);
       }
-      imported.add(path);
-      for (const definition of references.get(path)?.exported ?? builtIn(path)) {
+      const other = references.get(path) ?? builtIn(path);
+      if (other === undefined) {
+        this.#violation(`the import "${path}" is unknown: register that file and add a reference`);
+        continue;
+      }
+      imported.set(path, other);
+      for (const definition of other.exported) {
         this.#root.enter(definition.fullName).definition = definition;
         this.#visible.set(definition.fullName, definition);
         if (modifier === "public") {
@@ -127,7 +119,7 @@ class Linker {
       }
     }
     const scope = this.#root.enter(file.name);
-    this.#declare(file, scope, file.syntax);
+    this.#declare(file, scope);
     const services = file.services.map((service) => ({
       ...service,
       methods: service.methods.map((method) => ({
@@ -141,27 +133,41 @@ class Linker {
       own: this.#own,
       exported: new Set([...exported, ...this.#own.values()]),
       visible: this.#visible,
+      imported,
+      extensions: this.#extensions,
     };
   }
 
-  #declare({ enums, messages }: Container, outer: Scope, syntax: ProtoFile["syntax"]): void {
-    for (const { name, values } of enums) {
-      const closed = syntax === "proto2" ? new Set(values.map(({ number }) => number)) : undefined;
-      this.#define(outer.enter(name), "enum", closed);
-    }
-    for (const message of messages) {
-      const scope = outer.enter(message.name);
-      this.#define(scope, "message");
-      this.#declare(message, scope, syntax);
+  #violation(problem: string): void {
+    if (!this.#isLenient) {
+      throw new SchemaError(problem);
     }
   }
 
-  #define(scope: Scope, kind: Definition["kind"], closedValues?: ReadonlySet<number>): void {
+  #declare({ enums, messages }: Container, outer: Scope): void {
+    const isClosed = this.#file.syntax === "proto2";
+    for (const declaration of enums) {
+      const numbers = declaration.values.map(({ number }) => number);
+      this.#define(outer.enter(declaration.name), {
+        kind: "enum",
+        declaration,
+        isMapEntry: false,
+        closedValues: isClosed ? new Set(numbers) : undefined,
+      });
+    }
+    for (const declaration of messages) {
+      const scope = outer.enter(declaration.name);
+      this.#define(scope, { kind: "message", declaration, isMapEntry: isMapEntry(declaration) });
+      this.#declare(declaration, scope);
+    }
+  }
+
+  #define(scope: Scope, declared: Omit<Definition, "fullName" | "file" | "fields">): void {
     const { fullName } = scope;
     if (this.#own.has(fullName)) {
-      throw invalidSchema(`the type ${fullName} is defined twice`);
+      throw new SchemaError(`the type ${fullName} is defined twice`);
     }
-    scope.definition = { kind, fullName, fields: new Map(), closedValues };
+    scope.definition = { ...declared, fullName, file: this.#file, fields: new Map() };
     this.#own.set(fullName, scope.definition);
     this.#visible.set(fullName, scope.definition);
   }
@@ -170,11 +176,18 @@ class Linker {
     return {
       ...container,
       messages: container.messages.map((each) => this.#message(each, scope.enter(each.name))),
-      extensions: container.extensions.map(({ extendee, fields }) => ({
-        extendee: this.#fullName(extendee, scope, "extend"),
-        fields: fields.map((field) => this.#field(field, scope)),
-      })),
+      extensions: container.extensions.map((each) => this.#extension(each, scope)),
     };
+  }
+
+  #extension(extension: Extension, scope: Scope): Extension {
+    const extendee = this.#fullName(extension.extendee, scope, "extend");
+    const fields = extension.fields.map((field) => this.#field(field, scope));
+    for (const field of fields) {
+      const name = `${scope.fullName && `.${scope.fullName}`}.${field.name}`;
+      this.#extensions.push({ extendee, name, field });
+    }
+    return { extendee, fields };
   }
 
   #message(message: Message, scope: Scope): Message {
@@ -183,7 +196,7 @@ class Linker {
     for (const field of message.fields) {
       if (names.has(field.name) || fields.has(field.number)) {
         const problem = `its name or its number ${field.number} is reserved or used twice`;
-        throw invalidSchema(`${fullName}.${field.name}: ${problem}`);
+        throw new SchemaError(`${fullName}.${field.name}: ${problem}`);
       }
       names.add(field.name);
       fields.set(field.number, this.#field(field, scope));
@@ -191,7 +204,7 @@ class Linker {
     const reserved = firstWithin([...fields.keys()], message.reservedRanges);
     if (reserved !== undefined) {
       const name = fields.get(reserved)?.name;
-      throw invalidSchema(`${fullName}.${name}: the number ${reserved} is reserved`);
+      this.#violation(`${fullName}.${name}: the number ${reserved} is reserved`);
     }
     return { ...this.#qualify(message, scope), fields: [...fields.values()] };
   }
@@ -202,7 +215,7 @@ class Linker {
       keyType !== undefined &&
       (!scalarTypes.has(keyType) || /double|float|bytes/.test(keyType))
     ) {
-      throw invalidSchema(`${scope.fullName}.${name}: ${keyType} cannot be the key of a map`);
+      throw new SchemaError(`${scope.fullName}.${name}: ${keyType} cannot be the key of a map`);
     }
     const target = scalarTypes.has(type) ? undefined : this.#find(type, scope, name);
     const fullName = target === undefined ? type : `.${target.fullName}`;
@@ -210,21 +223,26 @@ class Linker {
   }
 
   #fullName(type: string, scope: Scope, user: string): string {
-    return `.${this.#find(type, scope, user).fullName}`;
+    const definition = this.#find(type, scope, user);
+    return definition === undefined ? type : `.${definition.fullName}`;
   }
 
-  #find(type: string, scope: Scope, user: string): Definition {
+  #find(type: string, scope: Scope, user: string): Definition | undefined {
     const definition = scope.find(type.split("."));
     if (definition === undefined) {
       const problem = `the type ${type} is unknown: define it, or import its file`;
-      throw invalidSchema(`${scope.fullName}.${user}: ${problem}`);
+      this.#violation(`${scope.fullName}.${user}: ${problem}`);
     }
     return definition;
   }
 }
 
-/** @throws RegistryError `invalidSchema` */
+/**
+ * @param isLenient leaves unknown imports and types unresolved, since a codec may never need them
+ * @throws SchemaError
+ */
 export const linkProto = (
   file: ProtoFile,
   references: ReadonlyMap<string, LinkedFile>,
-): LinkedFile => new Linker().link(file, references);
+  isLenient = false,
+): LinkedFile => new Linker(file, isLenient).link(references);

@@ -1,6 +1,6 @@
 // The tokens of a .proto file.
 
-import { invalidSchema } from "../../registry-error.js";
+import { SchemaError } from "../schema-error.js";
 
 const SKIPPED = /\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\//y;
 const TOKEN =
@@ -51,7 +51,12 @@ export class Tokens {
   }
 
   typeName(): string {
-    return TYPE_NAME.test(this.next) ? this.take() : this.unexpected("a type name");
+    let name = "";
+    // White space may surround the dots.
+    do {
+      name += /^[\w.]+$/.test(this.next) ? this.take() : this.unexpected("a type name");
+    } while (name.endsWith(".") || this.next.startsWith("."));
+    return TYPE_NAME.test(name) ? name : this.fail(`expected a type name, but found ${name}`);
   }
 
   /** Returns the text between the quotes, with its escapes. */
@@ -76,6 +81,6 @@ export class Tokens {
 
   fail(problem: string): never {
     const line = this.#text.slice(0, this.#start).split("\n").length;
-    throw invalidSchema(`line ${line}: ${problem}`);
+    throw new SchemaError(`line ${line}: ${problem}`);
   }
 }

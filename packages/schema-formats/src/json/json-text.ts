@@ -1,8 +1,8 @@
 // JSON that survives a round trip. `JSON.parse` rounds 64-bit defaults and bounds, moves keys that
 // look like integers, and has no limit on nesting.
 
-import { invalidSchema } from "../registry-error.js";
-import { finish, type Work } from "./work.js";
+import { SchemaError } from "../schema-error.js";
+import { finish, type Work } from "../work.js";
 
 export class JsonNumber {
   readonly text: string;
@@ -20,6 +20,7 @@ export type JsonObject = Map<string, Json>;
 export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject;
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const COMMENT = /\/\/[^\n]*|\/\*[\s\S]*?\*\//y;
 const literals = [true, false, null] as const;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -29,12 +30,14 @@ const VALUES_PER_SLICE = 256;
 class JsonReader {
   readonly #text: string;
   readonly #depthMax: number;
+  readonly #allowsComments: boolean;
   #at = 0;
   #count = 0;
 
-  constructor(text: string, depthMax: number) {
+  constructor(text: string, depthMax: number, allowsComments: boolean) {
     this.#text = text;
     this.#depthMax = depthMax;
+    this.#allowsComments = allowsComments;
   }
 
   *document(): Work<Json> {
@@ -51,7 +54,7 @@ class JsonReader {
       return first === '"' ? this.#string() : this.#scalar();
     }
     if (depth > this.#depthMax) {
-      throw invalidSchema(`the JSON text is nested deeper than ${this.#depthMax} levels`);
+      throw new SchemaError(`the JSON text is nested deeper than ${this.#depthMax} levels`);
     }
     this.#at++;
     return yield* first === "{" ? this.#object(depth) : this.#array(depth);
@@ -117,11 +120,21 @@ class JsonReader {
   }
 
   #peek(): string | undefined {
-    let next = this.#text[this.#at];
-    while (next === " " || next === "\n" || next === "\t" || next === "\r") {
-      next = this.#text[++this.#at];
+    for (;;) {
+      const next = this.#text[this.#at];
+      if (next === " " || next === "\n" || next === "\t" || next === "\r") {
+        this.#at++;
+      } else if (next !== "/" || !this.#skipComment()) {
+        return next;
+      }
     }
-    return next;
+  }
+
+  #skipComment(): boolean {
+    COMMENT.lastIndex = this.#at;
+    const isThere = this.#allowsComments && COMMENT.test(this.#text);
+    this.#at = isThere ? COMMENT.lastIndex : this.#at;
+    return isThere;
   }
 
   #accept(symbol: string): boolean {
@@ -131,13 +144,15 @@ class JsonReader {
   }
 
   #fail(expected: string): never {
-    throw invalidSchema(`the text is not JSON: expected ${expected} at position ${this.#at}`);
+    const lines = this.#text.slice(0, this.#at).split("\n");
+    const place = `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`;
+    throw new SchemaError(`the text is not JSON: expected ${expected} at ${place}`);
   }
 }
 
-/** @throws RegistryError `invalidSchema` */
-export const parseJson = (text: string, depthMax: number): Work<Json> =>
-  new JsonReader(text, depthMax).document();
+/** @throws SchemaError */
+export const parseJson = (text: string, depthMax: number, allowsComments = false): Work<Json> =>
+  new JsonReader(text, depthMax, allowsComments).document();
 
 export const alphabetically = (one: string, other: string): number =>
   one < other ? -1 : Number(one > other);

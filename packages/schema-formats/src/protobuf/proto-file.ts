@@ -44,6 +44,8 @@ export interface Message extends Container, Reserving {
   readonly fields: Field[];
   readonly oneofs: Declaration[];
   readonly extensionRanges: Range[];
+  /** The message is the body of a proto2 group. */
+  readonly isGroup?: boolean | undefined;
 }
 
 export interface Enum extends Declaration, Reserving {
@@ -68,10 +70,14 @@ export interface Import {
 
 /** `name` is the package. */
 export interface ProtoFile extends Container {
-  readonly syntax: "proto2" | "proto3";
+  readonly syntax: "proto2" | "proto3" | "editions";
   readonly imports: Import[];
   readonly services: Service[];
 }
+
+/** Returns whether a message is the type of a map's entries, which descriptors declare. */
+export const isMapEntry = ({ options }: Message): boolean =>
+  options.some(({ name, value }) => name === "map_entry" && value === "true");
 
 export const FIELD_NUMBER_MAX = 2 ** 29 - 1;
 export const ENUM_NUMBER_MAX = 2 ** 31 - 1;

@@ -1,12 +1,13 @@
 // Reads an Avro schema by the specification (version 1.12), and rewrites its JSON canonically.
 // avsc cannot do this job in a broker: it compiles every record type with `new Function`.
 
-import { DEPTH_MAX, NAME_LENGTH_MAX } from "../../limits.js";
-import { invalidSchema } from "../../registry-error.js";
-import { type Json, JsonNumber, type JsonObject, printJson } from "../json-text.js";
+import { type Json, JsonNumber, type JsonObject, parseJson } from "../json/json-text.js";
+import { DEPTH_MAX, NAME_LENGTH_MAX } from "../limits.js";
+import { SchemaError } from "../schema-error.js";
 import type { Work } from "../work.js";
 import {
   type AvroType,
+  type LogicalType,
   type Named,
   type NamedType,
   primitives,
@@ -14,6 +15,8 @@ import {
   typeName,
 } from "./avro-type.js";
 
+/** A nested record takes three levels of JSON: the record, its fields, and the field. */
+const JSON_DEPTH_MAX = 3 * DEPTH_MAX + 3;
 const NAME = /^[A-Za-z_]\w*$/;
 const primitiveTypes = new Map<string, AvroType>(primitives.map((kind) => [kind, { kind }]));
 
@@ -27,7 +30,7 @@ interface Place {
 type Read = readonly [type: AvroType, json: Json];
 
 function fail({ path }: Place, problem: string): never {
-  throw invalidSchema(`${path || "/"}: ${problem}`);
+  throw new SchemaError(`${path || "/"}: ${problem}`);
 }
 
 const shortNameOf = (name: string): string => name.slice(name.lastIndexOf(".") + 1);
@@ -45,36 +48,53 @@ function nameIn(json: JsonObject, place: Place): string {
   return typeof name === "string" ? name : fail(place, '"name" must be a string');
 }
 
-function strings(value: Json, key: string, place: Place): string[] {
-  return Array.isArray(value) && value.every((item) => typeof item === "string")
-    ? value
-    : fail(place, `"${key}" must be an array of strings`);
-}
+const areStrings = (value: Json): value is string[] =>
+  Array.isArray(value) && value.every((item) => typeof item === "string");
 
-function assertName(name: string, place: Place): void {
-  if (!NAME.test(name)) {
-    const rule = "use letters, digits and _, and no digit first";
-    fail(place, `${JSON.stringify(name)} is not a valid name: ${rule}`);
-  }
-}
-
-function logicalTypeOf(json: JsonObject): string | undefined {
-  const logical = json.get("logicalType");
-  if (logical !== "decimal") {
-    return typeof logical === "string" ? logical : undefined;
-  }
-  const parameter = (key: string): string => printJson(json.get(key) ?? new JsonNumber("0"));
-  return `decimal(${parameter("precision")},${parameter("scale")})`;
+function logicalTypeOf(json: JsonObject): LogicalType | undefined {
+  const name = json.get("logicalType");
+  const parameter = (key: string): number => {
+    const value = json.get(key);
+    return name === "decimal" && value instanceof JsonNumber ? value.value : 0;
+  };
+  return typeof name === "string"
+    ? { name, precision: parameter("precision"), scale: parameter("scale") }
+    : undefined;
 }
 
 /** Rewrites the objects of the JSON tree in place. */
-export class AvroParser {
+class AvroParser {
   /** The types that the schema itself defines. */
   readonly defined = new Map<string, NamedType>();
   readonly #referenced: ReadonlyMap<string, NamedType>;
+  readonly #isLenient: boolean;
 
-  constructor(referenced: ReadonlyMap<string, NamedType>) {
+  constructor(referenced: ReadonlyMap<string, NamedType>, isLenient: boolean) {
     this.#referenced = referenced;
+    this.#isLenient = isLenient;
+  }
+
+  /** Reports a broken rule that does not prevent encoding and decoding. */
+  #violation(place: Place, problem: string): void {
+    if (!this.#isLenient) {
+      fail(place, problem);
+    }
+  }
+
+  #checkName(name: string, place: Place): void {
+    if (!NAME.test(name)) {
+      const rule = "use letters, digits and _, and no digit first";
+      this.#violation(place, `${JSON.stringify(name)} is not a valid name: ${rule}`);
+    }
+  }
+
+  #aliases(json: JsonObject, place: Place): string[] {
+    const aliases = json.get("aliases") ?? [];
+    if (!areStrings(aliases)) {
+      this.#violation(place, '"aliases" must be an array of strings');
+      return [];
+    }
+    return aliases;
   }
 
   *read(json: Json, outer: Place = { path: "", namespace: "", depth: 0 }): Work<Read> {
@@ -84,7 +104,7 @@ export class AvroParser {
     }
     const place = { ...outer, depth: outer.depth + 1 };
     if (place.depth > DEPTH_MAX) {
-      fail(place, `types are nested deeper than ${DEPTH_MAX} levels`);
+      this.#violation(place, `types are nested deeper than ${DEPTH_MAX} levels`);
     }
     if (Array.isArray(json)) {
       return yield* this.#union(json, place);
@@ -116,11 +136,11 @@ export class AvroParser {
     const seen = new Set<string>();
     for (const [branch] of read) {
       if (branch.kind === "union") {
-        fail(place, "a union cannot contain a union directly");
+        this.#violation(place, "a union cannot contain a union directly");
       }
       const key = `${branch.kind} ${typeName(branch)}`;
       if (seen.has(key)) {
-        fail(place, `the union contains ${typeName(branch)} twice`);
+        this.#violation(place, `the union contains ${typeName(branch)} twice`);
       }
       seen.add(key);
     }
@@ -144,10 +164,11 @@ export class AvroParser {
           json,
         ];
       default: {
-        const [type, name] =
-          typeof kind === "string"
-            ? this.#byName(kind, place)
-            : fail(place, '"type" must be a name here');
+        if (typeof kind !== "string") {
+          this.#violation(place, '"type" must be a name here');
+          return yield* this.read(kind, place);
+        }
+        const [type, name] = this.#byName(kind, place);
         const annotated = "name" in type ? type : { ...type, logical: logicalTypeOf(json) };
         return [annotated, json.size === 1 ? name : json];
       }
@@ -171,13 +192,13 @@ export class AvroParser {
     for (const field of fields) {
       const name = nameIn(field, outer);
       const place = { path: `${outer.path}/${name}`, namespace, depth: outer.depth };
-      assertName(name, place);
+      this.#checkName(name, place);
       if (record.fields.has(name)) {
-        fail(place, "the field is declared twice");
+        this.#violation(place, "the field is declared twice");
       }
       record.fields.set(name, {
         name,
-        aliases: strings(field.get("aliases") ?? [], "aliases", place),
+        aliases: this.#aliases(field, place),
         type: yield* this.#child(field, "type", place),
         default: field.get("default"),
       });
@@ -187,19 +208,23 @@ export class AvroParser {
 
   #enum(json: JsonObject, place: Place): AvroType {
     const named = this.#named(json, place);
-    const listed = strings(member(json, "symbols", place), "symbols", place);
+    const listed = member(json, "symbols", place);
+    if (!areStrings(listed)) {
+      fail(place, '"symbols" must be an array of strings');
+    }
     const symbols = new Set(listed);
     for (const symbol of symbols) {
-      assertName(symbol, place);
+      this.#checkName(symbol, place);
     }
     if (symbols.size < listed.length) {
-      fail(place, `the enum ${named.name} lists a symbol twice`);
+      this.#violation(place, `the enum ${named.name} lists a symbol twice`);
     }
     const fallback = json.get("default") ?? null;
     if (fallback !== null && !symbols.has(fallback as string)) {
-      fail(place, `the default of the enum ${named.name} is none of its symbols`);
+      this.#violation(place, `the default of the enum ${named.name} is none of its symbols`);
     }
-    return this.#define({ ...named, kind: "enum", symbols, hasDefault: fallback !== null });
+    const symbol = typeof fallback === "string" ? fallback : undefined;
+    return this.#define({ ...named, kind: "enum", symbols: listed, default: symbol });
   }
 
   #fixed(json: JsonObject, place: Place): AvroType {
@@ -218,23 +243,53 @@ export class AvroParser {
   #named(json: JsonObject, place: Place): Named {
     const given = json.get("namespace") ?? place.namespace;
     if (typeof given !== "string") {
-      fail(place, '"namespace" must be a string');
+      this.#violation(place, '"namespace" must be a string');
     }
-    const name = qualified(nameIn(json, place), given);
+    const name = qualified(
+      nameIn(json, place),
+      typeof given === "string" ? given : place.namespace,
+    );
     const [shortName, namespace] = [shortNameOf(name), namespaceOf(name)];
     if (name.length > NAME_LENGTH_MAX) {
-      fail(place, `a full name has at most ${NAME_LENGTH_MAX} characters`);
+      this.#violation(place, `a full name has at most ${NAME_LENGTH_MAX} characters`);
     }
-    // Namespaces are not checked: schemas in use have hyphens in theirs, which Java accepts.
-    assertName(shortName, place);
+    // Namespaces are not checked, because schemas in use have hyphens in theirs.
+    this.#checkName(shortName, place);
     if (this.defined.has(name) || primitiveTypes.has(name)) {
-      fail(place, `the type ${name} is defined twice`);
+      this.#violation(place, `the type ${name} is defined twice`);
     }
     json.set("name", shortName).set("namespace", namespace);
     if (namespace === place.namespace) {
       json.delete("namespace");
     }
-    const aliases = strings(json.get("aliases") ?? [], "aliases", place).map(shortNameOf);
+    const aliases = this.#aliases(json, place).map(shortNameOf);
     return { name, shortName, aliases: new Set(aliases), logical: logicalTypeOf(json) };
   }
+}
+
+export interface ParsedAvro {
+  readonly root: AvroType;
+  /** The named types of the schema and of its references. */
+  readonly types: ReadonlyMap<string, NamedType>;
+  /** The schema's canonical JSON. */
+  readonly json: Json;
+}
+
+/**
+ * Parses a schema. The text may have comments, as it may for Avro's Java library.
+ * @param isLenient skips the rules that a codec does not depend on
+ * @throws SchemaError
+ */
+export function* parseAvro(
+  text: string,
+  references: Iterable<ParsedAvro>,
+  isLenient = false,
+): Work<ParsedAvro> {
+  const types = new Map([...new Set(references)].flatMap((each) => [...each.types]));
+  const parser = new AvroParser(types, isLenient);
+  const [root, json] = yield* parser.read(yield* parseJson(text, JSON_DEPTH_MAX, true));
+  for (const [name, type] of parser.defined) {
+    types.set(name, type);
+  }
+  return { root, types, json };
 }

@@ -1,6 +1,6 @@
 // An Avro schema as a graph of types.
 
-import type { Json } from "../json-text.js";
+import type { Json } from "../json/json-text.js";
 
 export const primitives = [
   "null",
@@ -13,9 +13,15 @@ export const primitives = [
   "string",
 ] as const;
 
+export interface LogicalType {
+  readonly name: string;
+  /** The parameters of a decimal; otherwise 0. */
+  readonly precision: number;
+  readonly scale: number;
+}
+
 interface Annotated {
-  /** The logical type with its parameters, such as `decimal(9,2)`. */
-  readonly logical?: string | undefined;
+  readonly logical?: LogicalType | undefined;
 }
 
 export interface Named extends Annotated {
@@ -39,8 +45,13 @@ export type RecordType = Named & {
 };
 export type EnumType = Named & {
   readonly kind: "enum";
-  readonly symbols: ReadonlySet<string>;
-  readonly hasDefault: boolean;
+  readonly symbols: readonly string[];
+  /** The symbol that a reader uses in place of an unknown one. */
+  readonly default: string | undefined;
+};
+export type UnionType = Annotated & {
+  readonly kind: "union";
+  readonly branches: readonly AvroType[];
 };
 export type NamedType =
   | RecordType
@@ -51,6 +62,6 @@ export type AvroType =
   | NamedType
   | (Annotated & { readonly kind: (typeof primitives)[number] })
   | (Annotated & { readonly kind: "array" | "map"; readonly element: AvroType })
-  | (Annotated & { readonly kind: "union"; readonly branches: readonly AvroType[] });
+  | UnionType;
 
 export const typeName = (type: AvroType): string => ("name" in type ? type.name : type.kind);

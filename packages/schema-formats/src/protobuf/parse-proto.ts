@@ -1,9 +1,7 @@
-// Reads the text of a .proto file by the language specification (proto2 and proto3). The parser of
-// protobufjs cannot do this job: it forgets what a descriptor needs, such as public imports, and
-// takes quadratic time in the fields of a message.
+// Reads the text of a .proto file by the language specification, in linear time.
 
-import { DEPTH_MAX } from "../../limits.js";
-import type { Work } from "../work.js";
+import { DEPTH_MAX } from "../limits.js";
+import { finish, type Work } from "../work.js";
 import {
   type Container,
   type Declaration,
@@ -34,9 +32,11 @@ const container = (name: string): Container => ({
 
 class ProtoParser {
   readonly #tokens: Tokens;
+  readonly #isLenient: boolean;
   #syntax: ProtoFile["syntax"] = "proto2";
 
-  constructor(text: string) {
+  constructor(text: string, isLenient: boolean) {
+    this.#isLenient = isLenient;
     this.#tokens = new Tokens(text);
   }
 
@@ -50,11 +50,11 @@ class ProtoParser {
         file.name = tokens.typeName();
         tokens.expect(";");
       } else if (tokens.accept("import")) {
-        const modifier = (["public", "weak"] as const).find((word) => tokens.accept(word)) ?? "";
-        file.imports.push({ modifier, path: tokens.string() });
-        tokens.expect(";");
+        file.imports.push(this.#import());
       } else if (tokens.accept("service")) {
         file.services.push(yield* this.#service());
+      } else if (this.#isLenient && (tokens.next === "syntax" || tokens.next === "edition")) {
+        this.#readSyntax();
       } else if (!this.#common(file) && !(yield* this.#definition(file, 1))) {
         tokens.unexpected("message, enum, service, extend, import, option or one package");
       }
@@ -62,12 +62,36 @@ class ProtoParser {
     return { ...file, syntax: this.#syntax };
   }
 
+  /** Reports what the registry refuses, although a codec can use the rest of the file. */
+  #violation(problem: string): void {
+    if (!this.#isLenient) {
+      this.#tokens.fail(problem);
+    }
+  }
+
+  #import(): Import {
+    const tokens = this.#tokens;
+    const modifier = (["public", "weak"] as const).find((word) => tokens.accept(word)) ?? "";
+    if (this.#syntax === "editions") {
+      tokens.accept("option");
+    }
+    let path = tokens.string();
+    while (isString(tokens.next)) {
+      path += tokens.string();
+    }
+    tokens.expect(";");
+    return { modifier, path };
+  }
+
   #readSyntax(): void {
     const tokens: Tokens = this.#tokens;
-    if (tokens.next === "edition") {
-      tokens.fail("editions are not supported: use proto2 or proto3");
-    }
-    if (tokens.accept("syntax")) {
+    if (tokens.accept("edition")) {
+      this.#violation("editions are not supported: use proto2 or proto3");
+      tokens.expect("=");
+      tokens.string();
+      tokens.expect(";");
+      this.#syntax = "editions";
+    } else if (tokens.accept("syntax")) {
       tokens.expect("=");
       const syntax = tokens.string();
       if (syntax !== "proto2" && syntax !== "proto3") {
@@ -82,7 +106,9 @@ class ProtoParser {
   #common({ options }: Pick<Declaration, "options">): boolean {
     if (this.#tokens.accept("option")) {
       options.push(this.#option());
-      this.#tokens.expect(";");
+      if (!this.#isLenient) {
+        this.#tokens.expect(";");
+      }
       return true;
     }
     return this.#tokens.accept(";");
@@ -106,13 +132,16 @@ class ProtoParser {
   }
 
   *#definition(owner: Container, depth: number): Work<boolean> {
+    if (this.#syntax === "editions" && /^(export|local)$/.test(this.#tokens.next)) {
+      this.#tokens.take();
+    }
     if (this.#tokens.accept("message")) {
-      owner.messages.push(yield* this.#message(depth));
+      owner.messages.push(yield* this.#message(this.#tokens.name(), depth));
     } else if (this.#tokens.accept("enum")) {
       owner.enums.push(yield* this.#enum());
     } else if (this.#tokens.accept("extend")) {
       const extension: Extension = { extendee: this.#tokens.typeName(), fields: [] };
-      yield* this.#block({ options: [] }, () => extension.fields.push(this.#field()));
+      yield* this.#block({ options: [] }, () => extension.fields.push(this.#field(owner, depth)));
       owner.extensions.push(extension);
     } else {
       return false;
@@ -120,13 +149,13 @@ class ProtoParser {
     return true;
   }
 
-  *#message(depth: number): Work<Message> {
+  *#message(name: string, depth: number): Work<Message> {
     const tokens = this.#tokens;
     if (depth > DEPTH_MAX) {
       tokens.fail(`messages are nested deeper than ${DEPTH_MAX} levels`);
     }
     const message: Message = {
-      ...container(tokens.name()),
+      ...container(name),
       fields: [],
       oneofs: [],
       extensionRanges: [],
@@ -138,20 +167,23 @@ class ProtoParser {
       if (tokens.accept("oneof")) {
         const oneof = { name: tokens.name(), options: [] };
         message.oneofs.push(oneof);
-        yield* this.#block(oneof, () => message.fields.push(this.#field(oneof.name)));
+        yield* this.#block(oneof, () =>
+          message.fields.push(this.#field(message, depth + 1, oneof.name)),
+        );
       } else if (tokens.accept("reserved")) {
         this.#reserved(message, 1, FIELD_NUMBER_MAX);
       } else if (tokens.accept("extensions")) {
         this.#list(() => message.extensionRanges.push(this.#range(1, FIELD_NUMBER_MAX)));
         this.#trailingOptions();
       } else if (!(yield* this.#definition(message, depth + 1))) {
-        message.fields.push(this.#field());
+        message.fields.push(this.#field(message, depth + 1));
       }
     }
     return message;
   }
 
-  #field(oneof?: string): Field {
+  /** @param owner receives the message that a group declares, at this depth */
+  #field(owner: Container, depth: number, oneof?: string): Field {
     const tokens = this.#tokens;
     const label = labels.find((word) => tokens.accept(word)) ?? "";
     let type = tokens.typeName();
@@ -166,7 +198,9 @@ class ProtoParser {
     tokens.expect("=");
     const number = tokens.integer(1, FIELD_NUMBER_MAX);
     if (type === "group" && tokens.next === "{") {
-      tokens.fail("groups are not supported: use a nested message");
+      this.#violation("groups are not supported: use a nested message");
+      owner.messages.push({ ...finish(this.#message(name, depth)), isGroup: true });
+      return { name: name.toLowerCase(), number, label, type: name, oneof, options: [] };
     }
     if (label !== "" && (oneof ?? keyType) !== undefined) {
       tokens.fail(`the field ${name} is a map or in a oneof, and cannot be ${label}`);
@@ -191,7 +225,10 @@ class ProtoParser {
       const number = tokens.integer(-ENUM_NUMBER_MAX - 1, ENUM_NUMBER_MAX);
       found.values.push({ name: valueName, number, options: this.#trailingOptions() });
     });
-    return found.values.length > 0 ? found : tokens.fail(`the enum ${name} has no values`);
+    if (found.values.length === 0) {
+      this.#violation(`the enum ${name} has no values`);
+    }
+    return found;
   }
 
   *#service(): Work<Service> {
@@ -223,12 +260,17 @@ class ProtoParser {
   }
 
   #reserved(owner: Reserving, least: number, most: number): void {
-    this.#list(() =>
-      isString(this.#tokens.next)
-        ? owner.reservedNames.push(this.#tokens.string())
-        : owner.reservedRanges.push(this.#range(least, most)),
-    );
-    this.#tokens.expect(";");
+    const tokens = this.#tokens;
+    this.#list(() => {
+      if (isString(tokens.next)) {
+        owner.reservedNames.push(tokens.string());
+      } else if (this.#syntax === "editions" && /^[A-Za-z_]/.test(tokens.next)) {
+        owner.reservedNames.push(tokens.name());
+      } else {
+        owner.reservedRanges.push(this.#range(least, most));
+      }
+    });
+    tokens.expect(";");
   }
 
   #range(least: number, most: number): Range {
@@ -249,6 +291,11 @@ class ProtoParser {
   /** Reads the options in brackets, if any, and the end of the statement. */
   #trailingOptions(): Option[] {
     const options: Option[] = [];
+    if (this.#isLenient && this.#tokens.next === "{") {
+      // protobuf.js also takes the options in a block.
+      finish(this.#block({ options }, () => this.#tokens.unexpected("an option")));
+      return options;
+    }
     if (this.#tokens.accept("[")) {
       this.#list(() => options.push(this.#option()));
       this.#tokens.expect("]");
@@ -265,9 +312,12 @@ class ProtoParser {
         name += `(${tokens.typeName()})`;
         tokens.expect(")");
       } else {
-        name += tokens.typeName();
+        // A dot may stand before a part in parentheses, as in `features.(pb.java).name`.
+        name += /^[A-Za-z_.][\w.]*$/.test(tokens.next)
+          ? tokens.take()
+          : tokens.unexpected("a name");
       }
-    } while (tokens.next.startsWith("."));
+    } while (name.endsWith(".") || tokens.next.startsWith("."));
     tokens.expect("=");
     return { name, value: tokens.next === "{" ? this.#aggregate() : this.#constant() };
   }
@@ -303,5 +353,9 @@ class ProtoParser {
   }
 }
 
-/** @throws RegistryError `invalidSchema` */
-export const parseProto = (text: string): Work<ProtoFile> => new ProtoParser(text).file();
+/**
+ * @param isLenient also accepts editions, groups, and the dialect of protobuf.js
+ * @throws SchemaError
+ */
+export const parseProto = (text: string, isLenient = false): Work<ProtoFile> =>
+  new ProtoParser(text, isLenient).file();

@@ -1,0 +1,147 @@
+// Turns linked messages into the descriptions that the codec interprets.
+
+import {
+  asMap,
+  type Definition,
+  type LinkedField,
+  type Option,
+} from "@millrace/schema-formats/internal";
+import { DataError } from "../encoding/data-error.js";
+import type { Origin } from "../encoding/scalars.js";
+import { enumScalar, type Scalar, scalarTypes } from "./proto-scalars.js";
+import type { ProtoTypes } from "./proto-types.js";
+
+export interface ProtoField {
+  readonly name: string;
+  readonly number: number;
+  readonly type: Scalar | ProtoMessage;
+  /** The type of a map's keys. */
+  readonly keyType: Scalar | undefined;
+  /** A map with a declared entry type can be written as an object or as a list of entries. */
+  readonly otherForm?: ProtoField | undefined;
+  readonly isRepeated: boolean;
+  readonly isRequired: boolean;
+  /** False: the zero value is not written, and an absent field is read as that value. */
+  readonly hasPresence: boolean;
+  readonly oneof: string | undefined;
+}
+
+export interface ProtoMessage {
+  readonly name: string;
+  /** In the order of their numbers. A field that a writer may name in two ways appears twice. */
+  readonly fields: Map<string, ProtoField>;
+  readonly byNumber: Map<number, ProtoField>;
+}
+
+/** Returns the value of an edition's `features.field_presence`. */
+const presenceIn = (options: readonly Option[]): string | undefined =>
+  options
+    .map(({ name, value }) => /^features\b.*\bfield_presence\W+(\w+)/.exec(`${name} ${value}`)?.[1])
+    .find((presence) => presence !== undefined);
+
+function isImplicit({ label, options }: LinkedField, { declaration, file }: Definition): boolean {
+  if (file.syntax !== "editions") {
+    return file.syntax === "proto3" && label !== "optional";
+  }
+  return presenceIn([...options, ...declaration.options, ...file.options]) === "IMPLICIT";
+}
+
+const camelCase = (name: string): string =>
+  name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+
+export class ProtoMessages {
+  readonly #types: ProtoTypes;
+  readonly #origin: Origin;
+  readonly #messages = new Map<Definition, ProtoMessage>();
+  readonly #enums = new Map<Definition, Scalar>();
+  /** A queue instead of recursion, because a chain of messages can be arbitrarily long. */
+  readonly #pending: (readonly [Definition, ProtoMessage])[] = [];
+
+  constructor(types: ProtoTypes, origin: Origin) {
+    this.#types = types;
+    this.#origin = origin;
+  }
+
+  /** @throws DataError */
+  at(indexes: readonly number[]): ProtoMessage {
+    const message = this.#message(this.#types.messageAt(indexes));
+    try {
+      // The loop also visits the entries that it appends.
+      for (const [definition, each] of this.#pending) {
+        this.#addFields(definition, each);
+      }
+    } catch (error) {
+      this.#messages.clear();
+      throw error;
+    } finally {
+      this.#pending.length = 0;
+    }
+    return message;
+  }
+
+  #message(definition: Definition): ProtoMessage {
+    let message = this.#messages.get(definition);
+    if (message === undefined) {
+      message = { name: definition.declaration.name, fields: new Map(), byNumber: new Map() };
+      this.#messages.set(definition, message);
+      this.#pending.push([definition, message]);
+    }
+    return message;
+  }
+
+  #addFields(owner: Definition, message: ProtoMessage): void {
+    const extensions = this.#types
+      .extensionsOf(owner)
+      .filter(({ field }) => !owner.fields.has(field.number))
+      .map(({ field, name }) => ({ ...field, name }));
+    const declared = [...owner.fields.values(), ...extensions];
+    // The values of the built-in `google.protobuf.Value` have names such as `stringValue`.
+    const isCamelCase = owner.fullName === "google.protobuf.Value" && this.#types.isBuiltIn(owner);
+    for (const each of declared.sort((one, other) => one.number - other.number)) {
+      const field = this.#eitherForm(each, owner);
+      const read = isCamelCase ? { ...field, name: camelCase(field.name) } : field;
+      message.fields.set(field.name, field).set(read.name, read);
+      message.byNumber.set(read.number, read);
+    }
+  }
+
+  /** A program gets a map in the form that its file declares, and JSON always has an object. */
+  #eitherForm(declared: LinkedField, owner: Definition): ProtoField {
+    const field = this.#field(declared, owner);
+    const folded = asMap(declared);
+    if (folded === declared) {
+      return field;
+    }
+    const map = this.#field(folded, owner);
+    return this.#origin === "json" ? { ...map, otherForm: field } : { ...field, otherForm: map };
+  }
+
+  #field(field: LinkedField, owner: Definition): ProtoField {
+    const { keyType, label, name, number, oneof, target } = field;
+    const type =
+      scalarTypes.get(field.type) ?? this.#named(target ?? this.#types.find(field.type, owner));
+    return {
+      name,
+      number,
+      type,
+      keyType: keyType === undefined ? undefined : scalarTypes.get(keyType),
+      isRepeated: label === "repeated",
+      isRequired: label === "required",
+      hasPresence: "fields" in type || oneof !== undefined || !isImplicit(field, owner),
+      oneof,
+    };
+  }
+
+  #named(definition: Definition): Scalar | ProtoMessage {
+    const { declaration } = definition;
+    if ("values" in declaration) {
+      const type = this.#enums.get(definition) ?? enumScalar(declaration.values);
+      this.#enums.set(definition, type);
+      return type;
+    }
+    if (declaration.isGroup === true) {
+      throw new DataError(`${declaration.name} is a group, which is not supported; use a message`);
+    }
+    return this.#message(definition);
+  }
+}
