@@ -17,6 +17,7 @@ export {
   type SourceTypes,
   Streams,
   type StreamsRunOptions,
+  type TableSourceOptions,
 } from "./api/streams.js";
 export { type StreamsTester, type TestRecord, testStreams } from "./api/test-streams.js";
 export type {

@@ -10,6 +10,7 @@ import {
   optional,
   readOptions,
   rule,
+  trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
 import type { Millrace, RetryOptions } from "millrace";
@@ -42,6 +43,11 @@ export interface StreamsOptions {
    * `Infinity` turns that off. Default 30,000.
    */
   readonly idleMs?: number | undefined;
+  /**
+   * Warns about keys outside their murmur2 partition, and ends the run if two tasks of a process
+   * turn out to share a key. Default true.
+   */
+  readonly checkPartitioning?: boolean | undefined;
   /** The time between commits, which delays the output at each `keyBy` and `to`. Default 100. */
   readonly commitIntervalMs?: number | undefined;
   /** The group takes the tasks of a process that is silent for this long. Default: the broker's. */
@@ -69,6 +75,7 @@ const streamsOptions = {
     rule<number>("a number of at least 1", (value) => typeof value === "number" && value >= 1),
     30_000,
   ),
+  checkPartitioning: withDefault(trueOrFalse, true),
   commitIntervalMs: withDefault(integerFrom(1, 60_000), 100),
   sessionTimeoutMs: optional(integerFrom(1, 0x7fffffff)),
   instanceId: optional(matching("a name of 1 to 249 characters", /^.{1,249}$/)),

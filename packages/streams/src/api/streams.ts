@@ -1,15 +1,24 @@
 // An application: its topology, and the process that runs it.
 
-import { AbortSource, abortSignal, optional, readOptions, refusal } from "@millrace/client-core";
+import {
+  AbortSource,
+  abortSignal,
+  optional,
+  readOptions,
+  refusal,
+  trueOrFalse,
+} from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { type SerdeLike, text } from "millrace";
 import { Client } from "millrace/internal";
 import { provision } from "../application/provision.js";
-import { topicTable } from "../operators/tables.js";
+import { repartitionedTable } from "../operators/repartitioned-table.js";
+import { topicTable } from "../operators/topic-table.js";
 import { defaultKey, defaultValue, inputOf, sourceNode } from "../operators/topics.js";
 import { readStreamsOptions, type StreamsConfig, type StreamsOptions } from "../streams-options.js";
 import type { Counters } from "../task/task.js";
+import { Warnings } from "../task/warnings.js";
 import { Graph, outputOf, type StreamRecord, type Untyped } from "../topology/graph.js";
 import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import type { StreamsHealth } from "../worker/health.js";
@@ -32,6 +41,15 @@ export interface SourceOptions<Key, Value> extends SourceTypes<Key, Value> {
   readonly timestamp?: ((record: StreamRecord<Key, Value>) => number) | undefined;
 }
 
+/** Options of `table`. */
+export interface TableSourceOptions<Key, Value> extends SourceTypes<Key, Value> {
+  /**
+   * Moves each record to the murmur2 partition of its key, through the topic `APP.TOPIC.by-key`.
+   * Use it for a topic with another partitioner, added partitions or another partition count.
+   */
+  readonly repartition?: boolean | undefined;
+}
+
 /** Options of `run`. */
 export interface StreamsRunOptions {
   /** Ends the run after a last commit. */
@@ -39,6 +57,7 @@ export interface StreamsRunOptions {
 }
 
 const sourceTypes = { key: typeOption, value: typeOption };
+const tableOptions = { ...sourceTypes, repartition: optional(trueOrFalse) };
 
 const serdesOf = (types: SourceTypes<unknown, unknown>, otherKey: TopicSerde) => ({
   key: types.key ? topicSerde(types.key, "key") : otherKey,
@@ -55,6 +74,8 @@ export class Streams {
   readonly #counters: Counters = { processed: 0, late: 0, deadLetters: 0 };
   #isRunning = false;
   #worker: Worker | undefined;
+  #warnings: Warnings | undefined;
+  #error: string | null = null;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(options: StreamsOptions) {
@@ -88,12 +109,29 @@ export class Streams {
   /** Reads a topic as a table. A record without a value deletes its key. */
   table<Value = unknown, Key = string>(
     topic: string,
-    options: SourceTypes<Key, Value> = {},
+    options: TableSourceOptions<Key, Value> = {},
   ): StreamTable<Key, Value, Value | null> {
-    const { key, value } = serdesOf(readOptions(options, sourceTypes), text());
-    const source = topicTable({ topic: readTopic(topic), key, value });
-    const output = outputOf(this.#graph.add(source.node));
-    return new StreamTable(source, new Stream({ graph: this.#graph, output, key }));
+    const graph = this.#graph;
+    const { repartition, ...types } = readOptions(options, tableOptions);
+    const { key, value } = serdesOf(types, text());
+    let isStrict: boolean | undefined;
+    const table = {
+      topic: readTopic(topic),
+      key,
+      value,
+      // `updates()` cannot pass over an invalid record, and dead letters must include it.
+      isStrict: (): boolean => {
+        isStrict ??= this.#config.deadLetter !== undefined || graph.hasChildren(source.node);
+        return isStrict;
+      },
+    };
+    const source = repartition
+      ? repartitionedTable(table, graph.keyByTopic(`${topic}.by-key`))
+      : { ...topicTable(table), feeders: [] };
+    for (const node of [...source.feeders, source.node]) {
+      graph.add(node);
+    }
+    return new StreamTable(source, new Stream({ graph, output: outputOf(source.node), key }));
   }
 
   /**
@@ -118,7 +156,10 @@ export class Streams {
     }
     const parts = Streams.partsOf(this);
     const client = Client.clusterOf(sdk);
+    const warnings = new Warnings(name, client.runtime.logger);
     this.#isRunning = true;
+    this.#warnings = warnings;
+    this.#error = null;
     try {
       const deployment = await persist(
         client.runtime,
@@ -128,9 +169,12 @@ export class Streams {
         signal.aborted || sdk.isClosed ? undefined : Promise.reject(error),
       );
       if (deployment !== undefined && !signal.aborted) {
-        this.#worker = new Worker({ ...parts, sdk, client, deployment });
+        this.#worker = new Worker({ ...parts, sdk, client, deployment, warnings });
         await this.#worker.run(signal);
       }
+    } catch (error) {
+      this.#error = error instanceof Error ? error.message : String(error);
+      throw error;
     } finally {
       this.#isRunning = false;
       this.#worker = undefined;
@@ -145,6 +189,8 @@ export class Streams {
     return {
       state: this.#worker === undefined ? waiting : working,
       stalledMs: this.#worker?.stalledMs ?? 0,
+      error: this.#error,
+      warnings: this.#warnings?.texts ?? [],
       ...this.#counters,
       tasks,
     };

@@ -13,7 +13,9 @@ import { crc32c, type Random, silentLogger } from "@millrace/runtime";
 import { ConsumerRecord, type ProducerRecord, type Serde } from "millrace";
 import { defaultKey, defaultValue } from "../operators/topics.js";
 import { memoryStore } from "../state/memory-store.js";
+import { Placement } from "../task/placement.js";
 import { type Counters, Task } from "../task/task.js";
+import { Warnings } from "../task/warnings.js";
 import type { Graph, StreamRecord, Untyped } from "../topology/graph.js";
 import { layoutOf } from "../topology/layout.js";
 import { topicSerde } from "../topology/topic-serde.js";
@@ -60,7 +62,10 @@ export class StreamsTester {
       : [...graph.sinks.keys(), ...(config.deadLetter === undefined ? [] : [config.deadLetter])];
     this.#counters = { processed: 0, late: 0, deadLetters: 0 };
     this.#idleMs = config.idleMs;
+    const warnings = new Warnings(config.name, silentLogger);
     this.#task = new Task({
+      warnings,
+      placement: new Placement(config, warnings),
       config,
       graph,
       counters: this.#counters,

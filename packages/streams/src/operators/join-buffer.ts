@@ -55,7 +55,19 @@ export class JoinBuffer {
 
   /** Returns a side's records near a time, and marks them as matched. */
   match(side: string, id: string, timestamp: number): StoredRecord[] {
-    const partners: StoredRecord[] = [];
+    return this.#near(side, id, timestamp).map(({ key, stored }) => {
+      this.#unmark(key, stored);
+      return parse(stored);
+    });
+  }
+
+  /** Returns whether a side has a record near a time. */
+  has(side: string, id: string, timestamp: number): boolean {
+    return this.#near(side, id, timestamp).length > 0;
+  }
+
+  #near(side: string, id: string, timestamp: number): { key: string; stored: string }[] {
+    const partners: { key: string; stored: string }[] = [];
     const last = this.#bucketOf(timestamp + this.#withinMs);
     for (let bucket = this.#bucketOf(timestamp - this.#withinMs); bucket <= last; bucket++) {
       const count = this.#count(side, bucket, id);
@@ -63,10 +75,8 @@ export class JoinBuffer {
         const key = `${side}${bucket}.${index}|${id}`;
         // The records that an earlier release has stored are due before their bucket.
         const stored = this.#state.get(key) ?? "";
-        const partner = parse(stored);
-        if (stored !== "" && Math.abs(partner.timestamp - timestamp) <= this.#withinMs) {
-          this.#unmark(key, stored);
-          partners.push(partner);
+        if (stored !== "" && Math.abs(parse(stored).timestamp - timestamp) <= this.#withinMs) {
+          partners.push({ key, stored });
         }
       }
     }

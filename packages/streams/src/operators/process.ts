@@ -6,7 +6,16 @@ import { takeRecord } from "@millrace/client-producer/internal";
 import type { ProducerRecord, SerdeLike } from "millrace";
 import { isSerialized } from "millrace/internal";
 import type { Codec } from "../state/codec.js";
-import type { Node, Output, Push, StreamRecord, TaskContext, Untyped } from "../topology/graph.js";
+import type { OperatorState } from "../state/operator-state.js";
+import type {
+  Node,
+  Output,
+  Push,
+  StateProbe,
+  StreamRecord,
+  TaskContext,
+  Untyped,
+} from "../topology/graph.js";
 import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import { withValue } from "./stateless.js";
 import { assertTime, defaultValue, requireKey, sendStamped } from "./topics.js";
@@ -109,14 +118,19 @@ export function processNode(parent: Output, processing: Processing): Node {
         return running;
       };
       const keyOf = (prefix: string): string => prefix + requireKey(current().id, name);
+      // In a merged stream a record can be ahead of the event time, which expires entries.
+      const liveValueIn = (store: OperatorState): string | undefined =>
+        (store.dueAt(keyOf("v")) ?? Infinity) <= current().timestamp
+          ? undefined
+          : store.get(keyOf("v"));
 
       const context: ProcessContext<unknown> = {
         state: {
           get() {
-            const stored = state.get(keyOf("v"));
-            // In a merged stream a record can be ahead of the event time, which expires entries.
-            const isExpired = (state.dueAt(keyOf("v")) ?? Infinity) <= current().timestamp;
-            return stored === undefined || isExpired ? undefined : codec.read(stored);
+            const stored = liveValueIn(state);
+            const probe: StateProbe = (other) => liveValueIn(other) !== undefined;
+            task.checkKey(name, keyOf(""), stored === undefined ? probe : undefined);
+            return stored === undefined ? undefined : codec.read(stored);
           },
           set(value, { ttlMs } = {}) {
             assertTime(ttlMs ?? 0, "ttlMs");
@@ -137,6 +151,7 @@ export function processNode(parent: Output, processing: Processing): Node {
                 `process "${name}": onTimer must set a later timer than its own`,
               );
             }
+            task.checkKey(name, keyOf(""));
             state.set(keyOf("t"), "", timestamp);
           },
           delete: () => state.delete(keyOf("t")),

@@ -1,12 +1,17 @@
-// Aggregates over sessions. The open sessions of a key are one entry, in the order of time, which
-// is due when the first of them closes.
+// Aggregates over sessions. A record is late if the session that it would form has closed.
 
-import { type Node, type Output, outputOf, type Push, type Untyped } from "../topology/graph.js";
+import {
+  type Node,
+  type Output,
+  outputOf,
+  type Push,
+  type StateProbe,
+  type Untyped,
+} from "../topology/graph.js";
+import { OpenSessions, type Span } from "./open-sessions.js";
 import { withResult } from "./stateless.js";
 import { requireKey } from "./topics.js";
 import { lateWriterOf, type SessionWindows, type WindowedAggregation } from "./windows.js";
-
-type Session = readonly [start: number, end: number, result: string];
 
 /** Returns the output of the final results. Port 0 of its node has the updates. */
 export function sessionOutput(
@@ -22,29 +27,23 @@ export function sessionOutput(
     create(task, emit, emitFinal) {
       const state = task.state(name);
       const writeLate = lateWriterOf(task, aggregation.late);
-      const load = (id: string): Session[] => JSON.parse(state.get(id) ?? "[]");
-      const save = (id: string, sessions: readonly Session[]): void => {
-        if (sessions[0] === undefined) {
-          state.delete(id);
-        } else {
-          state.set(id, JSON.stringify(sessions), sessions[0][1] + gapMs + graceMs + 1);
-        }
-      };
+      const sessionsOf = (id: string, store = state): OpenSessions =>
+        new OpenSessions(store, id, gapMs + graceMs + 1);
 
       const push: Push = (record, optionalId) => {
         const id = requireKey(optionalId, name);
         const { timestamp } = record;
-        const sessions = load(id);
-        const before = sessions.filter(([, end]) => end + gapMs < timestamp);
-        const after = sessions.filter(([start]) => start - gapMs > timestamp);
-        const touched = sessions.slice(before.length, sessions.length - after.length);
-        // A record beyond the grace may belong to a closed session, unless an open one precedes it.
-        if (timestamp + graceMs < state.time && !sessions.some(([start]) => start <= timestamp)) {
+        const sessions = sessionsOf(id);
+        const reach: Span = [timestamp - gapMs, timestamp + gapMs];
+        const touched = sessions.within(reach);
+        const start = Math.min(timestamp, touched[0]?.[0] ?? timestamp);
+        const end = Math.max(timestamp, touched.at(-1)?.[1] ?? timestamp);
+        if (end + gapMs + graceMs < state.time) {
           writeLate(record, id);
           return;
         }
-        const start = Math.min(timestamp, touched[0]?.[0] ?? timestamp);
-        const end = Math.max(timestamp, touched.at(-1)?.[1] ?? timestamp);
+        const probe: StateProbe = (other) => sessionsOf(id, other).within(reach).length > 0;
+        task.checkKey(name, id, touched.length === 0 ? probe : undefined);
         const results = touched.map(([, , stored]) => codec.read(stored));
         const result =
           results.length === 0
@@ -53,7 +52,7 @@ export function sessionOutput(
                 results.reduce((a, b) => merge(a, b)),
                 record,
               );
-        save(id, [...before, [start, end, codec.write(result)], ...after]);
+        sessions.replace([start, end], [[start, end, codec.write(result)]]);
         for (const [oldStart, oldEnd] of touched) {
           if (oldStart !== start || oldEnd !== end) {
             emit(withResult(record, { start: oldStart, end: oldEnd, result: null }), id);
@@ -63,13 +62,17 @@ export function sessionOutput(
       };
 
       const fire = (id: string): void => {
-        const [[start, end, stored], ...rest] = load(id) as [Session, ...Session[]];
-        save(id, rest);
+        const [start, end, stored] = sessionsOf(id).shift();
         const value = { start, end, result: codec.read(stored) };
         emitFinal({ key: readKey(id), value, timestamp: end, headers: [] }, id);
       };
 
-      return { inputs: [push], fire, discard: (id) => save(id, load(id).slice(1)) };
+      return {
+        inputs: [push],
+        fire,
+        discard: (id) => sessionsOf(id).shift(),
+        contentOf: (id) => JSON.stringify(sessionsOf(id).earliest()),
+      };
     },
   };
   return outputOf(node, 1, gapMs + graceMs);

@@ -6,6 +6,7 @@ import {
   type Output,
   outputOf,
   type Push,
+  type StateProbe,
   type StreamRecord,
   type Untyped,
 } from "../topology/graph.js";
@@ -44,6 +45,7 @@ export function streamJoinOutput(join: StreamJoin): Output {
 
       const inputOf = (side: "L" | "R", own: JoinSide, other: JoinSide): Push => {
         const writeLate = lateWriterOf(task, own.late);
+        const otherSide = side === "L" ? "R" : "L";
         return (record, optionalId) => {
           const id = requireKey(optionalId, name);
           // The grace begins at the end of the record's window, as in Kafka Streams.
@@ -52,7 +54,10 @@ export function streamJoinOutput(join: StreamJoin): Output {
             return;
           }
           const entry = { timestamp: record.timestamp, text: own.codec.write(record.value) };
-          const partners = buffer.match(side === "L" ? "R" : "L", id, record.timestamp);
+          const partners = buffer.match(otherSide, id, record.timestamp);
+          const probe: StateProbe = (foreign) =>
+            new JoinBuffer(foreign, join).has(otherSide, id, record.timestamp);
+          task.checkKey(name, id, partners.length === 0 ? probe : undefined);
           buffer.add(side, id, entry, isLeftJoin && side === "L" && partners.length === 0);
           for (const { timestamp, text } of partners) {
             const partner = { ...record, value: other.codec.read(text), timestamp, headers: [] };

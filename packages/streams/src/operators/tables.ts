@@ -1,19 +1,27 @@
-// Tables: the latest value of each key, read from a topic or aggregated from a stream.
+// The tables that are aggregated from a stream, and the join of a stream with any table.
 
-import { withPrefix } from "@millrace/client-schemas/internal";
 import type { Codec } from "../state/codec.js";
-import { pack, unpackBytes } from "../state/packed.js";
-import type { Node, Output, Push, StreamRecord, Untyped } from "../topology/graph.js";
-import { NO_HEADERS, type TopicSerde } from "../topology/topic-serde.js";
+import type { OperatorState } from "../state/operator-state.js";
+import {
+  holds,
+  type Node,
+  type Output,
+  type Push,
+  type StateProbe,
+  type StreamRecord,
+  type Untyped,
+} from "../topology/graph.js";
 import { withResult, withValue } from "./stateless.js";
-import { type InputOptions, inputOf, requireKey } from "./topics.js";
+import { requireKey } from "./topics.js";
 
 /** A table's node, and the way to read its entries. */
 export interface TableSource {
   readonly node: Node;
   readonly name: string;
-  /** @throws SchemaNeeded */
-  read(text: string, hasSchemaIds: boolean): unknown;
+  /** Returns a key's row, or undefined. @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
+  read(state: OperatorState, id: string, hasSchemaIds: boolean): unknown;
+  /** Returns whether another task holds the current row of a key that this task lacks. */
+  isMissed(own: OperatorState, other: OperatorState, id: string): boolean;
 }
 
 /** An aggregation over the records of a key or a window. */
@@ -35,45 +43,6 @@ export const fold = (
   record: StreamRecord<unknown, unknown>,
 ): unknown => (stored === undefined ? first(record) : add(codec.read(stored), record));
 
-/** The table stores the topic's bytes, because a schema may read another type than it writes. */
-export function topicTable(options: Pick<InputOptions, "key" | "topic" | "value">): TableSource {
-  const { topic: name, value: serde } = options;
-  const { readWithId } = serde;
-  const value: TopicSerde = {
-    serialize: (data) => (data === null ? null : serde.serialize(data)),
-    deserialize: (bytes) => bytes && { value: serde.deserialize(bytes), packed: pack(bytes) },
-    readWithId:
-      readWithId &&
-      ((bytes, source) =>
-        bytes && {
-          value: readWithId(bytes, source),
-          packed: pack(withPrefix("value", bytes, source.headers)),
-        }),
-  };
-  const node: Node = {
-    parents: [],
-    input: inputOf({ ...options, value, role: "table" }),
-    store: { name, kind: "table" },
-    create(task, emit) {
-      const state = task.state(name);
-      const push: Push = (record, id) => {
-        if (record.value === null) {
-          state.delete(requireKey(id, name));
-        } else {
-          state.set(requireKey(id, name), record.value.packed);
-        }
-        emit(withValue(record, record.value?.value ?? null), id);
-      };
-      return { inputs: [push] };
-    },
-  };
-  const read: TableSource["read"] = (text, hasSchemaIds) =>
-    hasSchemaIds && readWithId
-      ? readWithId(unpackBytes(text), NO_HEADERS)
-      : serde.deserialize(unpackBytes(text));
-  return { node, name, read };
-}
-
 export function aggregatedTable(parent: Output, aggregation: Aggregation): TableSource {
   const { codec, kind, name } = aggregation;
   const node: Node = {
@@ -83,14 +52,24 @@ export function aggregatedTable(parent: Output, aggregation: Aggregation): Table
       const state = task.state(name);
       const push: Push = (record, id) => {
         const key = requireKey(id, name);
-        const result = fold(aggregation, state.get(key), record);
+        const stored = state.get(key);
+        task.checkKey(name, key, stored === undefined ? holds(key) : undefined);
+        const result = fold(aggregation, stored, record);
         state.set(key, codec.write(result));
         emit(withResult(record, result), id);
       };
       return { inputs: [push] };
     },
   };
-  return { node, name, read: codec.read };
+  return {
+    node,
+    name,
+    read(state, id) {
+      const stored = state.get(id);
+      return stored === undefined ? undefined : codec.read(stored);
+    },
+    isMissed: (_, other, id) => other.get(id) !== undefined,
+  };
 }
 
 export function tableJoinNode(
@@ -104,8 +83,11 @@ export function tableJoinNode(
     create(task, emit) {
       const state = task.state(table.name);
       const push: Push = (record, id) => {
-        const stored = id === null ? undefined : state.get(id);
-        const row = stored === undefined ? undefined : table.read(stored, task.hasSchemaIds);
+        const row = id === null ? undefined : table.read(state, id, task.hasSchemaIds);
+        if (id !== null) {
+          const probe: StateProbe = (other) => table.isMissed(state, other, id);
+          task.checkKey(table.name, id, row === undefined ? probe : undefined);
+        }
         emit(withValue(record, joiner(record, row)), id);
       };
       return { inputs: [push] };

@@ -1,7 +1,7 @@
 // Aggregates over tumbling and hopping windows. Each open window of a key is one entry,
 // `START|KEY`, which is due when the window closes.
 
-import { type Node, type Output, outputOf, type Push } from "../topology/graph.js";
+import { holds, type Node, type Output, outputOf, type Push } from "../topology/graph.js";
 import { withResult } from "./stateless.js";
 import { fold } from "./tables.js";
 import { requireKey } from "./topics.js";
@@ -21,8 +21,8 @@ export function timeWindowOutput(
       const state = task.state(name);
       const writeLate = lateWriterOf(task, aggregation.late);
 
-      const push: Push = (record, id) => {
-        requireKey(id, name);
+      const push: Push = (record, optionalId) => {
+        const id = requireKey(optionalId, name);
         const { timestamp } = record;
         const newest = Math.floor(timestamp / advanceMs) * advanceMs;
         if (newest + sizeMs + graceMs <= state.time) {
@@ -35,6 +35,7 @@ export function timeWindowOutput(
           const key = `${start}|${id}`;
           const end = start + sizeMs;
           const stored = state.get(key);
+          task.checkKey(name, id, stored === undefined ? holds(key) : undefined);
           const result = fold(aggregation, stored, record);
           if (stored === undefined) {
             state.set(key, codec.write(result), end + graceMs);

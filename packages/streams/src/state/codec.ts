@@ -1,8 +1,8 @@
 // Converts the values of state to text. State is always stored serialized, so an operator that
 // changes a value and then throws leaves no trace, and a value is the same after a restart.
 
-import { MillraceError } from "@millrace/protocol";
 import { InvalidDataError, type Serde } from "millrace";
+import { FatalError } from "./fatal-error.js";
 import { pack, unpackBytes } from "./packed.js";
 
 export interface Codec<Value> {
@@ -10,8 +10,8 @@ export interface Codec<Value> {
   read(text: string): Value;
 }
 
-/** The stored state does not fit the application. No record is at fault, so none becomes a dead letter. */
-export class ChangedEncoding extends MillraceError {
+/** The stored state does not fit the application. */
+export class ChangedEncoding extends FatalError {
   constructor(problem: string, cause?: unknown) {
     const remedy = "undo the change, or stop all processes and run millrace streams reset";
     super("INVALID_CONFIG_VALUE", `${problem}: ${remedy}`, { cause });

@@ -31,3 +31,12 @@ export function unpackBytes(packed: string): Uint8Array {
   const content = unpack(packed);
   return typeof content === "string" ? textBytes(content) : content;
 }
+
+/** Returns a key that no packed key equals, for an operator's own entries among those of its keys. */
+export const reservedKey = (name: string): string => `${MARKER}#${name}`;
+
+/** Returns a packed key for a message. */
+export function describeKey(packed: string): string {
+  const start = packed.slice(0, 100);
+  return packed.startsWith(MARKER) ? `with the base64 ${start.slice(1)}` : JSON.stringify(start);
+}

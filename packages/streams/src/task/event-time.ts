@@ -15,6 +15,8 @@ export interface Watermark extends Readonly<Progress> {
   readonly task: number;
   /** The writer's wall clock. */
   readonly atMs: number;
+  /** The writer's position in the table that the topic moves. */
+  readonly offset?: number | undefined;
 }
 
 /** The first record of a task that starts. It repeats the task's last watermark, or only its time. */
@@ -70,10 +72,10 @@ export const firstWatermarks = (writers: number): Watermark[] =>
 
 /** @throws Error for text that is no watermark of one of `writers` tasks */
 export function parseWatermark(text: string | null, writers: number): Watermark | Link {
-  const { task, time, isIdle, atMs, repeats } = Object(JSON.parse(text ?? ""));
+  const { task, time, isIdle, atMs, offset, repeats } = Object(JSON.parse(text ?? ""));
   if (![task, time, atMs].every(Number.isSafeInteger) || task < 0 || task >= writers) {
     throw new Error("a record without a key must be a watermark of the application");
   }
-  const mark = { task, time, isIdle: isIdle === true, atMs };
+  const mark = { task, time, isIdle: isIdle === true, atMs, offset };
   return repeats === "watermark" || repeats === "time" ? { ...mark, repeats } : mark;
 }

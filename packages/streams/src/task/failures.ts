@@ -6,7 +6,7 @@ import { describeError } from "@millrace/client-core/internal";
 import type { TakenRecord } from "@millrace/client-producer/internal";
 import type { ClientRuntime, Clock } from "@millrace/runtime";
 import { type ConsumerRecord, deadLetterHeaders } from "millrace";
-import { ChangedEncoding } from "../state/codec.js";
+import { FatalError } from "../state/fatal-error.js";
 import type { StreamsConfig } from "../streams-options.js";
 
 export interface TaskRuntime extends Pick<ClientRuntime, "random"> {
@@ -48,7 +48,7 @@ export class Failures {
     error: unknown,
     attempts: number,
   ): TakenRecord | undefined {
-    if (error instanceof ChangedEncoding) {
+    if (error instanceof FatalError) {
       throw error;
     }
     const { deadLetter: topic, name: group, retry } = this.#config;

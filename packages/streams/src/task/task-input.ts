@@ -13,6 +13,8 @@ export interface InputCheckpoint {
   readonly stamp?: string | undefined;
   readonly time: number;
   readonly watermarks: readonly Watermark[];
+  /** Present once a key outside its murmur2 partition has reached a store. */
+  readonly isMisplaced?: true | undefined;
 }
 
 export class TaskInput implements Progress {
@@ -24,6 +26,7 @@ export class TaskInput implements Progress {
   stamp: string | undefined;
   time: number;
   isIdle = false;
+  isMisplaced: true | undefined;
   /** The newest watermark of each writer of a `keyBy` topic. */
   readonly watermarks: Watermark[];
   /** The failed attempts of the first queued record. */
@@ -38,14 +41,27 @@ export class TaskInput implements Progress {
     this.position = start.offset ?? 0;
     this.leaderEpoch = start.leaderEpoch ?? -1;
     this.stamp = start.stamp;
+    this.isMisplaced = start.isMisplaced;
     this.time = start.time ?? NO_TIME;
     this.watermarks = [...(start.watermarks ?? firstWatermarks(writers))];
     this.#quietSinceMs = nowMs;
   }
 
   get checkpoint(): InputCheckpoint {
-    const { leaderEpoch, position: offset, stamp, time, watermarks } = this;
-    return { offset, leaderEpoch, stamp, time, watermarks };
+    const { isMisplaced, leaderEpoch, position: offset, stamp, time, watermarks } = this;
+    return { offset, leaderEpoch, stamp, time, watermarks, isMisplaced };
+  }
+
+  /** The input fills a table, so the task reads it before its streams. */
+  get isTable(): boolean {
+    return this.definition.role === "table" || this.definition.copiesTable !== undefined;
+  }
+
+  /** @param ends the end of each partition of the table's topic */
+  hasLoaded(ends: readonly number[], partition: number): boolean {
+    return this.definition.role === "table"
+      ? this.position >= (ends[partition] ?? 0)
+      : this.watermarks.every(({ offset = 0, task }) => offset >= (ends[task] ?? 0));
   }
 
   add(records: Iterable<ConsumerRecord>, nowMs: number): void {

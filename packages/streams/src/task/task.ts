@@ -8,7 +8,7 @@ import { undecodable } from "../operators/topics.js";
 import { NO_TIME, type OperatorState } from "../state/operator-state.js";
 import type { StateChanges, StorePosition } from "../state/store.js";
 import type { StreamsConfig } from "../streams-options.js";
-import type { Graph, Push } from "../topology/graph.js";
+import type { Graph, Push, StateProbe } from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
 import type { TaskRegistry } from "../topology/topic-serde.js";
 import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } from "./checkpoint.js";
@@ -23,8 +23,10 @@ import {
 import { Failures, type TaskRuntime } from "./failures.js";
 import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
 import { createPipeline, type Stage } from "./pipeline.js";
+import type { Placement } from "./placement.js";
 import { TaskInput } from "./task-input.js";
 import { tornState } from "./torn-state.js";
+import type { Warnings } from "./warnings.js";
 import { WatermarkWriter } from "./watermark-writer.js";
 
 /** Counts of one process since its start. They include work that a takeover repeats. */
@@ -43,6 +45,8 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly config: StreamsConfig;
   readonly runtime: TaskRuntime;
   readonly counters: Counters;
+  readonly placement: Placement;
+  readonly warnings: Warnings;
   readonly partition: number;
   /** Without it, as in `testStreams`, records have no schema ids. */
   readonly registry?: TaskRegistry;
@@ -74,6 +78,8 @@ export class Task {
   readonly #stages: readonly Stage[];
   readonly #entrances = new Map<TaskInput, Push>();
   readonly #watermarks: WatermarkWriter;
+  /** The record in the operators, until its partition has been checked. */
+  #current: { readonly input: TaskInput; readonly source: ConsumerRecord } | undefined;
   #sequence: number;
   #isChanged = false;
   /** False while the operators lag behind the event time of the inputs. */
@@ -99,6 +105,8 @@ export class Task {
       },
       partitionsOf,
       countLate: () => counters.late++,
+      checkKey: (store, id, probe) => this.#checkKey(store, id, probe),
+      warnings: options.warnings,
     });
     for (const [name, time] of checkpoint?.times ?? []) {
       work.state(name).time = time;
@@ -123,9 +131,20 @@ export class Task {
       task: partition,
       idleMs,
       checkpoint,
+      tableOffsetOf: (topic) => {
+        const table = graph.inputs.find((input) => input.topic === topic)?.copiesTable;
+        return this.inputs.find(({ definition }) => definition.topic === table)?.position;
+      },
     });
-    const rank = ({ definition }: TaskInput): number => (definition.role === "table" ? 0 : 1);
-    this.inputs = [...this.#entrances.keys()].sort((a, b) => rank(a) - rank(b));
+    this.inputs = [...this.#entrances.keys()].sort((a, b) => Number(b.isTable) - Number(a.isTable));
+    for (const { definition } of this.inputs.filter(({ isMisplaced }) => isMisplaced)) {
+      options.placement.report(definition.topic);
+    }
+  }
+
+  /** Returns the state of one of the task's operators. */
+  state(name: string): OperatorState {
+    return this.#work.state(name);
   }
 
   /** The monotonic time at which a failed operator is tried again; infinite until `wake`. */
@@ -255,9 +274,12 @@ export class Task {
     }
     if (decoded !== undefined) {
       try {
+        this.#current = isKeyBy || input.isMisplaced ? undefined : { input, source };
         (this.#entrances.get(input) as Push)(decoded.record, decoded.id);
       } catch (error) {
         return this.#recordFailed(input, source, error);
+      } finally {
+        this.#current = undefined;
       }
       if (!this.#keepStep()) {
         return false;
@@ -265,6 +287,21 @@ export class Task {
       this.#options.counters.processed++;
     }
     return true;
+  }
+
+  #checkKey(store: string, id: string, probe: StateProbe | undefined): void {
+    const { layout, partition, placement } = this.#options;
+    if (this.#current !== undefined) {
+      const { input, source } = this.#current;
+      this.#current = undefined;
+      if (placement.isMisplaced(source, layout.partitions.get(source.topic) as number)) {
+        input.isMisplaced = true;
+        placement.report(source.topic);
+      }
+    }
+    if (probe !== undefined) {
+      placement.assertAlone(partition, store, id, probe);
+    }
   }
 
   #takeWatermark(input: TaskInput, mark: Watermark | Link): void {
@@ -352,7 +389,8 @@ export class Task {
         if (this.#awaitsSchema(error)) {
           return false;
         }
-        const entry = { store: state.name, partition, key, value: state.get(key) as string };
+        const value = stage.operator.contentOf?.(key) ?? (state.get(key) as string);
+        const entry = { store: state.name, partition, key, value };
         if (!this.#sendLetter(this.#failures.handle(entry, error, ++stage.attempts))) {
           return false;
         }

@@ -15,6 +15,8 @@ export interface WatermarkWriterOptions {
   readonly task: number;
   readonly idleMs: number;
   readonly checkpoint: Checkpoint | undefined;
+  /** Returns the task's position in the table that a topic moves; undefined for other topics. */
+  tableOffsetOf(topic: string): number | undefined;
 }
 
 export class WatermarkWriter {
@@ -76,7 +78,12 @@ export class WatermarkWriter {
       const last = this.#last.get(topic);
       const { time, isIdle } = isSettled ? stage : (last ?? firstWatermark(task));
       const isFresh = !isIdle || Math.abs(nowMs - (last?.atMs ?? 0)) < idleIntervalMs(idleMs);
-      const isSame = this.#started.has(topic) && last?.time === time && last.isIdle === isIdle;
+      const offset = this.#options.tableOffsetOf(topic);
+      const isSame =
+        this.#started.has(topic) &&
+        last?.time === time &&
+        last.isIdle === isIdle &&
+        last.offset === offset;
       if ((!isSettled || (isSame && isFresh)) && !hasRecords(topic)) {
         continue;
       }
@@ -85,7 +92,7 @@ export class WatermarkWriter {
         before.push(...this.#records(topic, link, nowMs));
       }
       // Its `atMs` tells a watermark from the one before.
-      const mark = { task, time, isIdle, atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs };
+      const mark = { task, time, isIdle, atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs, offset };
       after.push(...this.#records(topic, mark, nowMs));
       this.#last.set(topic, mark);
       this.#started.add(topic);

@@ -24,6 +24,14 @@ export type Untyped = any;
 /** Passes a record on. `id` is the packed key, which addresses state and is written to topics. */
 export type Push = (record: StreamRecord<Untyped, Untyped>, id: string | null) => void;
 
+/** Returns whether another task's state has something that belongs to the current record. */
+export type StateProbe = (other: OperatorState) => boolean;
+
+export const holds =
+  (key: string): StateProbe =>
+  (other) =>
+    other.get(key) !== undefined;
+
 /** The services of a task for its operators. */
 export interface TaskContext {
   state(name: string): OperatorState;
@@ -34,6 +42,13 @@ export interface TaskContext {
   stampsOf(output: OutputSchemas): readonly SchemaStamp[] | undefined;
   partitionsOf(topic: string): number;
   countLate(): void;
+  /**
+   * Checks the partition of a record whose key addresses a store. The operator passes a probe if
+   * it has found no state for the record.
+   * @throws FatalError if another task holds that state
+   */
+  checkKey(store: string, id: string, probe?: StateProbe): void;
+  readonly warnings: { add(subject: string, text: string): void; delete(subject: string): void };
 }
 
 export interface Operator {
@@ -43,6 +58,8 @@ export interface Operator {
   fire?(key: string, dueAt: number): void;
   /** Removes the cause of a `fire` that failed finally. Default: the entry is deleted. */
   discard?(key: string): void;
+  /** Returns the content for the dead letter of such a `fire`. Default: the entry's value. */
+  contentOf?(key: string): string;
 }
 
 /** One of a node's outputs. */
@@ -59,6 +76,8 @@ export interface Input {
   readonly role: "stream" | "table" | "keyBy";
   /** The partition count that the user chose for a `keyBy` topic. */
   readonly partitions?: number | undefined;
+  /** The table's topic whose records this `keyBy` topic moves. */
+  readonly copiesTable?: string | undefined;
   readonly key: TopicSerde;
   readonly value: TopicSerde;
   /** @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
@@ -99,6 +118,11 @@ export class Graph {
 
   get inputs(): Input[] {
     return this.nodes.flatMap(({ input }) => input ?? []);
+  }
+
+  /** Returns whether an operator takes the records of a node. */
+  hasChildren(node: Node): boolean {
+    return this.nodes.some(({ parents }) => parents.some((parent) => parent.node === node));
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */

@@ -27,7 +27,7 @@ export function layoutOf(graph: Graph, existing: ReadonlyMap<string, number>): L
     if (counts.size > 1) {
       const list = known.map((topic) => `${topic} has ${fixed.get(topic)}`).join(", ");
       throw refusal(
-        `${graph.name} combines topics by key whose partition counts differ (${list}); put keyBy() before the join, or give the topics equal counts`,
+        `${graph.name} combines topics by key whose partition counts differ (${list}); put keyBy() before the join, read the table with { repartition: true }, or give the topics equal counts`,
       );
     }
     const [count = Math.max(...existing.values())] = counts;

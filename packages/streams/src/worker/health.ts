@@ -24,6 +24,10 @@ export interface StreamsHealth extends Readonly<Counters> {
   readonly state: "stopped" | "starting" | "restoring" | "running";
   /** The time for which the process has been unable to read or to commit; 0 when it can. */
   readonly stalledMs: number;
+  /** The error that has ended the last run, such as a deleted input; null without one. */
+  readonly error: string | null;
+  /** The problems of this or the last run that did not end it: misplaced keys and invalid rows. */
+  readonly warnings: readonly string[];
   /** The tasks of this process. */
   readonly tasks: readonly TaskHealth[];
 }

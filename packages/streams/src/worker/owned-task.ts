@@ -21,15 +21,26 @@ import { persist } from "./persist.js";
 
 /** A deposed leader can report an old end of the changelog for a few seconds. */
 const MISSING_COMMIT_MS = 60_000;
+/** A new task waits this long for the others of its process, in which `Placement` looks for keys. */
+const NEIGHBOURS_MS = 10_000;
 
 export interface WorkerParts
   extends Pick<
     TaskOptions,
-    "budget" | "checkOutput" | "config" | "counters" | "graph" | "registry"
+    | "budget"
+    | "checkOutput"
+    | "config"
+    | "counters"
+    | "graph"
+    | "placement"
+    | "registry"
+    | "warnings"
   > {
   readonly client: ClusterClient;
   readonly consumer: Consumer;
   readonly deployment: Deployment;
+  /** Returns whether a task of the process is still restoring, or loading its tables. */
+  isStarting(): boolean;
 }
 
 /** One task's share of a transaction. */
@@ -57,9 +68,11 @@ export class OwnedTask {
   readonly #closing = new AbortSource();
   readonly #paused = new Set<string>();
   /** The ends of the tables at the takeover, until the task has reached them. */
-  readonly #tableEnds = new Map<TaskInput, number>();
+  readonly #tableEnds = new Map<TaskInput, readonly number[]>();
   #task: Task | undefined;
   #restored: Restored = { stamp: undefined, isInherited: false };
+  /** The monotonic time up to which the task waits for the others; 0 once it has stopped waiting. */
+  #waitsUntilMs: number;
   #isDraining = false;
   #restoredRecords = 0;
   #remainingOffsets: number | null = null;
@@ -80,6 +93,8 @@ export class OwnedTask {
       }
       this.#paused.add(topic);
     }
+    const hasStores = parts.graph.nodes.some(({ store }) => store !== undefined);
+    this.#waitsUntilMs = hasStores ? parts.client.runtime.clock.monotonicMs() + NEIGHBOURS_MS : 0;
     this.#store = config.store.open({ application: config.name, changelogId, partition });
   }
 
@@ -89,6 +104,10 @@ export class OwnedTask {
 
   get isRunning(): boolean {
     return this.#task !== undefined;
+  }
+
+  get isLoaded(): boolean {
+    return this.isRunning && this.#tableEnds.size === 0;
   }
 
   get health(): TaskHealth {
@@ -147,11 +166,13 @@ export class OwnedTask {
       // Retention may have deleted the first offsets before the application's first start.
       const isNew = input.position === 0 && role !== "keyBy";
       consumer.seek(topic, partition, isNew ? "earliest" : input.position);
-      if (tableEnds.has(topic)) {
-        this.#tableEnds.set(input, tableEnds.get(topic) as number);
+      const ends = tableEnds.get(input.definition.copiesTable ?? topic);
+      if (ends !== undefined) {
+        this.#tableEnds.set(input, ends);
       }
     }
     this.#task = task;
+    this.#parts.placement.addTask(partition, (name) => task.state(name));
     this.process();
   }
 
@@ -173,17 +194,22 @@ export class OwnedTask {
     if (task === undefined || this.#isDraining) {
       return;
     }
-    const { consumer } = this.#parts;
+    const { client, consumer, isStarting } = this.#parts;
     const { partition } = this;
     task.process();
-    for (const input of task.inputs) {
-      if (input.position >= (this.#tableEnds.get(input) ?? Number.POSITIVE_INFINITY)) {
+    for (const [input, ends] of this.#tableEnds) {
+      if (input.hasLoaded(ends, partition)) {
         this.#tableEnds.delete(input);
       }
     }
-    for (const { topic, role } of task.inputs.map(({ definition }) => definition)) {
-      const mustWait =
-        task.retryAtMs !== undefined || (role !== "table" && this.#tableEnds.size > 0);
+    if (this.#waitsUntilMs > 0) {
+      const isWaiting = isStarting() && client.runtime.clock.monotonicMs() < this.#waitsUntilMs;
+      this.#waitsUntilMs = isWaiting ? this.#waitsUntilMs : 0;
+    }
+    const holdsStreams = this.#tableEnds.size > 0 || this.#waitsUntilMs > 0;
+    for (const { definition, isTable } of task.inputs) {
+      const { topic } = definition;
+      const mustWait = task.retryAtMs !== undefined || (holdsStreams && !isTable);
       if (mustWait && !this.#paused.has(topic)) {
         this.#paused.add(topic);
         consumer.pause([{ topic, partition }]);
@@ -300,6 +326,7 @@ export class OwnedTask {
       this.drain();
       this.#closing.abort("the task is closed");
       this.#task = undefined;
+      this.#parts.placement.removeTask(this.partition);
       this.#store.close();
     }
   }
@@ -350,14 +377,21 @@ export class OwnedTask {
     }
   }
 
-  async #findTableEnds(): Promise<Map<string, number>> {
-    const admin = new Admin({ client: this.#parts.client });
-    const options = { partitions: [this.partition], signal: this.#closing.signal };
-    const ends = new Map<string, number>();
-    for (const { topic, role } of this.#parts.graph.inputs) {
-      if (role === "table" && this.#claims.has(topic)) {
-        const [end] = await admin.listOffsets(topic, "latest", options);
-        ends.set(topic, end?.offset ?? 0);
+  /** Returns the ends of the partitions that fill the task's tables, by topic and partition. */
+  async #findTableEnds(): Promise<Map<string, number[]>> {
+    const { client, graph } = this.#parts;
+    const admin = new Admin({ client });
+    const { signal } = this.#closing;
+    const ends = new Map<string, number[]>();
+    for (const { topic, role } of graph.inputs) {
+      const isMoved = graph.inputs.some(({ copiesTable }) => copiesTable === topic);
+      if (isMoved || (role === "table" && this.#claims.has(topic))) {
+        const options = isMoved ? { signal } : { partitions: [this.partition], signal };
+        const offsets: number[] = [];
+        for (const { offset, partition } of await admin.listOffsets(topic, "latest", options)) {
+          offsets[partition] = offset ?? 0;
+        }
+        ends.set(topic, offsets);
       }
     }
     return ends;

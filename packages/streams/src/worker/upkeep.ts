@@ -4,7 +4,7 @@ import { Admin } from "@millrace/client-admin";
 import { describeError } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import { changeRefusal } from "../application/manifest.js";
+import { changelogOf, changeRefusal } from "../application/manifest.js";
 import { idleIntervalMs } from "../task/event-time.js";
 import { highWatermarks } from "./high-watermarks.js";
 import type { OwnedTask, WorkerParts } from "./owned-task.js";
@@ -90,7 +90,7 @@ export async function renewStamps(
   }
 }
 
-/** @throws MillraceError `INVALID_CONFIG_VALUE` once an input is deleted or has more partitions */
+/** @throws MillraceError `INVALID_CONFIG_VALUE` once an input or the changelog is deleted or has more partitions */
 export async function watchInputs(
   { client, config, deployment }: WorkerParts,
   signal: AbortSignalLike,
@@ -110,7 +110,10 @@ export async function watchInputs(
   };
   for (;;) {
     await client.runtime.clock.sleep(WATCH_INTERVAL_MS, signal);
-    for (const [name, count] of layout.partitions) {
+    for (const [name, count] of [
+      ...layout.partitions,
+      [changelogOf(config.name), layout.tasks] as const,
+    ]) {
       const change = await changeOf(name, count);
       if (change !== undefined) {
         throw changeRefusal(config.name, [`topic ${name} ${change}`]);

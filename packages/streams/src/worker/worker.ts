@@ -7,6 +7,7 @@ import { isMillraceError, type TopicPartition } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { Millrace } from "millrace";
 import { changeRefusal } from "../application/manifest.js";
+import { Placement } from "../task/placement.js";
 import { tornState } from "../task/torn-state.js";
 import { Committer } from "./committer.js";
 import type { TaskHealth } from "./health.js";
@@ -24,7 +25,10 @@ const LAST_COMMIT_MS = 10_000;
 const RESTART_MS = 500;
 
 export interface WorkerOptions
-  extends Omit<WorkerParts, "budget" | "checkOutput" | "client" | "consumer" | "registry"> {
+  extends Omit<
+    WorkerParts,
+    "budget" | "checkOutput" | "client" | "consumer" | "isStarting" | "placement" | "registry"
+  > {
   readonly client: ClusterClient;
   /** Creates the consumer, so that closing the client ends the run. */
   readonly sdk: Millrace;
@@ -84,6 +88,8 @@ export class Worker {
       ...options,
       consumer: this.#consumer,
       registry,
+      placement: new Placement(config, options.warnings),
+      isStarting: () => [...this.#tasks.values()].some(({ isLoaded }) => !isLoaded),
       budget: { bytes: BUDGET_BYTES },
       checkOutput: (record, bytes) => outputs.check(record, bytes),
     };
