@@ -11,7 +11,9 @@ import {
   type RecordLimits,
   type TimestampMs,
 } from "@millrace/protocol";
+import { withPayload } from "@millrace/protocol/internal";
 import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
+import { joinSnappyStreams, kafkaFramingProblem } from "@millrace/runtime/internal";
 
 /** Consumers accept as much by default. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
@@ -32,6 +34,23 @@ export interface Look {
   readonly client: string;
   /** Whether its client has hung up meanwhile: it sends the batch again, if it likes. */
   readonly isUnwanted: () => boolean;
+}
+
+const payloadOf = ({ batch, header }: Pick<Look, "batch" | "header">): Uint8Array =>
+  batch.subarray(RECORD_BATCH_HEADER_BYTES, header.sizeBytes);
+
+/** Returns a checked batch in the framing that every client reads; mostly the batch itself. */
+export function inCommonFraming(
+  look: Pick<Look, "batch" | "header">,
+  compute: Pick<Compute, "crc32c">,
+): Uint8Array {
+  const { batch, header } = look;
+  if (header.codec !== "snappy" || header.sizeBytes !== batch.length) {
+    return batch;
+  }
+  const payload = payloadOf(look);
+  const joined = joinSnappyStreams(payload);
+  return joined === payload ? batch : withPayload(batch, joined, compute);
 }
 
 export class CompressedContents {
@@ -97,6 +116,13 @@ export class CompressedContents {
     }
     const payload = await this.#decompress(look, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
     try {
+      const problem = kafkaFramingProblem(header.codec, payloadOf(look));
+      if (problem !== undefined) {
+        throw new ProtocolError(
+          "INVALID_RECORD",
+          `Kafka's clients cannot read ${problem}: change the producer's compression settings, or use another codec`,
+        );
+      }
       const records = new RecordCheck(header, payload.bytes, limits);
       while (!records.advance(RECORDS_PER_TURN)) {
         await this.#turn();
@@ -107,9 +133,10 @@ export class CompressedContents {
     }
   }
 
-  async #decompress({ batch, header }: Look, maxBytes: number): Promise<PooledBuffer> {
+  async #decompress(look: Look, maxBytes: number): Promise<PooledBuffer> {
+    const { header } = look;
     const compute = this.#compute;
-    const payload = batch.subarray(RECORD_BATCH_HEADER_BYTES, header.sizeBytes);
+    const payload = payloadOf(look);
     try {
       return compute.decompressBorrowed === undefined
         ? { bytes: await compute.decompress(header.codec, payload, maxBytes), release: () => {} }

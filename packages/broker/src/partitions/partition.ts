@@ -8,6 +8,7 @@ import {
   isMillraceError,
   MillraceError,
   type ProducedBatchLimits,
+  readBatchHeader,
   reasonOf,
   validateProducedBatch,
   type WireErrorName,
@@ -24,7 +25,7 @@ import {
 } from "@millrace/storage";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
-import type { CompressedContents } from "./compressed-contents.js";
+import { type CompressedContents, inCommonFraming } from "./compressed-contents.js";
 import { LogHolds } from "./log-holds.js";
 import { PartitionRole } from "./partition-role.js";
 import type { ProducerOwners } from "./producer-owners.js";
@@ -332,7 +333,11 @@ export class Partition {
       const maxBytes = this.log.config.maxDecompressedBytes;
       const check = { batch, header, isUnwanted, limits, maxBytes, client };
       const maxTimestamp = await this.#checks.contents.check(check);
-      return this.#appendNow(request, withMaxTimestamp(batch, { header, maxTimestamp }, limits));
+      const corrected = withMaxTimestamp(batch, { header, maxTimestamp }, limits);
+      const stored = inCommonFraming(check, limits.compute);
+      return stored === batch
+        ? this.#appendNow(request, corrected)
+        : this.#appendNow({ ...request, batch: stored }, readBatchHeader(stored, 0));
     } catch (error) {
       return refusalOf(error);
     }

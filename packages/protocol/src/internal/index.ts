@@ -17,7 +17,7 @@ export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
 export { queueActions, queueProgress, queueStateSteps } from "../messages/queues.js";
 export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
 export { tokenRight } from "../messages/tokens.js";
-export { cutBatch } from "../record-batch/compacted-batch.js";
+export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchProducerId } from "../record-batch/patch.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";

@@ -108,6 +108,16 @@ export function emptiedBatch(batch: Uint8Array, compute: Checksum): Uint8Array {
   return whole;
 }
 
+/** Returns the batch with another encoding of the same records, in the same codec. */
+export function withPayload(batch: Uint8Array, payload: Uint8Array, compute: Checksum): Uint8Array {
+  const whole = new Uint8Array(RECORDS_AT + payload.length);
+  whole.set(batch.subarray(0, RECORDS_AT));
+  whole.set(payload, RECORDS_AT);
+  writeInt32(whole, BATCH_LENGTH_AT, whole.length - LOG_OVERHEAD_BYTES);
+  writeInt32(whole, CRC_AT, computeBatchCrc(whole, 0, compute));
+  return whole;
+}
+
 /**
  * Returns the batch with only these records, uncompressed. `parts` are cuts of its plain payload.
  */

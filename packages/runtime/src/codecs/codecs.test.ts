@@ -11,6 +11,8 @@ import {
   decompressSnappy as snappySteps,
 } from "./block-codecs.js";
 import { ByteCopier } from "./byte-copier.js";
+import { kafkaFramingProblem } from "./kafka-framing.js";
+import { joinSnappyStreams } from "./snappy.js";
 import { atOnce, type Steps } from "./steps.js";
 import { xxh32 } from "./xxh32.js";
 import { xxh64 } from "./xxh64.js";
@@ -361,5 +363,23 @@ describe("ByteCopier", () => {
         }
       }
     }
+  });
+});
+
+describe("Kafka's framing", () => {
+  it("takes every LZ4 frame that Millrace writes", () => {
+    fc.assert(
+      fc.property(content, (bytes) => {
+        expect(kafkaFramingProblem("lz4", compressLz4(bytes))).toBeUndefined();
+      }),
+    );
+  });
+
+  it("joins Snappy streams into one with the same content", () => {
+    const [one, two] = ["one", "two"].map((part) => compressSnappy(text(part)));
+    const both = Uint8Array.of(...one, ...two);
+    expect(joinSnappyStreams(one)).toBe(one);
+    expect(joinSnappyStreams(both)).toEqual(Uint8Array.of(...one, ...two.subarray(16)));
+    expect(decompressSnappy(both, MIB)).toEqual(text("onetwo"));
   });
 });

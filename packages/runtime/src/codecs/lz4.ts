@@ -12,7 +12,7 @@ import { Xxh32, xxh32 } from "./xxh32.js";
 const MAGIC = 0x184d2204;
 const VERSION_BITS = 0x40;
 const VERSION_MASK = 0xc0;
-const INDEPENDENT = 0x20;
+export const INDEPENDENT = 0x20;
 const BLOCK_CHECKSUM = 0x10;
 const CONTENT_SIZE = 0x08;
 const CONTENT_CHECKSUM = 0x04;
@@ -62,11 +62,12 @@ function* writeFrame(workspace: Workspace, bytes: Uint8Array): Steps<number> {
 
 interface FrameHeader {
   readonly flags: number;
+  readonly descriptor: number;
   readonly maxBlockBytes: number;
   readonly blocksAt: number;
 }
 
-interface Block {
+export interface Block {
   readonly from: number;
   readonly to: number;
   readonly isRaw: boolean;
@@ -74,8 +75,7 @@ interface Block {
   readonly lengthMax: number;
 }
 
-interface Frame {
-  readonly flags: number;
+export interface Frame extends FrameHeader {
   readonly blocks: readonly Block[];
   readonly contentChecksum: number | undefined;
   /** Behind it in the input. */
@@ -163,7 +163,7 @@ function readBlock(
 }
 
 /** Finds the blocks of the frame at `at`. */
-function* readFrame(bytes: Uint8Array, at: number): Steps<Frame> {
+export function* readFrame(bytes: Uint8Array, at: number): Steps<Frame> {
   const header = readHeader(bytes, at);
   const { flags, blocksAt } = header;
   const blockChecksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : 4;
@@ -177,8 +177,8 @@ function* readFrame(bytes: Uint8Array, at: number): Steps<Frame> {
   }
   const end = position + 4;
   return (flags & CONTENT_CHECKSUM) === 0
-    ? { blocks, contentChecksum: undefined, end, flags }
-    : { blocks, contentChecksum: readWord(bytes, end), end: end + 4, flags };
+    ? { ...header, blocks, contentChecksum: undefined, end }
+    : { ...header, blocks, contentChecksum: readWord(bytes, end), end: end + 4 };
 }
 
 function findBlock(bytes: Uint8Array, at: number, { flags, maxBlockBytes }: FrameHeader): Block {
@@ -214,7 +214,7 @@ function readHeader(bytes: Uint8Array, at: number): FrameHeader {
   if (bytes[checksumAt] !== ((xxh32(bytes, at + 4, checksumAt) >>> 8) & 0xff)) {
     throw malformed("the header of an LZ4 frame does not match its checksum");
   }
-  return { flags, maxBlockBytes: 1 << (8 + 2 * sizeCode), blocksAt: checksumAt + 1 };
+  return { flags, descriptor, maxBlockBytes: 1 << (8 + 2 * sizeCode), blocksAt: checksumAt + 1 };
 }
 
 function readWord(bytes: Uint8Array, at: number): number {

@@ -123,6 +123,32 @@ const sameAs =
   (byte: number, index: number): boolean =>
     bytes[index] === byte;
 
+/**
+ * Returns several streams as one, which is all that librdkafka and older releases read. Returns
+ * other input itself.
+ * @throws ComputeError `MALFORMED`
+ */
+export function joinSnappyStreams(bytes: Uint8Array): Uint8Array {
+  if (!hasHeader(bytes)) {
+    return bytes;
+  }
+  const blocks = readFraming(bytes);
+  const length = blocks.reduce((sum, block) => sum + 4 + block.length, HEADER.length);
+  if (length === bytes.length) {
+    return bytes;
+  }
+  const joined = new Uint8Array(length);
+  const view = new DataView(joined.buffer);
+  let at = HEADER.length;
+  joined.set(HEADER);
+  for (const block of blocks) {
+    view.setInt32(at, block.length);
+    joined.set(block, at + 4);
+    at += 4 + block.length;
+  }
+  return joined;
+}
+
 function readFraming(bytes: Uint8Array): Uint8Array[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (view.getInt32(12) > 1) {
@@ -131,6 +157,11 @@ function readFraming(bytes: Uint8Array): Uint8Array[] {
   const blocks: Uint8Array[] = [];
   let at = HEADER.length;
   while (at < bytes.length) {
+    // Streams may follow each other. No block's size begins as the header does.
+    if (bytes[at] === HEADER[0] && hasHeader(bytes.subarray(at))) {
+      at += HEADER.length;
+      continue;
+    }
     const size = at + 4 <= bytes.length ? view.getInt32(at) : -1;
     at += 4;
     if (size <= 0 || at + size > bytes.length) {

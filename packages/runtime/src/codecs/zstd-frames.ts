@@ -18,6 +18,8 @@ export interface ZstdFrame {
   readonly contentBytes: number | undefined;
   /** No more than this can come out. */
   readonly contentBytesMax: number;
+  /** As declared in the header; 0 when the window is the whole content. */
+  readonly windowBytes: number;
   /** The first block's header. */
   readonly blocksAt: number;
   /** The lower half of the content's xxHash64; undefined when the frame has none. */
@@ -63,7 +65,9 @@ function readFrame(input: Uint8Array, at: number): ZstdFrame {
     throw malformed("a zstd frame with a reserved bit, or with a dictionary");
   }
   const sizeAt = at + (isSingleSegment ? 5 : 6);
-  const blockBytesMax = isSingleSegment ? BLOCK_BYTES_MAX : blockLimit(input[at + 5] ?? 0);
+  const windowBytes = isSingleSegment ? 0 : windowSize(input[at + 5] ?? 0);
+  // A block may not exceed the frame's window.
+  const blockBytesMax = isSingleSegment ? BLOCK_BYTES_MAX : Math.min(BLOCK_BYTES_MAX, windowBytes);
   let blockAt = sizeAt + sizeBytes;
   let contentBytesMax = 0;
   for (let isLast = false; !isLast; ) {
@@ -86,15 +90,15 @@ function readFrame(input: Uint8Array, at: number): ZstdFrame {
     bytes: input.subarray(at, end),
     contentBytes: sizeBytes === 0 ? undefined : readSize(input, sizeAt, sizeBytes),
     contentBytesMax,
+    windowBytes,
     blocksAt: sizeAt + sizeBytes - at,
     checksum: end === blockAt ? undefined : readUint32(input, blockAt),
   };
 }
 
-/** Returns the largest size of a block, which may not exceed the frame's window. */
-function blockLimit(windowDescriptor: number): number {
+function windowSize(windowDescriptor: number): number {
   const base = 2 ** (10 + (windowDescriptor >>> 3));
-  return Math.min(BLOCK_BYTES_MAX, base + (base / 8) * (windowDescriptor & 7));
+  return base + (base / 8) * (windowDescriptor & 7);
 }
 
 export interface BlockHeader {

@@ -2,4 +2,6 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
+export { joinSnappyStreams } from "../codecs/snappy.js";
 export { type Stall, StallMonitor, type Work, withStallMonitor } from "../stall-monitor.js";
