@@ -35,6 +35,7 @@ import type {
 } from "./command.js";
 import { createGroupMachine } from "./group-machine.js";
 import type { GroupsConfig } from "./groups-config.js";
+import { memberWithInstance } from "./members/membership.js";
 import { STEP_RECORDS_MAX } from "./offsets/deletion.js";
 import { type GroupOverview, overview } from "./operations/describe.js";
 import type { TopicPartitions } from "./partitions.js";
@@ -322,6 +323,12 @@ export class GroupCoordinator {
     memberId,
   }: MemberName): Pick<HeartbeatRequest, "regex" | "settings"> | undefined {
     return this.#groups.state.groups.get(groupId)?.members.get(memberId);
+  }
+
+  /** Returns the id of the member that has this `group.instance.id`. */
+  memberWithInstance(groupId: string, instanceId: string | null): string | undefined {
+    const group = this.#groups.state.groups.get(groupId);
+    return group && memberWithInstance(group, instanceId);
   }
 
   /** The topics for which offsets are committed. */

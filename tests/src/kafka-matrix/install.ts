@@ -83,7 +83,7 @@ export async function python(
 export async function go(program: string, module: string): Promise<Command> {
   const copy = (folder: string): void =>
     copyFileSync(join(programs, program, "main.go"), join(folder, "main.go"));
-  const cwd = await cached([module], async (folder) => {
+  const cwd = await cached([program, module], async (folder) => {
     copy(folder);
     await run(["go", "mod", "init", "client"], { cwd: folder });
     await run(["go", "get", module], { cwd: folder });

@@ -11,7 +11,8 @@ import { scratchFolder } from "../command/scratch.js";
 import { KAFKA_VERSION, startKafka } from "../kafka-oracle/apache-kafka.js";
 import { BrokerProcess } from "../process/broker-process.js";
 import { franzGo } from "./clients.js";
-import { java, run } from "./install.js";
+import { go, java, python, run } from "./install.js";
+import { workThroughQueue } from "./share-consumers.js";
 import { drainShareGroup, SHARE_CONSUMER_VERSION } from "./share-group.js";
 import { until } from "./trial.js";
 
@@ -159,6 +160,20 @@ export const toolChecks: readonly ToolCheck[] = [
     about:
       "drains a queue beside the SDK, across transactions and compaction; `kafka-share-groups.sh` resets it",
     run: drainShareGroup,
+  },
+  {
+    name: "franz-go-share",
+    version: "1.22.4",
+    about: "its share consumer gets each of 20,000 records once, from three brokers",
+    run: async () =>
+      workThroughQueue(await go("franz-go-share", "github.com/twmb/franz-go@v1.22.4")),
+  },
+  {
+    name: "librdkafka-share",
+    version: "2.16.0",
+    about: "the same, with `receive.message.max.bytes=100000`",
+    run: async () =>
+      workThroughQueue(await python("librdkafka_share.py", "confluent-kafka==2.16.0")),
   },
   {
     name: "mirror-maker",

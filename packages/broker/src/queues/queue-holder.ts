@@ -8,8 +8,11 @@ export interface HeldQueue {
 
 export class QueueHolder {
   readonly groupId: string;
-  /** Kafka's clients write no dead letters: a record that they release too often is dropped. */
-  readonly dropsAtLimit: boolean;
+  /**
+   * Kafka's clients write no dead letters, so a record that they release too often is dropped. They
+   * also skip the records of a batch that they have not locked.
+   */
+  readonly isKafkaClient: boolean;
   /** The queues that it has used, each with the time of the first use, by the monotonic clock. */
   readonly queues = new Map<HeldQueue, number>();
   /** Counts its fetches. A fetch that is not the newest stops waiting. */
@@ -18,9 +21,9 @@ export class QueueHolder {
   endWait: (() => void) | undefined;
   #isClosed = false;
 
-  constructor(groupId: string, dropsAtLimit: boolean) {
+  constructor(groupId: string, isKafkaClient: boolean) {
     this.groupId = groupId;
-    this.dropsAtLimit = dropsAtLimit;
+    this.isKafkaClient = isKafkaClient;
   }
 
   get isClosed(): boolean {

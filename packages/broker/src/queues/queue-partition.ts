@@ -38,9 +38,24 @@ export interface QueuePartitionOptions {
 
 export interface TakeLimits {
   readonly maxRecords: number;
+  /** Only the first batch of a response may exceed it. */
   readonly maxBytes: number;
   /** False: `maxRecords` may be exceeded to finish a batch. */
   readonly isExact: boolean;
+}
+
+/** What is left of a fetch's limits. */
+interface PartitionLimits extends TakeLimits {
+  /** The response has no records yet. */
+  readonly isFirst: boolean;
+}
+
+interface Taking {
+  readonly holder: QueueHolder;
+  readonly taken: TakenRecords;
+  /** The end of the new locks. */
+  readonly untilMs: number;
+  readonly limits: PartitionLimits;
 }
 
 /** An idle queue checks this often whether it was reset. */
@@ -130,9 +145,9 @@ export class QueuePartition implements HeldQueue {
    * Locks the oldest available records for the holder.
    * @throws MillraceError if the queue has closed, or the first record cannot be read
    */
-  async take(holder: QueueHolder, limits: TakeLimits): Promise<TakenRecords> {
+  async take(holder: QueueHolder, limits: PartitionLimits): Promise<TakenRecords> {
     const { counts, settings } = this.#options;
-    const taken = new TakenRecords();
+    const taken = new TakenRecords(holder.isKafkaClient);
     let untilMs: number | undefined;
     while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
       this.#assertOpen();
@@ -148,13 +163,10 @@ export class QueuePartition implements HeldQueue {
           await batch;
           continue;
         }
-        const wanted = limits.isExact ? limits.maxRecords - taken.recordCount : offer.room;
         untilMs ??= this.#nowMs() + settings.lockMs;
-        this.#lock(
-          batch,
-          { ...offer, room: Math.min(wanted, offer.room) },
-          { holder, untilMs, taken },
-        );
+        if (!this.#lock(batch, offer, { holder, limits, taken, untilMs })) {
+          break;
+        }
       } catch (error) {
         if (taken.recordCount > 0) {
           break;
@@ -293,34 +305,44 @@ export class QueuePartition implements HeldQueue {
     return cursor.at(offset, settings.isolation(this.#defaults));
   }
 
-  /** Locks the first records of the offer, or finishes the gap with which it begins. */
+  /**
+   * Locks the first records of the offer, or finishes the gap with which it begins. Returns false
+   * if the records do not fit into the response.
+   */
   #lock(
     batch: OpenBatch,
     { attempts, first, last, room }: Offer,
-    { holder, taken, untilMs }: { holder: QueueHolder; taken: TakenRecords; untilMs: number },
-  ): void {
+    { holder, limits, taken, untilMs }: Taking,
+  ): boolean {
     const { header, offsets } = batch;
     const from = batch.indexOf(first);
     const present: Offset = offsets[from] ?? header.lastOffset + 1;
     if (present > first) {
       this.#window.set({ first, last: Math.min(present - 1, last) }, undefined);
-      return;
+      return true;
     }
-    const most = Math.min(room, last - first + 1);
+    const wanted = limits.isExact ? limits.maxRecords - taken.recordCount : room;
+    const most = Math.min(wanted, room, last - first + 1);
     let count = 1;
     while (count < most && offsets[from + count] === first + count) {
       count += 1;
     }
+    const part = { from, to: from + count };
+    const mayExceed = limits.isFirst && taken.recordCount === 0;
+    if (!mayExceed && taken.responseBytesWith(batch, part) > limits.maxBytes) {
+      return false;
+    }
     const state = { attempts: attempts + 1, holder, untilMs };
     this.#window.set({ first, last: first + count - 1 }, state);
-    taken.add(batch, { from, to: from + count }, state.attempts);
+    taken.add(batch, part, state.attempts);
     this.#wakeAt(untilMs);
+    return true;
   }
 
   /** Returns the range without its lock; undefined if it is dropped at the delivery limit. */
   #released(range: QueueRange<QueueHolder>): QueueRange<QueueHolder> | undefined {
     const { counts, settings } = this.#options;
-    if (range.holder?.dropsAtLimit === true && range.attempts >= settings.deliveryLimit) {
+    if (range.holder?.isKafkaClient === true && range.attempts >= settings.deliveryLimit) {
       counts.dropped += lengthOf(range);
       this.#warn("records reached share.delivery.count.limit and are dropped", range.first);
       return undefined;

@@ -57,6 +57,23 @@ export class QueueSettings {
     return Number(own ?? this.#config["group.share.partition.max.record.locks"]);
   }
 
+  /** The heartbeat interval of Kafka's clients. */
+  get heartbeatIntervalMs(): number {
+    const own = this.#own("share.heartbeat.interval.ms");
+    return Number(own ?? this.#config["group.consumer.heartbeat.interval.ms"]);
+  }
+
+  /** The session timeout of a member that asks for none; 0 for the broker's default. */
+  get sessionTimeoutMs(): number {
+    const own = this.#own("share.session.timeout.ms");
+    if (own === undefined) {
+      return 0;
+    }
+    const minMs = this.#config["group.consumer.min.session.timeout.ms"];
+    const maxMs = this.#config["group.consumer.max.session.timeout.ms"];
+    return Math.min(Math.max(Number(own), minMs), maxMs);
+  }
+
   isolation({ isolationLevel }: QueueDefaults): Isolation {
     const own = this.#own("share.isolation.level");
     return own === undefined ? isolationLevel : own === "read_committed" ? COMMITTED : UNCOMMITTED;

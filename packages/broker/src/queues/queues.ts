@@ -54,17 +54,14 @@ export class Queues {
     this.#services = services;
   }
 
-  /** Returns the member's holder on this connection, if it has one. */
-  findHolder(connection: MemberConnection, name: MemberName): QueueHolder | undefined {
-    return this.#holders.get(connection)?.get(keyOf(name));
-  }
-
   /**
    * Returns the member's holder on this connection. Its locks end when the connection closes.
+   * @param former a connection whose holder of that name moves here, with its locks
    * @throws MillraceError `INVALID_REQUEST` beyond the limit of members per connection
    */
-  holder(connection: MemberConnection, name: MemberName): QueueHolder {
-    const known = this.findHolder(connection, name);
+  holder(connection: MemberConnection, name: MemberName, former?: MemberConnection): QueueHolder {
+    const key = keyOf(name);
+    const known = this.#holders.get(connection)?.get(key);
     if (known !== undefined) {
       return known;
     }
@@ -73,8 +70,11 @@ export class Queues {
       const message = `a connection serves at most ${HOLDERS_PER_CONNECTION_MAX} members of queues; close some`;
       throw new MillraceError("INVALID_REQUEST", message);
     }
-    const holder = new QueueHolder(name.groupId, connection.keepsSessions === true);
-    holders.set(keyOf(name), holder);
+    const formerHolders = former && this.#holders.get(former);
+    const holder =
+      formerHolders?.get(key) ?? new QueueHolder(name.groupId, connection.keepsSessions === true);
+    formerHolders?.delete(key);
+    holders.set(key, holder);
     if (!connection.isOpen) {
       holder.close();
     }
@@ -83,8 +83,9 @@ export class Queues {
 
   /** Releases the member's locks. */
   leave(connection: MemberConnection, name: MemberName): void {
-    this.findHolder(connection, name)?.close();
-    this.#holders.get(connection)?.delete(keyOf(name));
+    const holders = this.#holders.get(connection);
+    holders?.get(keyOf(name))?.close();
+    holders?.delete(keyOf(name));
   }
 
   /**

@@ -16,6 +16,14 @@ interface Cut {
   readonly batch: OpenBatch;
   readonly parts: Uint8Array[];
   recordCount: number;
+  /** The size of a batch with just these records, uncompressed. */
+  sizeBytes: number;
+}
+
+/** The records of a batch from index `from` up to `to`, whose offsets have no gap. */
+interface Part {
+  readonly from: number;
+  readonly to: number;
 }
 
 export class TakenRecords {
@@ -24,15 +32,34 @@ export class TakenRecords {
   recordCount = 0;
   /** The size of the records, uncompressed. */
   sizeBytes = 0;
+  /** The size of the batches in the response. */
+  responseBytes = 0;
   readonly #cuts: Cut[] = [];
+  readonly #skipsOthers: boolean;
+
+  /** @param skipsOthers whether the client skips the records that it has not locked */
+  constructor(skipsOthers: boolean) {
+    this.#skipsOthers = skipsOthers;
+  }
 
   /** The last offset so far; -1 before the first. */
   get lastOffset(): number {
     return this.acquired.at(-1)?.last ?? -1;
   }
 
-  /** Adds the batch's records from index `from` up to `to`, whose offsets have no gap. */
-  add(batch: OpenBatch, { from, to }: { from: number; to: number }, attempt: number): void {
+  /** Returns `responseBytes` as it would be after `add`. */
+  responseBytesWith(batch: OpenBatch, { from, to }: Part): number {
+    const cut = this.#cutOf(batch);
+    const grown = {
+      batch,
+      recordCount: (cut?.recordCount ?? 0) + to - from,
+      sizeBytes: (cut?.sizeBytes ?? RECORD_BATCH_HEADER_BYTES) + batch.cut(from, to).length,
+    };
+    return this.responseBytes - (cut ? this.#bytesOf(cut) : 0) + this.#bytesOf(grown);
+  }
+
+  add(batch: OpenBatch, { from, to }: Part, attempt: number): void {
+    this.responseBytes = this.responseBytesWith(batch, { from, to });
     const first = batch.offsets[from] as number;
     const last = first + to - from - 1;
     const previous = this.acquired.at(-1);
@@ -41,24 +68,38 @@ export class TakenRecords {
     } else {
       this.acquired.push({ first, last, attempt });
     }
-    let cut = this.#cuts.at(-1);
-    if (cut?.batch.header.baseOffset !== batch.header.baseOffset) {
-      cut = { batch, parts: [], recordCount: 0 };
+    let cut = this.#cutOf(batch);
+    if (cut === undefined) {
+      cut = { batch, parts: [], recordCount: 0, sizeBytes: RECORD_BATCH_HEADER_BYTES };
       this.#cuts.push(cut);
       this.sizeBytes += RECORD_BATCH_HEADER_BYTES;
     }
     const part = batch.cut(from, to);
     cut.parts.push(part);
     cut.recordCount += to - from;
+    cut.sizeBytes += part.length;
     this.recordCount += to - from;
     this.sizeBytes += part.length;
   }
 
-  /** Returns a batch as it is stored if all of its records were taken, and else a cut of it. */
   batches(compute: Compute): Uint8Array[] {
-    return this.#cuts.map((cut) => {
-      const { bytes, header } = cut.batch;
-      return cut.recordCount === header.recordCount ? bytes : cutBatch(bytes, cut, compute);
-    });
+    return this.#cuts.map((cut) =>
+      this.#isSentWhole(cut) ? cut.batch.bytes : cutBatch(cut.batch.bytes, cut, compute),
+    );
+  }
+
+  #cutOf({ header }: OpenBatch): Cut | undefined {
+    const cut = this.#cuts.at(-1);
+    return cut?.batch.header.baseOffset === header.baseOffset ? cut : undefined;
+  }
+
+  /** A cut is not compressed, so it can be much larger than the stored batch. */
+  #isSentWhole({ batch, recordCount, sizeBytes }: Omit<Cut, "parts">): boolean {
+    const isSmaller = this.#skipsOthers && batch.bytes.length < sizeBytes;
+    return isSmaller || recordCount === batch.header.recordCount;
+  }
+
+  #bytesOf(cut: Omit<Cut, "parts">): number {
+    return this.#isSentWhole(cut) ? cut.batch.bytes.length : cut.sizeBytes;
   }
 }

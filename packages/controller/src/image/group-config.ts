@@ -40,6 +40,11 @@ export const groupConfigKeys = {
       value === "earliest" || value === "latest" || resetDurationMs(value) !== undefined,
   },
   "share.delivery.count.limit": numberKey(2, 1_000, "The most deliveries of one record."),
+  "share.heartbeat.interval.ms": numberKey(
+    5_000,
+    15_000,
+    "How often Kafka's clients send a heartbeat.",
+  ),
   "share.isolation.level": {
     expected: "read_committed or read_uncommitted",
     isNumber: false,
@@ -48,6 +53,11 @@ export const groupConfigKeys = {
   },
   "share.partition.max.record.locks": numberKey(100, 3_500, "The most locks in one partition."),
   "share.record.lock.duration.ms": numberKey(1_000, 3_600_000, "How long a lock lasts."),
+  "share.session.timeout.ms": numberKey(
+    45_000,
+    60_000,
+    "How long a silent member stays in the group.",
+  ),
 } as const satisfies Readonly<Record<string, GroupConfigKey>>;
 
 export type GroupConfigKeyName = keyof typeof groupConfigKeys;

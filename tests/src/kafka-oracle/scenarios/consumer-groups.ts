@@ -104,6 +104,8 @@ export const consumerGroupScenarios: readonly Scenario[] = [
       await beat("future epoch", { ...name, memberEpoch: name.memberEpoch + 9 });
       await beat("unknown member", { ...name, memberId: "gone" });
       await beat("unknown assignor", { ...join, memberId: "second", serverAssignor: "none" });
+      const illegal = { groupId: s.name("others"), subscribedTopicNames: ["a b", "^orders$"] };
+      await beat("illegal topic name", { ...join, ...illegal });
       await beat("empty group id", { ...join, groupId: "" });
       await s.compare("leave", "consumerGroupHeartbeat", { ...name, memberEpoch: LEAVES });
       await beat("after the leave", name);
@@ -119,6 +121,14 @@ export const consumerGroupScenarios: readonly Scenario[] = [
       const name = await settle(s, "join", joining(groupId, "first", fields), 1);
       const second = joining(groupId, "second", fields);
       await s.compare("instance id in use", "consumerGroupHeartbeat", second, { view: outcome });
+      for (const [step, wrong] of [
+        ["another member", { memberId: "second" }],
+        ["another member leaves", { memberId: "second", memberEpoch: LEAVES }],
+        ["another member pauses", { memberId: "second", memberEpoch: LEAVES_FOR_A_MOMENT }],
+      ] as const) {
+        const request = { ...name, instanceId: "a", ...wrong };
+        await s.compare(step, "consumerGroupHeartbeat", request, { view: outcome });
+      }
       const pause = { ...name, instanceId: "a", memberEpoch: LEAVES_FOR_A_MOMENT };
       await s.compare("leave for a moment", "consumerGroupHeartbeat", pause);
       await s.compare("restart", "consumerGroupHeartbeat", second, {

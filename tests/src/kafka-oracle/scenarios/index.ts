@@ -3,10 +3,12 @@
 import type { Scenario } from "../session.js";
 import { classicGroupScenarios } from "./classic-groups.js";
 import { clusterScenarios } from "./cluster.js";
+import { compressionScenarios } from "./compression.js";
 import { consumerGroupScenarios } from "./consumer-groups.js";
 import { recordScenarios } from "./records.js";
 import { securityScenarios } from "./security.js";
 import { shareGroupScenarios } from "./share-groups.js";
+import { shareSessionScenarios } from "./share-sessions.js";
 import { topicScenarios } from "./topics.js";
 import { transactionScenarios } from "./transactions.js";
 
@@ -19,4 +21,6 @@ export const scenarios: readonly Scenario[] = [
   ...consumerGroupScenarios,
   ...shareGroupScenarios,
   ...securityScenarios,
+  ...shareSessionScenarios,
+  ...compressionScenarios,
 ];

@@ -6,17 +6,20 @@ import type { Scenario, Session } from "../session.js";
 import { coordinated, createTopic, produce } from "./steps.js";
 
 const GROUP_RESOURCE = 32;
-const [ACCEPT, RELEASE, REJECT] = [1, 2, 3];
-const memberId = "AAAAAAAAQACAAAAAAAAAAQ";
+export const [ACCEPT, RELEASE, REJECT] = [1, 2, 3];
+export const memberId = "AAAAAAAAQACAAAAAAAAAAQ";
 
 const outcome = ({ errorCode }: { readonly errorCode: number }) => ({ errorCode });
 
-const acquired = ({ errorCode, responses }: ResponseOf<"shareFetch">) => ({
+export const acquired = ({
+  errorCode,
+  responses,
+}: ResponseOf<"shareFetch">): { errorCode: number; ranges: readonly object[] } => ({
   errorCode,
   ranges: responses.flatMap(({ partitions }) => partitions.flatMap((each) => each.acquiredRecords)),
 });
 
-const results = ({ errorCode, responses }: ResponseOf<"shareAcknowledge">) => ({
+export const results = ({ errorCode, responses }: ResponseOf<"shareAcknowledge">) => ({
   errorCode,
   partitions: responses.flatMap(({ partitions }) => partitions.map(outcome)),
 });
@@ -30,7 +33,7 @@ const starts = ({ groups }: ResponseOf<"describeShareGroupOffsets">) =>
     ),
   }));
 
-const setting = (groupId: string, name: string, value: string) => ({
+export const setting = (groupId: string, name: string, value: string) => ({
   resources: [
     {
       resourceType: GROUP_RESOURCE,
@@ -87,12 +90,20 @@ async function lifeOfShareGroup(s: Session): Promise<void> {
     s.compare(step, "incrementalAlterConfigs", setting(groupId, name, value));
   await configure("set the start", "share.auto.offset.reset", "earliest");
   await configure("invalid value", "share.isolation.level", "sometimes");
+  await configure("session timeout", "share.session.timeout.ms", "50000");
+  await configure("short session timeout", "share.session.timeout.ms", "1000");
   await configure("unknown key", "share.nothing", "1");
   const joining = { groupId, memberId, memberEpoch: 0, subscribedTopicNames: [topic.name] };
   await s.compare(
     "join without topics",
     "shareGroupHeartbeat",
     { ...joining, subscribedTopicNames: [] },
+    { view: outcome },
+  );
+  await s.compare(
+    "illegal topic name",
+    "shareGroupHeartbeat",
+    { ...joining, groupId: s.name("others"), subscribedTopicNames: ["a b", "^orders$"] },
     { view: outcome },
   );
   await s.compare(

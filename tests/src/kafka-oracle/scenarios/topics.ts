@@ -104,6 +104,8 @@ export const topicScenarios: readonly Scenario[] = [
         newTopic(s.name("defaults"), automatic),
         newTopic(s.name("placed"), placed(0)),
         newTopic(s.name("misplaced"), placed(7)),
+        newTopic(s.name("counted"), { ...placed(0), numPartitions: 10 }),
+        newTopic(s.name("factored"), { ...placed(0), replicationFactor: 2 }),
         newTopic(s.name("gap"), {
           ...automatic,
           assignments: [{ partitionIndex: 1, brokerIds: [0] }],
@@ -179,6 +181,12 @@ export const topicScenarios: readonly Scenario[] = [
               configType,
             })),
         },
+      );
+      await s.compare(
+        "sources",
+        "describeConfigs",
+        { resources: [resource(BROKER, "0", ["advertised.listeners", "listeners", "node.id"])] },
+        { view: ({ results }) => results[0]?.configs.map(({ configSource }) => configSource) },
       );
       await s.compare("other broker", "describeConfigs", {
         resources: [resource(BROKER, "7", null)],

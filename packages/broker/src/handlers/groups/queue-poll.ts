@@ -48,9 +48,9 @@ export async function pollQueues(
   holder.endFetch();
   const { fetchCount } = holder;
   const deadlineMs = clock.monotonicMs() + poll.maxWaitMs;
-  const maxRecords = call.mayRead === false ? 0 : poll.maxRecords;
+  const maxRecords = call.mayRead === false || poll.maxBytes <= 0 ? 0 : poll.maxRecords;
   const maxBytes = Math.min(
-    Math.max(1, poll.maxBytes),
+    poll.maxBytes,
     broker.config["fetch.max.bytes"],
     broker.quotas.maxAnswerBytes(call.caller),
   );
@@ -124,13 +124,15 @@ async function takeAll(
     if (maxRecords > 0 && maxBytes > 0 && queue.hasWork) {
       const { partition, topicId, traffic } = queue.partition;
       try {
-        const taken = await queue.take(holder, { maxRecords, maxBytes, isExact: limits.isExact });
+        const isFirst = maxRecords === limits.maxRecords;
+        const taken = await queue.take(holder, { ...limits, maxRecords, maxBytes, isFirst });
         if (taken.recordCount > 0) {
           const batches = taken.batches(runtime.compute);
           polled.push({ topicId, partition, acquired: taken.acquired, batches });
           traffic.fetched(taken.sizeBytes);
           maxRecords -= taken.recordCount;
-          maxBytes -= taken.sizeBytes;
+          // The uncompressed size bounds the broker's memory.
+          maxBytes -= Math.max(taken.responseBytes, taken.sizeBytes);
         }
       } catch (error) {
         polled.push(refusal(queue.partition, error));

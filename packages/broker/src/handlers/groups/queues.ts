@@ -36,7 +36,13 @@ export async function shareHeartbeat(
 ): Promise<ResponseOf<"consumerGroupHeartbeat">> {
   await enableQueuesAndStreams(broker);
   const coordinator = broker.groups.of(request.groupId);
-  return await coordinator.heartbeat({ ...request, partitions: null }, connectionOf(call));
+  const { sessionTimeoutMs } = new QueueSettings(request.groupId, broker);
+  const settings = request.settings && {
+    ...request.settings,
+    sessionTimeoutMs: request.settings.sessionTimeoutMs || sessionTimeoutMs,
+  };
+  const heartbeat = { ...request, settings, partitions: null };
+  return await coordinator.heartbeat(heartbeat, connectionOf(call));
 }
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat"> = {
@@ -72,7 +78,8 @@ export const queueFetch: ConnectionOperation<"queueFetch"> = {
   audit: "none",
   quota: "fetch",
   async handle(broker, request, call) {
-    const { groupId, maxBytes, maxRecords, maxWaitMs, partitions: places } = request;
+    const { groupId, maxRecords, maxWaitMs, partitions: places } = request;
+    const maxBytes = Math.max(1, request.maxBytes);
     refuseRepeats(places);
     const holder = broker.queues.holder(call.caller, request);
     const poll = { holder, places, maxRecords, maxBytes, maxWaitMs, isExact: true };

@@ -128,9 +128,14 @@ function brokerKeyType({ max, words }: BrokerConfigKey): number {
 }
 
 /** Returns an entry that cannot be set under this name, and follows from how the broker runs. */
-const derived = (name: string, configType: number, value: string | number): ConfigEntry =>
+const derived = (
+  name: string,
+  configType: number,
+  value: string | number,
+  source: number = sources.default,
+): ConfigEntry =>
   entryOf({ name, readOnly: true, configType, documentation: "Derived by the broker." }, [
-    synonym(name, String(value), sources.default),
+    synonym(name, String(value), source),
   ]);
 
 const HOUR_MS = 3_600_000;
@@ -155,10 +160,10 @@ function derivedEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] 
   const listener = `${protocol}://${host.includes(":") ? `[${host}]` : host}:${port}`;
   return [
     derived("broker.id", types.int, nodeId),
-    derived("node.id", types.int, nodeId),
-    derived("log.dirs", types.list, LOG_DIRECTORY),
-    derived("listeners", types.list, listener),
-    derived("advertised.listeners", types.list, listener),
+    derived("node.id", types.int, nodeId, sources.broker),
+    derived("log.dirs", types.list, LOG_DIRECTORY, sources.broker),
+    derived("listeners", types.list, listener, sources.broker),
+    derived("advertised.listeners", types.list, listener, sources.broker),
     derived("log.retention.hours", types.int, retentionMs < 0 ? -1 : retentionHours),
     derived("delete.topic.enable", types.boolean, "true"),
     derived("offsets.topic.replication.factor", types.short, internal),
@@ -206,6 +211,15 @@ const fixedGroupEntries = ({ config }: BrokerServices): ConfigEntry[] =>
     );
   });
 
+/** The broker keys that hold the defaults of share groups. */
+const shareDefaultKeys = {
+  "share.delivery.count.limit": "group.share.delivery.count.limit",
+  "share.heartbeat.interval.ms": "group.consumer.heartbeat.interval.ms",
+  "share.partition.max.record.locks": "group.share.partition.max.record.locks",
+  "share.record.lock.duration.ms": "group.share.record.lock.duration.ms",
+  "share.session.timeout.ms": "group.consumer.session.timeout.ms",
+} as const;
+
 export function groupConfigEntries(broker: BrokerServices, groupId: string): ConfigEntry[] {
   const own = groupConfig(broker.controller.image, groupId);
   const inherited = (name: GroupConfigKeyName): Synonym[] => {
@@ -213,7 +227,7 @@ export function groupConfigEntries(broker: BrokerServices, groupId: string): Con
       const standard = name === "share.isolation.level" ? "read_uncommitted" : "latest";
       return [synonym(name, standard, sources.default)];
     }
-    const key = `group.${name}` as const;
+    const key = shareDefaultKeys[name];
     return brokerSynonyms(key, broker.config.entries[key], String(brokerConfigKeys[key].default));
   };
   const shareEntries = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).map((name) => {

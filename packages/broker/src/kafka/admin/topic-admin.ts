@@ -26,6 +26,18 @@ function chosenReplicas(assignments: Wished["assignments"]): ChosenReplicas | un
 }
 
 function nativeTopic({ assignments, configs, ...topic }: Wished) {
+  const fits = (count: number, { length }: readonly unknown[]): boolean =>
+    count === -1 || count === length;
+  const isConsistent = assignments.every(
+    ({ brokerIds }) =>
+      fits(topic.numPartitions, assignments) && fits(topic.replicationFactor, brokerIds),
+  );
+  if (!isConsistent) {
+    throw new MillraceError(
+      "INVALID_REQUEST",
+      "the assignments contradict the partition count or the replication factor; set both to -1",
+    );
+  }
   return {
     name: topic.name,
     partitions: topic.numPartitions,

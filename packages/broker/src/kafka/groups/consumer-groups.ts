@@ -27,6 +27,15 @@ async function leave(broker: BrokerServices, request: Heartbeat): Promise<void> 
   });
 }
 
+/** @throws MillraceError `FENCED_INSTANCE_ID` if another member has the request's instance id */
+function refuseTakenInstance(broker: BrokerServices, request: Heartbeat): void {
+  const { groupId, instanceId, memberId } = request;
+  const owner = broker.groups.of(groupId).memberWithInstance(groupId, instanceId);
+  if (owner !== undefined && owner !== memberId) {
+    throw new MillraceError("FENCED_INSTANCE_ID", `${owner} has the instance id ${instanceId} now`);
+  }
+}
+
 interface Partitions {
   readonly topicId: TopicId;
   readonly partitions: readonly number[];
@@ -60,6 +69,9 @@ export const consumerGroupHeartbeat: KafkaOperation<"consumerGroupHeartbeat"> = 
     const intervalMs = broker.config["group.consumer.heartbeat.interval.ms"];
     if (groupId === "") {
       throw new MillraceError("INVALID_REQUEST", "a group.id has at least one character");
+    }
+    if (memberEpoch !== JOINS) {
+      refuseTakenInstance(broker, request);
     }
     if (memberEpoch === LEAVES || memberEpoch === LEAVES_FOR_A_MOMENT) {
       await leave(broker, request);

@@ -4,7 +4,7 @@
 
 import type { HeartbeatRequest } from "@millrace/groups";
 import type { RequestOf } from "@millrace/kafka-protocol";
-import { MillraceError } from "@millrace/protocol";
+import { MillraceError, topicNameProblem } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { CallConnection } from "../../handlers/base/handler.js";
 import type { KafkaCall } from "../translation/handler.js";
@@ -24,6 +24,10 @@ interface Matcher {
 
 /** A consumer has its own connection to its coordinator, so one matcher for each is enough. */
 const matchers = new WeakMap<CallConnection, Matcher>();
+
+/** Returns each name once. As in Kafka, an illegal name is no error: it matches no topic. */
+export const legalNames = (names: readonly string[]): string[] =>
+  [...new Set(names)].filter((name) => topicNameProblem(name) === undefined);
 
 /** Returns the topics that match and that the client may read. Internal topics never match. */
 async function matchingTopics(
@@ -71,7 +75,9 @@ export async function subscriptionAfter(
   if (!isJoining && (before === undefined || (!isChanged && source === ""))) {
     return { settings: null };
   }
-  const named = subscribedTopicNames ?? before?.regex?.named ?? before?.settings?.topics ?? [];
+  const named = legalNames(
+    subscribedTopicNames ?? before?.regex?.named ?? before?.settings?.topics ?? [],
+  );
   const matching = source === "" ? [] : await matchingTopics(broker, source, call);
   const topics = [...new Set([...named, ...matching.sort()])];
   if (topics.length > TOPICS_MAX) {
@@ -81,7 +87,7 @@ export async function subscriptionAfter(
     );
   }
   return {
-    regex: source === "" ? undefined : { source, named: [...new Set(named)] },
+    regex: source === "" ? undefined : { source, named },
     settings: {
       topics,
       pattern: null,

@@ -14,6 +14,7 @@ import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { acknowledgeAll, partitionsOf } from "./share-acknowledgements.js";
 import {
   CLOSES,
+  closeSession,
   continueSession,
   OPENS,
   openSession,
@@ -103,13 +104,14 @@ export const shareAcknowledge: KafkaOperation<"shareAcknowledge"> = {
   audit: "none",
   quota: "exempt",
   async handle(broker, request, call) {
-    const { holder, name } = continueSession(broker, request, call);
+    const session = continueSession(broker, request, call);
+    const { holder, name } = session;
     const partitions = partitionsOf(request.topics);
     refuseRepeats(partitions);
     const mayRenew = request.isRenewAck;
     const applied = await acknowledgeAll(broker, { holder, partitions, mayRenew }, call);
     if (request.shareSessionEpoch === CLOSES) {
-      broker.queues.leave(call.caller, name);
+      closeSession(broker, session, call);
     }
     const entries = await Promise.all(
       applied.map(async (each) => [each, resultOf(await each.error)] as const),
@@ -137,7 +139,7 @@ function sessionOf(broker: BrokerServices, request: Fetch, call: KafkaCall): Sha
     }
   }
   if (session.places.size > SESSION_PARTITIONS_MAX) {
-    broker.queues.leave(call.caller, session.name);
+    closeSession(broker, session, call);
     const message = `a share session has at most ${SESSION_PARTITIONS_MAX} partitions`;
     throw new MillraceError("INVALID_REQUEST", message);
   }
@@ -184,7 +186,7 @@ export const shareFetch: KafkaOperation<"shareFetch"> = {
     const applied = await acknowledgeAll(broker, { holder, partitions, mayRenew }, call);
     const polled = epoch === CLOSES || mayRenew ? [] : await poll(broker, session, request, call);
     if (epoch === CLOSES) {
-      broker.queues.leave(call.caller, name);
+      closeSession(broker, session, call);
     }
     const entries = new Map<string, readonly [QueuePlace, object]>();
     const add = (place: QueuePlace, fields: object): void => {

@@ -3,7 +3,7 @@
 
 import { errorCode, isMillraceError, MillraceError } from "@millrace/protocol";
 import { shareHeartbeat } from "../../handlers/groups/queues.js";
-import { kafkaDefaults } from "../../queues/queue-settings.js";
+import { kafkaDefaults, QueueSettings } from "../../queues/queue-settings.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
 import {
   describeAll,
@@ -11,6 +11,7 @@ import {
   groupFields,
   memberFields,
 } from "../groups/group-descriptions.js";
+import { legalNames } from "../groups/subscriptions.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { validate } from "../translation/native.js";
@@ -51,7 +52,7 @@ export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat"> = {
     if (memberEpoch === JOINS && !topics?.length) {
       throw new MillraceError("INVALID_REQUEST", "a joining member must name its topics");
     }
-    const settings = topics && { topics: [...new Set(topics)], ...unusedSettings };
+    const settings = topics && { topics: legalNames(topics), ...unusedSettings };
     const request = { groupId, memberId, memberEpoch, maxWaitMs: 0, settings };
     validate("queueHeartbeat", { ...request, ...kafkaDefaults });
     const response = await shareHeartbeat(broker, { ...request, share: kafkaDefaults }, call).catch(
@@ -61,7 +62,7 @@ export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat"> = {
           : error;
       },
     );
-    const intervalMs = broker.config["group.consumer.heartbeat.interval.ms"];
+    const intervalMs = new QueueSettings(groupId, broker).heartbeatIntervalMs;
     const { partitions: topicPartitions } = response;
     return {
       errorCode: 0,

@@ -1,11 +1,12 @@
 // The share sessions of Kafka's clients: the partitions of a member at one broker, and an epoch
-// that rises with each request. A session ends with its connection, which releases the member's
-// locks.
+// that rises with each request. A session serves every connection of its principal, because
+// franz-go fetches on one and acknowledges on another. It ends with the connection that opened it,
+// which releases the member's locks.
 
 import { MillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { QueueHolder } from "../../queues/queue-holder.js";
-import type { MemberName, QueuePlace } from "../../queues/queues.js";
+import type { MemberConnection, MemberName, QueuePlace, Queues } from "../../queues/queues.js";
 import { KafkaRefusal } from "../translation/errors.js";
 import type { KafkaCall } from "../translation/handler.js";
 
@@ -20,9 +21,13 @@ export const SESSION_PARTITIONS_MAX = 100_000;
 export interface ShareSession {
   readonly name: MemberName;
   readonly holder: QueueHolder;
+  /** The connection that opened it. */
+  readonly connection: MemberConnection;
   /** By `placeKey`. */
   readonly places: Map<string, QueuePlace>;
   nextEpoch: number;
+  /** Removes it from the broker's sessions. */
+  forget(): void;
 }
 
 interface SessionRequest {
@@ -31,7 +36,8 @@ interface SessionRequest {
   readonly shareSessionEpoch: number;
 }
 
-const sessions = new WeakMap<QueueHolder, ShareSession>();
+/** Each broker's sessions, by `keyOf`. */
+const sessions = new WeakMap<Queues, Map<string, ShareSession>>();
 
 export const placeKey = ({ partition, topicId }: QueuePlace): string => `${topicId}:${partition}`;
 
@@ -42,16 +48,38 @@ function nameOf({ groupId, memberId }: SessionRequest): MemberName {
   return { groupId, memberId };
 }
 
-/** Begins a session. The member keeps the locks of an earlier one on this connection. */
+function sessionsOf(queues: Queues): Map<string, ShareSession> {
+  const known = sessions.get(queues) ?? new Map<string, ShareSession>();
+  sessions.set(queues, known);
+  return known;
+}
+
+/** Member ids are no secret, so a session is hidden from other principals. */
+const keyOf = ({ groupId, memberId }: MemberName, { access }: KafkaCall): string =>
+  JSON.stringify([access.writer, groupId, memberId]);
+
+/** Begins a session. The member keeps the locks of the session that this one replaces. */
 export function openSession(
   { queues }: BrokerServices,
   request: SessionRequest,
-  { caller }: KafkaCall,
+  call: KafkaCall,
 ): ShareSession {
+  const { caller: connection } = call;
   const name = nameOf(request);
-  const holder = queues.holder(caller, name);
-  const session = { name, holder, places: new Map(), nextEpoch: 1 };
-  sessions.set(holder, session);
+  const key = keyOf(name, call);
+  const all = sessionsOf(queues);
+  const earlier = all.get(key);
+  const holder = queues.holder(connection, name, earlier?.connection);
+  earlier?.forget();
+  const forget = (): void => {
+    stopWatching();
+    all.delete(key);
+  };
+  const stopWatching = connection.whenClosed(forget);
+  const session = { name, holder, connection, places: new Map(), nextEpoch: 1, forget };
+  if (connection.isOpen) {
+    all.set(key, session);
+  }
   return session;
 }
 
@@ -59,14 +87,13 @@ export function openSession(
 export function continueSession(
   { queues }: BrokerServices,
   request: SessionRequest,
-  { caller }: KafkaCall,
+  call: KafkaCall,
 ): ShareSession {
   const { shareSessionEpoch: epoch } = request;
   if (epoch === OPENS) {
     throw new KafkaRefusal(INVALID_SHARE_SESSION_EPOCH, "only a fetch opens a share session");
   }
-  const holder = queues.findHolder(caller, nameOf(request));
-  const session = holder && sessions.get(holder);
+  const session = sessionsOf(queues).get(keyOf(nameOf(request), call));
   if (session === undefined) {
     throw new KafkaRefusal(SHARE_SESSION_NOT_FOUND, "the member has no share session here");
   }
@@ -76,4 +103,16 @@ export function continueSession(
   }
   session.nextEpoch = (session.nextEpoch % EPOCH_MAX) + 1;
   return session;
+}
+
+/** Ends the session and releases the member's locks, unless a later session has replaced it. */
+export function closeSession(
+  { queues }: BrokerServices,
+  session: ShareSession,
+  call: KafkaCall,
+): void {
+  if (sessionsOf(queues).get(keyOf(session.name, call)) === session) {
+    session.forget();
+    queues.leave(session.connection, session.name);
+  }
 }
