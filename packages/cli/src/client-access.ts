@@ -1,21 +1,40 @@
-// How commands that are clients reach a broker: a silent runtime that trusts whom the command line
+// How commands that are clients reach a broker: a quiet runtime that trusts whom the command line
 // or the profile names, and the user to log in as.
 
 import type { Auth } from "@millrace/client-core";
-import { type ClientRuntime, silentLogger } from "@millrace/runtime";
+import { type ClientRuntime, type Logger, printable, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { usageError } from "./cli-error.js";
 import type { CommandContext } from "./context.js";
+
+const WARNING_LENGTH_MAX = 1_000;
 
 export interface ClientAccess {
   readonly runtime: ClientRuntime;
   readonly auth: Auth | undefined;
 }
 
+/** Commands report their own failures, so only the warnings of a broker are printed. */
+function brokerWarnings(terminal: CommandContext["terminal"]): Logger {
+  const logger: Logger = {
+    ...silentLogger,
+    warn({ source }, message) {
+      if (source === "broker") {
+        terminal.note(`warning: ${printable(message, WARNING_LENGTH_MAX)}`);
+      }
+    },
+    child: () => logger,
+  };
+  return logger;
+}
+
 /** @throws CliError when the certificates and keys that were named do not belong together */
-export function clientAccess({ defaults }: Pick<CommandContext, "defaults">): ClientAccess {
+export function clientAccess({
+  defaults,
+  terminal,
+}: Pick<CommandContext, "defaults" | "terminal">): ClientAccess {
   try {
-    const runtime = createNodeRuntime({ logger: silentLogger, tls: defaults.tls });
+    const runtime = createNodeRuntime({ logger: brokerWarnings(terminal), tls: defaults.tls });
     return { runtime, auth: defaults.auth };
   } catch (error) {
     throw usageError(

@@ -29,6 +29,10 @@ export interface LogConfig {
   readonly maxMessageBytes: number;
   /** The bound of a compressed batch's records. Default: none of its own. */
   readonly maxDecompressedBytes?: number;
+  /** Keys must carry the id of a registered schema. Default false. */
+  readonly checksKeySchema?: boolean;
+  /** Values must carry the id of a registered schema. Default false. */
+  readonly checksValueSchema?: boolean;
   readonly cleanupPolicy: CleanupPolicy;
   readonly deleteRetentionMs: number;
   readonly minCompactionLagMs: number;
@@ -143,6 +147,8 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
     ...(text("remote.storage.enable") === "true" && { localRetention }),
     maxMessageBytes: number("max.message.bytes"),
     maxDecompressedBytes: number("max.decompressed.message.bytes"),
+    ...(text("confluent.key.schema.validation") === "true" && { checksKeySchema: true }),
+    ...(text("confluent.value.schema.validation") === "true" && { checksValueSchema: true }),
     cleanupPolicy: cleanupPolicy(text("cleanup.policy")),
     deleteRetentionMs: number("delete.retention.ms"),
     minCompactionLagMs: number("min.compaction.lag.ms"),

@@ -138,11 +138,19 @@ export const topicConfigKeys = {
     ),
   ),
   "compression.zstd.level": compressionLevel({ default: 3, min: -131_072, max: 22 }),
+  "confluent.key.schema.validation": flag(
+    "The broker refuses a key that lacks the id of a schema in the subject TOPIC-key. A null key passes.",
+  ),
+  "confluent.value.schema.validation": flag(
+    "The broker refuses a value that lacks the id of a schema in the subject TOPIC-value. A tombstone passes.",
+  ),
   "delete.retention.ms": integer(
     { default: 86_400_000, min: 0, unit: "ms", example: 3_600_000 },
     "How long a compacted log keeps a tombstone after the first cleaning that finds it.",
   ),
-  "errors.deadletterqueue.group.enable": withoutEffect(flag("there are no share groups.")),
+  "errors.deadletterqueue.group.enable": withoutEffect(
+    flag("the workers of a queue write its dead letters."),
+  ),
   "file.delete.delay.ms": integer(
     { default: 60_000, min: 0, unit: "ms", example: 10_000 },
     "How long a removed segment's file stays on disk, renamed to .deleted, for readers that still use it.",

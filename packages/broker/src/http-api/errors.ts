@@ -31,19 +31,20 @@ export const apiErrorResponse = (error: MillraceError): HttpResponse =>
 export function sendResponse(sent: readonly Sent[]): HttpResponse {
   const errors = sent.flatMap((outcome) => ("error" in outcome ? [outcome.error] : []));
   const [first] = errors;
-  if (first === undefined) {
-    return json(200, { records: sent });
-  }
-  if (errors.length === sent.length && errors.every(({ code }) => provesNotAppended(code))) {
-    return apiErrorResponse(first);
-  }
   const records = sent.map((outcome) =>
     "error" in outcome
       ? {
           partition: outcome.partition,
           error: { ...problemOf(outcome.error), definite: provesNotAppended(outcome.error.code) },
         }
-      : outcome,
+      : { partition: outcome.partition, offset: outcome.offset },
   );
+  if (first === undefined) {
+    const warning = sent.map((outcome) => "warning" in outcome && outcome.warning).find(Boolean);
+    return json(200, { records, warning });
+  }
+  if (errors.length === sent.length && errors.every(({ code }) => provesNotAppended(code))) {
+    return apiErrorResponse(first);
+  }
   return errorResponse(first, { status: MAY_BE_STORED, fields: { records } });
 }

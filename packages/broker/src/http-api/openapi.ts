@@ -86,7 +86,13 @@ function schemas(): Json {
       },
       ["records", "cursor", "upToDate"],
     ),
-    Sent: object({ records: list(outcome) }, ["records"]),
+    Sent: object(
+      {
+        records: list(outcome),
+        warning: { ...string, description: "Some records are older than the retention." },
+      },
+      ["records"],
+    ),
     Link: object({ path: string, expiresAtMs: count }, ["path", "expiresAtMs"]),
     Error: object(
       {

@@ -20,7 +20,7 @@ import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 
 /** The outcome of one record. */
 export type Sent = { readonly partition: number } & (
-  | { readonly offset: number }
+  | { readonly offset: number; readonly warning: string | null }
   | { readonly error: MillraceError }
 );
 
@@ -28,8 +28,8 @@ interface Batch {
   readonly partition: number;
   readonly builder: RecordBatchBuilder;
   bytes?: Uint8Array;
-  /** The base offset, or the last error. */
-  outcome?: number | MillraceError;
+  /** The acknowledgement, or the last error. */
+  outcome?: Produced | MillraceError | undefined;
 }
 
 /** The time that a leader waits for its replicas. */
@@ -82,10 +82,10 @@ export class RecordSender {
       throw invalid('the body has no record: send one JSON object per line, such as {"value":"a"}');
     }
     await this.#deliver(topic, [...batches.values()], call);
-    return places.map(({ batch: { outcome = 0, partition }, offsetDelta }) =>
-      typeof outcome === "number"
-        ? { partition, offset: outcome + offsetDelta }
-        : { partition, error: outcome },
+    return places.map(({ batch: { outcome = noOutcome(), partition }, offsetDelta }) =>
+      isMillraceError(outcome)
+        ? { partition, error: outcome }
+        : { partition, offset: outcome.baseOffset + offsetDelta, warning: outcome.errorMessage },
     );
   }
 
@@ -139,7 +139,7 @@ export class RecordSender {
       batch.bytes ??= batch.builder.build({ compute });
       return { topicId, partition: batch.partition, bytes: batch.bytes };
     });
-    let outcomes: readonly (number | MillraceError)[];
+    let outcomes: readonly (Produced | MillraceError)[];
     try {
       outcomes =
         leader < 0
@@ -154,15 +154,19 @@ export class RecordSender {
       outcomes = batches.map(() => error);
     }
     for (const [index, batch] of batches.entries()) {
-      batch.outcome = outcomes[index] ?? new MillraceError("PROTOCOL_VIOLATION");
+      batch.outcome = outcomes[index];
     }
   }
 }
 
 type Produced = ResponseOf<"produce">["partitions"][number];
 
-const outcomeOf = ({ baseOffset, errorCode, errorMessage }: Produced): number | MillraceError =>
-  errorCode === 0 ? baseOffset : new MillraceError(errorName(errorCode), errorMessage ?? undefined);
+const outcomeOf = (produced: Produced): Produced | MillraceError =>
+  produced.errorCode === 0
+    ? produced
+    : new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
+
+const noOutcome = (): MillraceError => new MillraceError("PROTOCOL_VIOLATION");
 
 const isWorthRepeating = (outcome: Batch["outcome"]): boolean =>
   isMillraceError(outcome) &&

@@ -24,6 +24,8 @@ export const tieringKeys: readonly string[] = [
 /** The settings that describe the records. Replication and flushing are each cluster's own. */
 export const copiedKeys: readonly string[] = [
   "cleanup.policy",
+  "confluent.key.schema.validation",
+  "confluent.value.schema.validation",
   "delete.retention.ms",
   "max.compaction.lag.ms",
   "max.decompressed.message.bytes",

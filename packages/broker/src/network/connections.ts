@@ -8,12 +8,12 @@ import { changesUser, endsToken } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AcceptedConnection, ConnectionEvents, Logger } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
+import { RepeatedWarnings, UnauthenticatedLogger } from "../repeated-warnings.js";
 import { ByteBudget, type ConnectionBudgets } from "../requests/byte-budget.js";
 import type { User } from "../security/login.js";
 import type { BaseConnection, ConnectionOptions } from "./base-connection.js";
 import { ClientConnection } from "./connection.js";
 import { Peer } from "./peer.js";
-import { RepeatedWarnings, UnauthenticatedLogger } from "./repeated-warnings.js";
 import { FairScheduler } from "./turns.js";
 
 /** The number of slots for unauthenticated connections. */

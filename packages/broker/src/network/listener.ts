@@ -25,11 +25,11 @@ import { RouteTable } from "../http/route-table.js";
 import type { BrokerMetrics, RefusalCause } from "../monitoring/broker-metrics.js";
 import type { Health } from "../monitoring/health.js";
 import { NODE_QUERY, RUNNING_QUERY } from "../nodes/node-url.js";
+import { RepeatedWarnings } from "../repeated-warnings.js";
 import { hostProblem, publicHostProblem } from "../security/host.js";
 import { originProblem } from "../security/origin.js";
 import type { BootstrapListener } from "./bootstrap-listener.js";
 import { UNAUTHENTICATED_MAX } from "./connections.js";
-import { RepeatedWarnings } from "./repeated-warnings.js";
 
 /** A further port for clients in another network, such as those outside a container. */
 export interface NamedListener {

@@ -23,10 +23,12 @@ import type { Replication } from "../replication/replication.js";
 import { CompressedContents } from "./compressed-contents.js";
 import { ConfirmedLogs } from "./confirmed-logs.js";
 import { mayBeOfEarlierLife } from "./earlier-life.js";
+import { ExpiredBatches } from "./expired-batches.js";
 import { inParallel } from "./in-parallel.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
 import { type BatchChecks, Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
+import type { SubjectLookup } from "./schema-check.js";
 import { Traffic } from "./traffic.js";
 import type { Tiering } from "./whole-log.js";
 
@@ -75,6 +77,9 @@ export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
   readonly tiering: Tiering;
+  /** The schema registry sets `subjects` when it starts. */
+  readonly schemas: { subjects?: SubjectLookup } = {};
+  readonly #expiredBatches: ExpiredBatches;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
   readonly #contents: CompressedContents;
@@ -89,6 +94,7 @@ export class PartitionSet {
     this.#options = options;
     this.tiering = { runtime: options.runtime, controller: options.controller, remote: undefined };
     this.#logger = options.runtime.logger.child({ component: "partitions" });
+    this.#expiredBatches = new ExpiredBatches(options.runtime.clock, this.#logger);
     this.#contents = new CompressedContents(options.runtime);
     this.#producers = new ProducerOwners(options.controller);
     this.#removals = new LogRemovals(options.logs, { ...options.runtime, logger: this.#logger });
@@ -374,6 +380,8 @@ export class PartitionSet {
       compute: runtime.compute,
       contents: this.#contents,
       producers: this.#producers,
+      schemas: this.schemas,
+      expired: this.#expiredBatches,
       readOnlyReason: (id) => readOnlyReason(controller.image, id),
     };
     const { replication } = this.#options;

@@ -26,9 +26,11 @@ import {
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
 import { type CompressedContents, inCommonFraming } from "./compressed-contents.js";
+import type { ExpiredBatches } from "./expired-batches.js";
 import { LogHolds } from "./log-holds.js";
 import { PartitionRole } from "./partition-role.js";
 import type { ProducerOwners } from "./producer-owners.js";
+import { checksSchemas, SchemaCheck, type SubjectLookup } from "./schema-check.js";
 import type { Sender } from "./sender.js";
 import { Traffic } from "./traffic.js";
 import { WatermarkPause } from "./watermark-pause.js";
@@ -90,9 +92,14 @@ export interface BatchChecks {
   readonly compute: Compute;
   readonly contents: CompressedContents;
   readonly producers: Pick<ProducerOwners, "problem" | "keep">;
+  readonly schemas?: { readonly subjects?: SubjectLookup };
+  readonly expired?: ExpiredBatches;
   /** Returns why a mirror keeps producers out of the topic. */
   readonly readOnlyReason?: (topicId: string) => string | undefined;
 }
+
+/** The outcome of an append, with a warning for the sender of a stored batch. */
+export type Appended = AppendOutcome & { readonly warning?: string };
 
 type Refusal = Extract<AppendOutcome, { ok: false }>;
 
@@ -311,40 +318,49 @@ export class Partition {
 
   /**
    * Validates the batch and appends it. A sender's appends take effect in the order of the calls:
-   * synchronously, except for a compressed batch and the appends queued behind one.
+   * synchronously, except for a batch that is compressed or needs its schemas checked, and the
+   * appends queued behind one.
    */
-  append(request: AppendRequest): AppendOutcome | Promise<AppendOutcome> {
-    return request.sender.isWaiting || isCompressed(request.batch)
-      ? request.sender.queue(() => this.#appendChecked(request))
+  append(request: AppendRequest): Appended | Promise<Appended> {
+    const { batch, sender } = request;
+    return sender.isWaiting || isCompressed(batch) || checksSchemas(this.log.config)
+      ? sender.queue(() => this.#appendChecked(request))
       : this.#appendNow(request);
   }
 
-  async #appendChecked(request: AppendRequest): Promise<AppendOutcome> {
+  async #appendChecked(request: AppendRequest): Promise<Appended> {
     const { acks, batch, sender } = request;
-    if (!isCompressed(batch)) {
+    const { config } = this.log;
+    const schemas = checksSchemas(config) ? new SchemaCheck(this.topic, config) : undefined;
+    if (!isCompressed(batch) && schemas === undefined) {
       return this.#appendNow(request);
     }
     // A producer with acks=0 may disconnect and still have its records written.
     const isUnwanted = (): boolean => sender.isGone && acks !== 0;
-    const limits = this.#limits(request);
+    const limits = { ...this.#limits(request), visit: schemas?.visit };
     const { client } = sender;
     try {
-      const header = validateProducedBatch(batch, 0, limits);
-      const maxBytes = this.log.config.maxDecompressedBytes;
-      const check = { batch, header, isUnwanted, limits, maxBytes, client };
-      const maxTimestamp = await this.#checks.contents.check(check);
-      const corrected = withMaxTimestamp(batch, { header, maxTimestamp }, limits);
-      const stored = inCommonFraming(check, limits.compute);
-      return stored === batch
-        ? this.#appendNow(request, corrected)
-        : this.#appendNow({ ...request, batch: stored }, readBatchHeader(stored, 0));
+      let header = validateProducedBatch(batch, 0, limits);
+      let stored = batch;
+      if (isCompressed(batch)) {
+        const maxBytes = config.maxDecompressedBytes;
+        const check = { batch, header, isUnwanted, limits, maxBytes, client };
+        const maxTimestamp = await this.#checks.contents.check(check);
+        const corrected = withMaxTimestamp(batch, { header, maxTimestamp }, limits);
+        stored = inCommonFraming(check, limits.compute);
+        header = stored === batch ? corrected : readBatchHeader(stored, 0);
+      }
+      if (schemas !== undefined) {
+        await schemas.confirm(this.#checks.schemas?.subjects);
+      }
+      return this.#appendNow({ ...request, batch: stored }, header);
     } catch (error) {
       return refusalOf(error);
     }
   }
 
   /** @param validated the header of a batch that needs no further validation */
-  #appendNow(request: AppendRequest, validated?: BatchHeader): AppendOutcome {
+  #appendNow(request: AppendRequest, validated?: BatchHeader): Appended {
     // Another broker may lead by now: the request waited for a coordinator, or to be unpacked.
     if (!this.isLeading) {
       return refuse("NOT_LEADER_OR_FOLLOWER", "another broker leads the partition by now");
@@ -378,7 +394,10 @@ export class Partition {
         const records = outcome.lastOffset - outcome.baseOffset + 1;
         this.traffic.appended(records, request.batch.length, request.nowMs);
       }
-      return outcome;
+      const warning = outcome.ok
+        ? this.#checks.expired?.warningFor(this.log, header.maxTimestamp, request.nowMs)
+        : undefined;
+      return warning === undefined ? outcome : { ...outcome, warning };
     } catch (error) {
       return refusalOf(error);
     }

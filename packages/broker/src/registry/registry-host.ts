@@ -3,12 +3,14 @@
 import { SCHEMAS_TOPIC, schemaIdRange } from "@millrace/controller/internal";
 import {
   array,
+  boolean,
   type Infer,
   integer,
   isMillraceError,
   map,
   nullable,
   oneOf,
+  optional,
   text,
   tuple,
 } from "@millrace/protocol";
@@ -42,12 +44,18 @@ const command = map({
   body: anyText,
   /** The leader applies the user's ACLs to subjects that the path does not name. */
   user: nullable(forwardedUser),
+  /** A broker asks for its own work, so no ACL applies. */
+  isNode: optional(boolean, false),
 });
 type Command = Infer<typeof command>;
 
 const response = map({ errorCode: integer(), text: anyText });
 
 export type SchemaRequest = Omit<RegistryRequest, "may">;
+
+type Requester = Pick<Caller, "isNode" | "isOpen"> & {
+  readonly credentials: Pick<Caller["credentials"], "user">;
+};
 
 export class RegistryHost {
   readonly #broker: BrokerServices;
@@ -75,11 +83,12 @@ export class RegistryHost {
    * @throws RegistryError the registry's refusal
    * @throws MillraceError a retriable error while the topic has no leader
    */
-  async execute(request: SchemaRequest, caller: Caller): Promise<string> {
+  async execute(request: SchemaRequest, caller: Requester): Promise<string> {
     const { errorCode, text: body } = await this.#answer(caller, {
       ...request,
       parameters: Array.from(request.parameters, ([name, value]) => ({ name, value })),
       user: forwardedUserOf(caller.credentials.user),
+      isNode: caller.isNode,
     });
     if (errorCode !== 0) {
       throw new RegistryError(errorCode, body);
@@ -87,7 +96,7 @@ export class RegistryHost {
     return body;
   }
 
-  async #answer(caller: Caller, given: Command): Promise<RegistryResponse> {
+  async #answer(caller: Requester, given: Command): Promise<RegistryResponse> {
     const { controller, freshMetadata, runtime } = this.#broker;
     const topic = () => controller.image.topicsByName.get(SCHEMAS_TOPIC);
     if (topic() === undefined) {
@@ -109,7 +118,7 @@ export class RegistryHost {
     return await this.#host.submit(given);
   }
 
-  async #submitPatiently(caller: Caller, given: Command): Promise<RegistryResponse> {
+  async #submitPatiently(caller: Requester, given: Command): Promise<RegistryResponse> {
     const { clock } = this.#broker.runtime;
     const deadlineMs = clock.monotonicMs() + FAILOVER_WAIT_MS;
     for (;;) {
@@ -125,8 +134,8 @@ export class RegistryHost {
     }
   }
 
-  #requestOf({ body, operation, parameters, subject, user }: Command): RegistryRequest {
-    const identity = { isNode: false, credentials: { user: user ?? undefined } };
+  #requestOf({ body, isNode, operation, parameters, subject, user }: Command): RegistryRequest {
+    const identity = { isNode, credentials: { user: user ?? undefined } };
     const access = this.#broker.callers.access(identity, {});
     return {
       operation,

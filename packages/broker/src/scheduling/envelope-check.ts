@@ -1,6 +1,7 @@
 // Checks delayed records when they are sent, as their own topics would: permissions, partition,
-// size and key. Their delivery then needs no permission.
+// size, key and schema. Their delivery then needs no permission.
 
+import { textBytes } from "@millrace/client-core";
 import { readOnlyReason } from "@millrace/controller/internal";
 import {
   MillraceError,
@@ -18,6 +19,7 @@ import {
 } from "@millrace/protocol/internal";
 import { isCompacted, parseLogConfig } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
+import { checksSchemas, SchemaCheck } from "../partitions/schema-check.js";
 import type { Access } from "../security/access.js";
 
 /** A client checks the limit by its own clock, which may be this far ahead. */
@@ -30,6 +32,8 @@ export interface TargetTopic {
   readonly partitionCount: number;
   readonly maxMessageBytes: number;
   readonly requiresKey: boolean;
+  /** Present if the topic enforces its schemas. */
+  readonly schemas: SchemaCheck | undefined;
 }
 
 /** @throws MillraceError why the caller cannot send delayed records to the topic */
@@ -62,6 +66,7 @@ export async function targetTopic(
     partitionCount: topic.partitions.length,
     maxMessageBytes: partitions.maxBatchBytes(topic.name),
     requiresKey: isCompacted(config),
+    schemas: checksSchemas(config) ? new SchemaCheck(topic.name, config) : undefined,
   };
 }
 
@@ -119,5 +124,14 @@ export async function checkEnvelopes(
       const message = `a delayed record exceeds max.message.bytes or segment.bytes of ${topic.name}, ${topic.maxMessageBytes}`;
       throw new MillraceError("MESSAGE_TOO_LARGE", message);
     }
+    topic.schemas?.visit({
+      index: record.offset,
+      key,
+      value,
+      headers: headers.map((header) => ({ ...header, key: textBytes(header.key) })),
+    });
+  }
+  for (const { schemas } of topics.values()) {
+    await schemas?.confirm(broker.partitions.schemas.subjects);
   }
 }

@@ -29,6 +29,8 @@ const BACKUPS = 8;
 const TIERING = 9;
 const ONE_HISTORY = 10;
 
+const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
+
 const any = (): boolean => true;
 
 /** The topic keys of version 3, each with a test for the canonical values that it could parse. */
@@ -112,6 +114,10 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (body.key === TIERING_KEY && body.value === "true") {
     return { level: TIERING, subject: `tiered storage for topic ${body.resourceName}` };
+  }
+  if (SCHEMA_VALIDATION_KEY.test(body.key)) {
+    // An earlier release does not know the key, whatever its value is.
+    return { level: ONE_HISTORY, subject: `${body.key} of topic ${body.resourceName}` };
   }
   return version3Settings[body.key]?.(body.value) === true
     ? undefined

@@ -20,7 +20,7 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * 6: mirrors, whose topics are read-only.
  * 7: share groups, group configurations, delayed records and the assignor `copartitioned`.
  * 8: backups in object storage. 9: tiered topics.
- * 10: one history through restores and switch-overs.
+ * 10: one history through restores and switch-overs, and topics that enforce their schemas.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */

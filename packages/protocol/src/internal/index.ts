@@ -20,6 +20,7 @@ export { tokenRight } from "../messages/tokens.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchProducerId } from "../record-batch/patch.js";
+export type { VisitedRecord } from "../record-batch/record-check.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
 export {
   type CopyOrigin,

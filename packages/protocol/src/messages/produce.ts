@@ -62,6 +62,7 @@ export const produceResponse = map({
       replicas: count,
       /** Whether each of them had it fsynced. */
       fsynced: boolean,
+      /** Without an error: a warning about the stored batch, for the client's log. */
       errorMessage,
       /** With an error that says that this broker does not lead: who does, as far as it knows (KIP-951); else null. */
       currentLeader: optional(nullable(tuple({ leaderId: int32, leaderEpoch: int32 })), null),

@@ -3,6 +3,7 @@
 
 import { ProtocolError, type WireErrorName } from "../errors.js";
 import type { TimestampMs } from "../ids.js";
+import { walkRecordHeaders } from "./decode.js";
 import type { BatchHeader } from "./header.js";
 import { VarintReader } from "./varint.js";
 
@@ -18,6 +19,16 @@ export interface RecordLimits {
    * The broker's time, if the topic replaces the producer's timestamps. Those may then be anything.
    */
   readonly logAppendTimeMs?: TimestampMs | undefined;
+  /** @internal Sees each well-formed record, and may refuse the batch by throwing. */
+  readonly visit?: ((record: VisitedRecord) => void) | undefined;
+}
+
+export interface VisitedRecord {
+  /** The record's place in its batch. */
+  readonly index: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: Iterable<{ readonly key: Uint8Array; readonly value: Uint8Array | null }>;
 }
 
 export function refuse(code: WireErrorName, problem: string): ProtocolError {
@@ -50,7 +61,7 @@ export class RecordCheck {
   advance(count = Number.POSITIVE_INFINITY): boolean {
     const reader = this.#reader;
     const { recordCount, baseTimestamp } = this.#header;
-    const { keyPrefixes, requireKeys, minTimestampMs = -1 } = this.#limits;
+    const { keyPrefixes, requireKeys, minTimestampMs = -1, visit } = this.#limits;
     const keepsTimestamps = this.#limits.logAppendTimeMs === undefined;
     const stopAt = Math.min(recordCount, this.#index + count);
     let maxTimestamp = this.#maxTimestamp;
@@ -82,7 +93,9 @@ export class RecordCheck {
           `has a record (${index}) without a key; the topic is compacted`,
         );
       }
-      walkField(reader, end, index);
+      const keyEnd = reader.position;
+      const valueLength = walkField(reader, end, index);
+      const valueEnd = reader.position;
       walkHeaders(reader, end, index);
       if (reader.isMalformed || reader.position !== end) {
         throw refuse(
@@ -90,6 +103,12 @@ export class RecordCheck {
           `has a record (${index}) whose parts do not fill its length`,
         );
       }
+      visit?.({
+        index,
+        key: fieldBefore(reader, keyEnd, keyLength),
+        value: fieldBefore(reader, valueEnd, valueLength),
+        headers: walkRecordHeaders({ bytes: reader.bytes, start: valueEnd, end, offset: index }),
+      });
     }
     this.#index = stopAt;
     this.#maxTimestamp = maxTimestamp;
@@ -106,6 +125,9 @@ export class RecordCheck {
     }
   }
 }
+
+const fieldBefore = ({ bytes }: VarintReader, end: number, length: number): Uint8Array | null =>
+  length < 0 ? null : bytes.subarray(end - length, end);
 
 /** Whether the key that ends here begins with one of the prefixes. */
 function hasPrefix(

@@ -8,9 +8,15 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
+import type { FlushWaiter } from "@millrace/storage";
 import type { BrokerServices } from "../../broker-services.js";
-import type { Acks, AppendRequest, Durability, Partition } from "../../partitions/partition.js";
+import type {
+  Acks,
+  Appended,
+  AppendRequest,
+  Durability,
+  Partition,
+} from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
 import { checkEnvelopes } from "../../scheduling/envelope-check.js";
 import { wireErrorOf } from "../../wire-error.js";
@@ -21,7 +27,7 @@ import { inAppendOrder } from "./append-order.js";
 
 type Target = RequestOf<"produce">["partitions"][number];
 type Produced = ResponseOf<"produce">["partitions"][number];
-type Accepted = Extract<AppendOutcome, { ok: true }>;
+type Accepted = Extract<Appended, { ok: true }>;
 
 /** A batch in the log. Its outcome is there once it is as durable as asked, or never will be. */
 class Pending implements FlushWaiter {
@@ -68,7 +74,7 @@ class Pending implements FlushWaiter {
       logStartOffset: this.#partition.logStartOffset,
       replicas: durability.replicas,
       fsynced: durability.fsynced,
-      errorMessage: null,
+      errorMessage: this.#accepted.warning ?? null,
       currentLeader: null,
     };
   }
@@ -290,7 +296,7 @@ function appended(
     partition,
     acks,
   }: { readonly target: Target; readonly partition: Partition; readonly acks: Acks },
-  outcome: AppendOutcome,
+  outcome: Appended,
 ): Pending | Produced {
   if (!outcome.ok) {
     // Another replica takes the records soon: worth another try.

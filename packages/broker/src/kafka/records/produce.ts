@@ -131,7 +131,8 @@ function answerOf(topic: Topic, produced: Produced, leaders: Set<number> | undef
     baseOffset,
     logAppendTimeMs: produced.logAppendTime,
     logStartOffset,
-    errorMessage,
+    // Kafka's protocol has no place for a warning.
+    errorMessage: code === 0 ? null : errorMessage,
     ...(isTold && { currentLeader }),
   };
 }

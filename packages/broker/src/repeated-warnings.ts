@@ -1,4 +1,4 @@
-// Rate-limits warnings that unauthenticated clients can cause: the first of each reason is written
+// Rate-limits warnings that clients can cause: the first of each reason is written
 // immediately, and then one line a minute counts the rest.
 
 import type { Clock, LogFields, Logger } from "@millrace/runtime";

@@ -1,0 +1,36 @@
+// Warns of batches that are older than their topic's retention when they arrive. Kafka stores such a
+// batch, and so does Millrace, but the next retention pass may delete it.
+
+import type { Clock, Logger } from "@millrace/runtime";
+import type { Log } from "@millrace/storage";
+import { RepeatedWarnings } from "../repeated-warnings.js";
+
+/** As milliseconds these numbers lie in early 1970, and as seconds between 2001 and 2286. */
+const looksLikeSeconds = (timestamp: number): boolean => timestamp >= 1e9 && timestamp < 1e10;
+
+export class ExpiredBatches {
+  readonly #warnings: RepeatedWarnings;
+  readonly #logger: Logger;
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#warnings = new RepeatedWarnings(clock);
+    this.#logger = logger;
+  }
+
+  /** Logs the warning about a batch, and returns it for the sender. Its text names no record. */
+  warningFor({ config, topic }: Log, maxTimestamp: number, nowMs: number): string | undefined {
+    const { cleanupPolicy, messageTimestampType, retentionMs } = config;
+    const expires = cleanupPolicy !== "compact" && retentionMs >= 0;
+    const keepsTime = messageTimestampType === "CreateTime" && maxTimestamp >= 0;
+    if (!expires || !keepsTime || nowMs - maxTimestamp <= retentionMs) {
+      return undefined;
+    }
+    const remedy = looksLikeSeconds(maxTimestamp)
+      ? "their timestamps look like seconds, so multiply them by 1000"
+      : "check their timestamps, or raise retention.ms";
+    const reason = `records for ${topic} are older than its retention.ms (${retentionMs}) when they arrive, and can be deleted within minutes: ${remedy}`;
+    const fields = { reason, topic, timestamp: maxTimestamp };
+    this.#warnings.warn(this.#logger, fields, "stored records that have expired already");
+    return reason;
+  }
+}
