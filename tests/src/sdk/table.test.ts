@@ -219,6 +219,35 @@ describe("a table's errors", () => {
     expect(sorted(lenient)).toEqual({ a: 1 });
   });
 
+  it("keep other keys readable, and end when a later record repairs the key", async () => {
+    const topic = await newTopic(1);
+    const options = { key: z.string(), value: z.number() };
+    await using running = client.table(topic, options);
+    await running.set("a", 1);
+    await client.producer().send({ topic, key: '"b"', value: '"two"' });
+    await using opened = client.table(topic, options);
+    for (const table of [running, opened]) {
+      await expect(table.ready()).rejects.toMatchObject({
+        code: "INVALID_RECORD",
+        details: { offset: 1 },
+        message: expect.stringContaining('\\"b\\"'),
+      });
+      expect(table.get("a")).toBe(1);
+      for (const read of [() => table.get("b"), () => table.has("b"), () => [...table]]) {
+        expect(await codeOf(read)).toBe("INVALID_RECORD");
+      }
+    }
+    await running.set("b", 2);
+    await client.producer().send({ topic, key: "no JSON", value: "3" });
+    expect(await codeOf(() => running.ready())).toBe("INVALID_RECORD");
+    await client.producer().send({ topic, key: "no JSON", value: null });
+    await using later = client.table(topic, options);
+    for (const table of [running, opened, later]) {
+      await table.ready();
+      expect(sorted(table)).toEqual({ a: 1, b: 2 });
+    }
+  });
+
   it("end a wait and a loop by their signal", async () => {
     await using table = client.table(await newTopic());
     const abort = new AbortController();

@@ -1,5 +1,6 @@
 // The latest record of each key. Keys are equal when their bytes are.
 
+import type { MillraceError } from "@millrace/protocol";
 import { createTextDecoder, createTextEncoder } from "@millrace/runtime";
 
 /** A change of one key of a table. */
@@ -13,6 +14,8 @@ export interface Row<Key, Value> extends TableChange<Key, Value> {
   readonly partition: number;
   readonly timestamp: number;
   readonly isTombstone: boolean;
+  /** The error of a record that does not fit the types. Such a row has no value. */
+  readonly error?: MillraceError;
 }
 
 const decoder = createTextDecoder({ fatal: true });

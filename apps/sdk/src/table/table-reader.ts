@@ -1,20 +1,26 @@
 // One pass over a table's topic: loads it from the first record to the end, then follows it.
 
-import { isMillraceError } from "@millrace/protocol";
+import type { Consumer, ConsumerRecord } from "@millrace/client-consumer";
+import { isMillraceError, type MillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import type { TypedConsumer } from "../typed/typed-consumer.js";
-import type { TypedRecord } from "../typed/typed-record.js";
 import { OffsetWaits } from "./offset-waits.js";
+import type { IdentifiedRow } from "./row-decoder.js";
 import { dropTombstones, loadRow, type Row } from "./rows.js";
 
 const RETRY_MS = 200;
 
+export interface TableContent<Key, Value> {
+  readonly rows: ReadonlyMap<string, Row<Key, Value>>;
+  /** The errors of the keys whose latest record is invalid. */
+  readonly errors: ReadonlyMap<string, MillraceError>;
+}
+
 export interface TableReaderHooks<Key, Value> {
-  idOf(record: TypedRecord<Key, unknown>): string;
+  decode(record: ConsumerRecord): Promise<IdentifiedRow<Key, Value> | undefined>;
   /** Asks the cluster, because the consumer notices added partitions only periodically. */
   countPartitions(): Promise<number>;
   /** The rows are complete; the reader keeps them current from now on. */
-  onLoaded(rows: ReadonlyMap<string, Row<Key, Value>>): void;
+  onLoaded(content: TableContent<Key, Value>): void;
   onChange(id: string, row: Row<Key, Value>): void;
   /** The reader has missed records or partitions, so its rows may be wrong. */
   onGap(): void;
@@ -27,25 +33,22 @@ export class TableReader<Key, Value> {
   /** False while the load will still cover every record that is committed now. */
   hasAskedForEnds = false;
   readonly #waits: OffsetWaits;
-  readonly #consumer: TypedConsumer<Key, Value | null>;
+  readonly #consumer: Consumer;
   readonly #clock: Clock;
   readonly #hooks: TableReaderHooks<Key, Value>;
   readonly #rows = new Map<string, Row<Key, Value>>();
+  readonly #errors = new Map<string, MillraceError>();
   /** The number of partitions that the load covers. */
   #partitions = 0;
   #isLoaded = false;
   #isClosed = false;
 
-  constructor(
-    consumer: TypedConsumer<Key, Value | null>,
-    clock: Clock,
-    hooks: TableReaderHooks<Key, Value>,
-  ) {
+  constructor(consumer: Consumer, clock: Clock, hooks: TableReaderHooks<Key, Value>) {
     this.#consumer = consumer;
     this.#clock = clock;
     this.#hooks = hooks;
-    this.#waits = new OffsetWaits(consumer.untyped, clock);
-    consumer.untyped.on("gap", () => this.#isClosed || hooks.onGap());
+    this.#waits = new OffsetWaits(consumer, clock);
+    consumer.on("gap", () => this.#isClosed || hooks.onGap());
     const fail = (error: unknown): void => void (this.#isClosed || hooks.onError(error));
     this.#follow().catch(fail);
     this.loaded = this.#load().catch(fail);
@@ -56,9 +59,9 @@ export class TableReader<Key, Value> {
    */
   catchUp(): Promise<void> {
     return this.#persist(async () => {
-      await this.#consumer.untyped.ready();
+      await this.#consumer.ready();
       this.hasAskedForEnds = true;
-      const ends = await this.#consumer.untyped.endOffsets();
+      const ends = await this.#consumer.endOffsets();
       if (this.#isLoaded) {
         await this.checkPartitions();
       } else {
@@ -112,21 +115,25 @@ export class TableReader<Key, Value> {
     await this.catchUp();
     if (!this.#isClosed) {
       dropTombstones(this.#rows);
+      for (const [id, row] of this.#rows) {
+        this.#noteError(id, row);
+      }
       this.#isLoaded = true;
-      this.#hooks.onLoaded(this.#rows);
+      this.#hooks.onLoaded({ rows: this.#rows, errors: this.#errors });
     }
   }
 
   async #follow(): Promise<void> {
     for await (const record of this.#consumer) {
-      const { key, value, partition, offset, timestamp, untyped } = record;
+      const { partition, offset } = record;
+      const decoded = await this.#hooks.decode(record);
       this.#reloadIfAdded(partition);
       if (this.#isClosed) {
         return;
       }
-      const isTombstone = untyped.value === null;
-      const row = { key, value: isTombstone ? undefined : (value as Value), partition, timestamp };
-      this.#apply(this.#hooks.idOf(record), { ...row, isTombstone });
+      if (decoded !== undefined) {
+        this.#apply(decoded.id, decoded.row);
+      }
       this.#waits.advance(partition, offset + 1);
     }
   }
@@ -134,11 +141,22 @@ export class TableReader<Key, Value> {
   #apply(id: string, row: Row<Key, Value>): void {
     if (!this.#isLoaded) {
       loadRow(this.#rows, id, row);
-    } else if (!row.isTombstone) {
+      return;
+    }
+    this.#noteError(id, row);
+    if (!row.isTombstone) {
       this.#rows.set(id, row);
       this.#hooks.onChange(id, row);
-    } else if (this.#rows.delete(id)) {
+    } else if (this.#rows.delete(id) && row.error === undefined) {
       this.#hooks.onChange(id, row);
+    }
+  }
+
+  #noteError(id: string, { error, isTombstone }: Row<Key, Value>): void {
+    if (error === undefined || isTombstone) {
+      this.#errors.delete(id);
+    } else {
+      this.#errors.set(id, error);
     }
   }
 }

@@ -17,12 +17,13 @@ import type { PendingWork } from "../pending-work.js";
 import { type RegistryOptions, registryOptions, SchemaIds } from "../typed/schema-ids.js";
 import { type SerdeLike, serdeLike } from "../typed/serde.js";
 import type { TopicClient } from "../typed/topic.js";
-import { type OnInvalid, onInvalidOption, TypedConsumer } from "../typed/typed-consumer.js";
+import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
 import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
+import { decodeRow } from "./row-decoder.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
-import { TableReader } from "./table-reader.js";
+import { type TableContent, TableReader } from "./table-reader.js";
 import { type TableTypes, tableTypes } from "./table-types.js";
 
 /** The types of a table's keys and values, and its response to invalid records. */
@@ -32,8 +33,9 @@ export interface TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> extends Registry
   /** Default: `json()`. */
   readonly value?: SerdeLike<ValueIn, ValueOut> | undefined;
   /**
-   * The response to a record without a key, or one that does not fit the types. `"fail"` stops the
-   * table. `"skip"`, or a function, keeps the key's earlier value. Default `"fail"`.
+   * The response to a record without a key, or one that does not fit the types. With `"fail"`, the
+   * default, reading the key throws until a later record repairs it, and a record without a key stops
+   * the table. `"skip"`, or a function, keeps the key's earlier value.
    */
   readonly onInvalid?: OnInvalid | undefined;
 }
@@ -67,10 +69,11 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   readonly #onInvalid: OnInvalid;
   readonly #feeds = new Set<ChangeFeed<TableChange<KeyOut, ValueOut>>>();
   #reader: TableReader<KeyOut, ValueOut>;
-  #rows: ReadonlyMap<string, Row<KeyOut, ValueOut>> | undefined;
+  #content: TableContent<KeyOut, ValueOut> | undefined;
   #producer: TypedProducer<KeyIn, ValueIn | null> | undefined;
   /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
   #stoppedBy: MillraceError | undefined;
+  #hasWarned = false;
 
   /** @internal */
   constructor(
@@ -99,7 +102,8 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
 
   /**
    * Resolves when the table holds every record that was committed before the call.
-   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `INVALID_RECORD`, `ABORTED`, `CLOSED`, ...
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `ABORTED`, `CLOSED`, ...; `INVALID_RECORD`
+   *   while the latest record of a key is invalid, although the other keys can then be read
    */
   async ready(options: TableWaitOptions = {}): Promise<void> {
     const { signal } = readOptions(options, waitOptions);
@@ -109,31 +113,31 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       reader === covering ? reader.checkPartitions() : reader.catchUp(),
     );
     await underSignal(isCurrent, signal);
-    this.#current();
+    this.#allRows();
   }
 
-  /** The number of keys. @throws MillraceError as `get` */
+  /** The number of keys. @throws MillraceError as `get` does for any key */
   get size(): number {
-    return this.#current().size;
+    return this.#allRows().size;
   }
 
   /**
    * Returns the key's value, or undefined. The value is shared: do not change it.
    * @throws MillraceError `INVALID_ARGUMENT` before `ready()` has resolved, `INVALID_RECORD` for a
-   *   key that does not fit, or the error that stopped the table
+   *   key that does not fit or whose latest record is invalid, or the error that stopped the table
    */
   get(key: KeyIn): ValueOut | undefined {
-    return this.#current().get(this.#idOf(key))?.value;
+    return this.#rowOf(key)?.value;
   }
 
   /** Returns whether the key has a value. @throws MillraceError as `get` */
   has(key: KeyIn): boolean {
-    return this.#current().has(this.#idOf(key));
+    return this.#rowOf(key) !== undefined;
   }
 
-  /** Iterates over the keys and their values. @throws MillraceError as `get` */
+  /** Iterates over the keys and their values. @throws MillraceError as `get` does for any key */
   *entries(): IterableIterator<[KeyOut, ValueOut]> {
-    for (const { key, value } of this.#current().values()) {
+    for (const { key, value } of this.#allRows().values()) {
       yield [key, value as ValueOut];
     }
   }
@@ -146,7 +150,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
    * Iterates over the changes from this call on; before the table is ready, over every entry first.
    * A loop that falls behind gets only the latest change of each key. It ends when the table
    * closes.
-   * @throws MillraceError the error that stopped the table
+   * @throws MillraceError `INVALID_RECORD` for an invalid record; the error that stopped the table
    */
   changes(options: TableWaitOptions = {}): AsyncIterableIterator<TableChange<KeyOut, ValueOut>> {
     const { signal } = readOptions(options, waitOptions);
@@ -221,15 +225,14 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       from: "earliest",
       onOutOfRange: "earliest",
     });
-    const typed = new TypedConsumer(this.#types.serdes, consumer, this.#onInvalid);
-    return new TableReader(typed, this.#runtime.clock, {
-      idOf: this.#types.idOfRecord,
+    return new TableReader(consumer, this.#runtime.clock, {
+      decode: (record) => decodeRow(record, this.#types, this.#onInvalid),
       countPartitions: async () => {
         await this.#metadata.refresh([this.name]);
         return (await this.#metadata.topic(this.name)).partitions.length;
       },
-      onLoaded: (rows) => this.#replaceRows(rows),
-      onChange: (id, { key, value }) => this.#announce(id, key, value),
+      onLoaded: (content) => this.#replaceContent(content),
+      onChange: (id, row) => this.#announce(id, row),
       onGap: () => {
         // The earlier rows stay readable until the new ones are complete.
         void this.#reader.close();
@@ -245,27 +248,38 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     });
   }
 
-  #replaceRows(rows: ReadonlyMap<string, Row<KeyOut, ValueOut>>): void {
-    for (const [id, { key }] of this.#rows ?? []) {
-      if (!rows.has(id)) {
-        this.#announce(id, key, undefined);
+  #replaceContent(content: TableContent<KeyOut, ValueOut>): void {
+    for (const [id, { key }] of this.#content?.rows ?? []) {
+      if (!content.rows.has(id) && key !== undefined) {
+        this.#announce(id, { key, value: undefined });
       }
     }
-    for (const [id, { key, value }] of rows) {
-      this.#announce(id, key, value);
+    for (const [id, row] of content.rows) {
+      this.#announce(id, row);
     }
-    this.#rows = rows;
+    this.#content = content;
   }
 
-  #announce(id: string, key: KeyOut, value: ValueOut | undefined): void {
+  /** An invalid record ends the loops over changes, which would otherwise keep an outdated value. */
+  #announce(id: string, row: Pick<Row<KeyOut, ValueOut>, "error" | "key" | "value">): void {
+    const { error, key, value } = row;
+    if (error !== undefined && !this.#hasWarned) {
+      this.#hasWarned = true;
+      const fields = { table: this.name, reason: error.message };
+      this.#runtime.logger.error(fields, "a table has an invalid record");
+    }
     for (const feed of this.#feeds) {
-      feed.add(id, { key, value });
+      if (error === undefined) {
+        feed.add(id, { key, value });
+      } else {
+        feed.end(error);
+      }
     }
   }
 
   #stop(reason: MillraceError): Promise<void> {
     this.#stoppedBy ??= reason;
-    this.#rows = undefined;
+    this.#content = undefined;
     for (const feed of this.#feeds) {
       feed.end(reason.code === "CLOSED" ? undefined : reason);
     }
@@ -278,13 +292,30 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     }
   }
 
-  #current(): ReadonlyMap<string, Row<KeyOut, ValueOut>> {
+  #current(): TableContent<KeyOut, ValueOut> {
     this.#assertRunning();
-    if (this.#rows === undefined) {
+    if (this.#content === undefined) {
       const message = `the table ${this.name} is still loading: await table.ready() first`;
       throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false });
     }
-    return this.#rows;
+    return this.#content;
+  }
+
+  #allRows(): TableContent<KeyOut, ValueOut>["rows"] {
+    const { errors, rows } = this.#current();
+    const [error] = errors.values();
+    if (error !== undefined) {
+      throw error;
+    }
+    return rows;
+  }
+
+  #rowOf(key: KeyIn): Row<KeyOut, ValueOut> | undefined {
+    const row = this.#current().rows.get(this.#idOf(key));
+    if (row?.error !== undefined) {
+      throw row.error;
+    }
+    return row;
   }
 
   #idOf(key: KeyIn): string {
