@@ -38,6 +38,7 @@ export function cbor(schema?: StandardSchema): Serde<unknown> {
   const read = (bytes: Uint8Array): unknown =>
     convert(() => codec.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)));
   return {
+    encoding: "cbor",
     serialize(data) {
       // The copy frees the buffer that all encoders share.
       const bytes = convert(() => new Uint8Array(codec.encode(checked(data))));

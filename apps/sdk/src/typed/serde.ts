@@ -23,6 +23,11 @@ export interface Serde<In, Out = In> {
   serialize(data: In): Uint8Array | string | null;
   /** `bytes` is a view: copy what is kept. @throws InvalidDataError */
   deserialize(bytes: Uint8Array | null): Out;
+  /**
+   * The name of the bytes' format, such as `"json"`. A stream application stores it with its state,
+   * and refuses to read that state with a serde of another name.
+   */
+  readonly encoding?: string | undefined;
 }
 
 /** The codec of a topic's key or value: a serde, or a Standard Schema validator for JSON. */
@@ -62,12 +67,14 @@ function checked<T>(data: T, expected: string, fits: boolean): T {
 
 /** UTF-8 text. */
 export const text = (): Serde<string> => ({
+  encoding: "text",
   serialize: (data) => checked(data, "a string", typeof data === "string"),
   deserialize: (bytes) => decode(present(bytes)),
 });
 
 /** Bytes as they are; what is read is a view. */
 export const bytes = (): Serde<Uint8Array> => ({
+  encoding: "bytes",
   serialize: (data) => checked(data, "bytes", isBytes(data)),
   deserialize: present,
 });
@@ -77,6 +84,7 @@ export const bytes = (): Serde<Uint8Array> => ({
  * Values whose content JSON would lose (`Map`, `Set`, `NaN`, `Infinity`) are refused.
  */
 export const json = <T>(): Serde<T> => ({
+  encoding: "json",
   serialize: writeJson,
   deserialize: (content) => readJson(present(content)) as T,
 });
@@ -85,6 +93,7 @@ export const json = <T>(): Serde<T> => ({
 export function nullable<In, Out>(inner: SerdeLike<In, Out>): Serde<In | null, Out | null> {
   const serde = toSerde(inner);
   const outer: Serde<In | null, Out | null> = {
+    encoding: serde.encoding,
     serialize: (data) => (data === null ? null : serde.serialize(data)),
     deserialize: (content) => (content === null ? null : serde.deserialize(content)),
   };
@@ -132,6 +141,7 @@ export function checkedJson<In, Out>(
   checkSent?: (json: unknown) => void,
 ): Serde<In, Out> {
   return {
+    encoding: "json",
     serialize(data) {
       // The value is validated but sent unchanged: the consumer applies the schema's
       // transformations.

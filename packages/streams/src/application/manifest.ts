@@ -1,14 +1,15 @@
 // The manifest records an application's topics and stores at its first start. It is the first
-// record of the topic `NAME.topology`.
+// record of the topic `NAME.topology`. A later record changes only its `encodings`.
 
 import { type ClusterClient, refusal } from "@millrace/client-core";
+import { Producer } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { readToEnd } from "./read-to-end.js";
 
 /** Also the version of the changelog's entries and of the watermarks. */
 export const MANIFEST_VERSION = 1;
-export const MANIFEST_KEY = "millrace-streams";
+const MANIFEST_KEY = "millrace-streams";
 export const TOPOLOGY_SUFFIX = ".topology";
 
 export interface ManifestTopic {
@@ -25,10 +26,15 @@ export interface ManifestStore {
   readonly topics: readonly string[];
 }
 
+/** The `encoding` of the serdes of each `keyBy` topic. */
+export type Encodings = Readonly<Record<string, { readonly key: string; readonly value: string }>>;
+
 export interface Manifest {
   readonly version: number;
   readonly topics: readonly ManifestTopic[];
   readonly stores: readonly ManifestStore[];
+  /** An earlier release keeps none. */
+  readonly encodings?: Encodings | undefined;
 }
 
 export const changelogOf = (application: string): string => `${application}.changelog`;
@@ -66,7 +72,10 @@ export async function readManifest(
       if (record?.keyText() !== MANIFEST_KEY) {
         throw refusal(`${topic} holds other records than a topology; rename the application`);
       }
-      manifest ??= record.json<Manifest>() ?? undefined;
+      const stored = record.json<Manifest>() ?? undefined;
+      manifest = manifest
+        ? { ...manifest, encodings: stored?.encodings ?? manifest.encodings }
+        : stored;
     },
   });
   await ifExists(read);
@@ -74,6 +83,17 @@ export async function readManifest(
     throw refusal(`${topic} has version ${manifest.version}; upgrade @millrace/streams to read it`);
   }
   return manifest;
+}
+
+export async function writeManifest(
+  client: ClusterClient,
+  application: string,
+  manifest: Manifest,
+  signal: AbortSignalLike,
+): Promise<void> {
+  await using producer = new Producer({ client });
+  const record = { topic: topologyOf(application), partition: 0, key: MANIFEST_KEY };
+  await producer.send({ ...record, value: JSON.stringify(manifest) }, { signal });
 }
 
 const undoText = (changes: readonly string[]): string =>

@@ -3,24 +3,24 @@
 
 import type { TopicDescription } from "@millrace/client-admin";
 import { type ClusterClient, refusal } from "@millrace/client-core";
-import { Producer } from "@millrace/client-producer";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { StreamsConfig } from "../streams-options.js";
 import { INTERNAL_MESSAGE_BYTES } from "../task/pending-work.js";
 import { type Graph, topicsOf } from "../topology/graph.js";
 import { type Layout, layoutOf } from "../topology/layout.js";
+import { checkEncodings, encodingsOf } from "./encodings.js";
 import {
   changelogOf,
   changeRefusal,
   differences,
   ifExists,
   isInternal,
-  MANIFEST_KEY,
   MANIFEST_VERSION,
   type Manifest,
   type ManifestTopic,
   readManifest,
   topologyOf,
+  writeManifest,
 } from "./manifest.js";
 import { checkPosition } from "./positions.js";
 import { TopicCatalog } from "./topic-catalog.js";
@@ -76,10 +76,8 @@ export async function provision(
   if (stored === undefined) {
     const inUse = await createInternalTopics(catalog, internal);
     if (inUse.length === 0) {
-      const { name: topic } = await catalog.ensure(topologyOf(application), 1, KEEP);
-      await using producer = new Producer({ client });
-      const value = JSON.stringify(current());
-      await producer.send({ topic, partition: 0, key: MANIFEST_KEY, value }, { signal });
+      await catalog.ensure(topologyOf(application), 1, KEEP);
+      await writeManifest(client, application, current(), signal);
     }
     // When several processes start at the same time, the first manifest wins.
     stored = await readManifest(client, application, signal);
@@ -96,6 +94,7 @@ export async function provision(
   }
 
   checkEventTimes(internal, catalog);
+  await checkEncodings(client, graph, stored, signal);
 
   if (deadLetter !== undefined) {
     const bytes = Math.max(...catalog.settings(LIMIT).values()) + LETTER_HEADER_BYTES;
@@ -156,6 +155,7 @@ function manifestOf(graph: Graph, layout: Layout, { found }: TopicCatalog): Mani
     stores: graph.nodes.flatMap((node) =>
       node.store ? { ...node.store, topics: topicsOf(node) } : [],
     ),
+    encodings: encodingsOf(graph),
   };
 }
 

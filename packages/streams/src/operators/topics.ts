@@ -30,7 +30,11 @@ export const defaultValue: TopicSerde = {
 };
 
 /** The default for values that the application reads back itself. */
-export const exactJson: TopicSerde = { serialize: writeExactJson, deserialize: json().deserialize };
+export const exactJson: TopicSerde = {
+  encoding: "json",
+  serialize: writeExactJson,
+  deserialize: json().deserialize,
+};
 
 export interface InputOptions extends Omit<Input, "decode"> {
   readonly timestamp?: ((record: StreamRecord<Untyped, Untyped>) => number) | undefined;

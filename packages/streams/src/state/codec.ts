@@ -1,6 +1,7 @@
 // Converts the values of state to text. State is always stored serialized, so an operator that
 // changes a value and then throws leaves no trace, and a value is the same after a restart.
 
+import { reasonOf } from "@millrace/protocol";
 import { InvalidDataError, type Serde } from "millrace";
 import { FatalError } from "./fatal-error.js";
 import { pack, unpackBytes } from "./packed.js";
@@ -20,34 +21,68 @@ export class ChangedEncoding extends FatalError {
 
 export const numberCodec: Codec<number> = { write: String, read: Number };
 
-/** Without a serde, the codec is JSON that refuses the values that it would alter. */
+const TAGS = new Map([
+  ["bytes", "B"],
+  ["cbor", "C"],
+  ["json", "J"],
+  ["text", "T"],
+]);
+/** The tag of a serde without an `encoding`. */
+const UNNAMED = "U";
+/** The tag of every serde in 675763c3. */
+const UNKNOWN = "=";
+
+/** Returns the tag that a value begins with. No JSON text begins with one. */
+const tagIn = (text: string): string | undefined => /^(?:[=A-Z]|<[^>]*>)/.exec(text)?.[0];
+const hasSerde = (text: string): boolean => text === "" || tagIn(text) !== undefined;
+
+const tagOf = (encoding: string | undefined): string =>
+  encoding === undefined ? UNNAMED : (TAGS.get(encoding) ?? `<${encodeURIComponent(encoding)}>`);
+
+function nameOf(tag: string): string {
+  const known = [...TAGS].find(([, each]) => each === tag)?.[0];
+  return known ?? (decodeURIComponent(tag.slice(1, -1)) || "a serde without an encoding");
+}
+
+/**
+ * Without a serde, the codec is JSON that refuses the values that it would alter. With a serde, a
+ * value is the tag of its encoding and its packed bytes, or empty if the serde writes null.
+ */
 export function codecOf<Value>(serde: Serde<Value> | undefined): Codec<Value> {
   if (serde === undefined) {
     return { write: writeExactJson, read: readJson };
   }
-  // The operator had no serde when it stored such a value. The round trip validates it.
-  const converted = (text: string): Value => {
-    try {
-      const content = serde.serialize(JSON.parse(text));
-      return serde.deserialize(content === null ? null : unpackBytes(pack(content)));
-    } catch (cause) {
-      throw new ChangedEncoding("the serde refuses a value that was stored without one", cause);
+  const own = tagOf(serde.encoding);
+  // A user's serde can get a name later.
+  const readable = [own, UNKNOWN, ...(own.length > 1 ? [UNNAMED] : [])];
+  const bytesOf = (text: string, tag: string | undefined): Uint8Array | null => {
+    if (text === "" || tag !== undefined) {
+      return tag === undefined ? null : unpackBytes(text.slice(tag.length));
     }
+    // The operator had no serde when it stored this value. The round trip validates it.
+    const content = serde.serialize(JSON.parse(text));
+    return content === null ? null : unpackBytes(pack(content));
   };
   return {
     write(value) {
       const content = serde.serialize(value);
-      return content === null ? "" : `=${pack(content)}`;
+      return content === null ? "" : own + pack(content);
     },
-    read: (text) =>
-      hasSerde(text)
-        ? serde.deserialize(text === "" ? null : unpackBytes(text.slice(1)))
-        : converted(text),
+    read(text) {
+      const tag = text.startsWith(own) ? own : tagIn(text);
+      if (tag !== undefined && !readable.includes(tag)) {
+        throw new ChangedEncoding(
+          `a value was stored with ${nameOf(tag)}, and its operator now has ${nameOf(own)}`,
+        );
+      }
+      try {
+        return serde.deserialize(bytesOf(text, tag));
+      } catch (cause) {
+        throw new ChangedEncoding(`a serde refuses a stored value (${reasonOf(cause)})`, cause);
+      }
+    },
   };
 }
-
-/** No JSON text is empty or begins with an equals sign. */
-const hasSerde = (text: string): boolean => text === "" || text.startsWith("=");
 
 function readJson<Value>(text: string): Value {
   if (hasSerde(text)) {

@@ -64,13 +64,13 @@ export class OperatorState {
   }
 
   /** Returns the earliest entry that is due. It stays due until the operator changes it. */
-  nextDue(): DueEntry | undefined {
+  nextDue(time = this.time): DueEntry | undefined {
     for (;;) {
       const timer = this.#timers.peek();
-      const isExhausted = timer === undefined && this.#horizon <= this.time;
+      const isExhausted = timer === undefined && this.#horizon <= time;
       if (isExhausted || this.#timers.size > this.#timersMax) {
         this.#loadTimers();
-      } else if (timer === undefined || timer.dueAt > this.time) {
+      } else if (timer === undefined || timer.dueAt > time) {
         return undefined;
       } else if (this.dueAt(timer.key) === timer.dueAt) {
         return timer;

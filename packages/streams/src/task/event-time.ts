@@ -28,7 +28,7 @@ export interface Link extends Watermark {
 export const continues = ({ atMs, repeats, time }: Link, last: Watermark): boolean =>
   time === last.time && (repeats === "time" || atMs === last.atMs);
 
-/** An idle task repeats its watermark at this interval. */
+/** An idle task repeats its watermark at this interval, while a reader's timer waits for it. */
 export const idleIntervalMs = (idleMs: number): number => idleMs / 6;
 
 /** Sets `target` to the least time of the active sources, or else to the greatest of all. */

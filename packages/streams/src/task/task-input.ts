@@ -86,6 +86,15 @@ export class TaskInput implements Progress {
     this.attempts = 0;
   }
 
+  /** Returns the input's time, or that of its foremost writer if all have followed the clock. */
+  greatestTimeAt(wallClockMs: number): number {
+    return this.watermarks.reduce(
+      (greatest, { atMs, time }) =>
+        time === NO_TIME ? greatest : Math.max(greatest, time + Math.max(0, wallClockMs - atMs)),
+      this.time,
+    );
+  }
+
   restartSilence(nowMs: number): void {
     this.#quietSinceMs = nowMs;
     // The watermarks decide whether a `keyBy` topic is idle.

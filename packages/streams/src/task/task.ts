@@ -8,7 +8,7 @@ import { undecodable } from "../operators/topics.js";
 import { NO_TIME, type OperatorState } from "../state/operator-state.js";
 import type { StateChanges, StorePosition } from "../state/store.js";
 import type { StreamsConfig } from "../streams-options.js";
-import type { Graph, Push, StateProbe } from "../topology/graph.js";
+import { type Graph, type Push, type StateProbe, topicsOf } from "../topology/graph.js";
 import type { Layout } from "../topology/layout.js";
 import type { TaskRegistry } from "../topology/topic-serde.js";
 import { CHECKPOINT_KEY, CHECKPOINT_STORE, type Checkpoint, readCheckpoint } from "./checkpoint.js";
@@ -78,6 +78,8 @@ export class Task {
   readonly #stages: readonly Stage[];
   readonly #entrances = new Map<TaskInput, Push>();
   readonly #watermarks: WatermarkWriter;
+  /** The states with timers whose event time depends on a `keyBy` topic. */
+  readonly #timedByWatermarks: readonly OperatorState[];
   /** The record in the operators, until its partition has been checked. */
   #current: { readonly input: TaskInput; readonly source: ConsumerRecord } | undefined;
   #sequence: number;
@@ -124,6 +126,11 @@ export class Task {
         this.#entrances.set(input, operator.inputs[0] as Push);
       }
     }
+    this.#timedByWatermarks = this.#stages.flatMap(({ node, operator, state }) =>
+      state && operator.fire && topicsOf(node).some((topic) => layout.writers.has(topic))
+        ? state
+        : [],
+    );
     const { idleMs } = config;
     this.#watermarks = new WatermarkWriter({
       stages: this.#stages,
@@ -219,10 +226,32 @@ export class Task {
     this.#isSettled = false;
   }
 
-  /** Takes the work since the last commit; undefined when there is none. */
-  seal(): SealedWork | undefined {
+  /**
+   * Returns the wall-clock time at which the event time can reach the task's next timer behind a
+   * `keyBy` topic; infinite without such a timer. Idle writers can stay silent until then.
+   */
+  wakeAtMs(): number {
+    const nowMs = Math.floor(this.#options.runtime.clock.nowMs());
+    const dueAt = Math.min(
+      ...this.#timedByWatermarks.map(
+        (state) => state.nextDue(Number.MAX_SAFE_INTEGER)?.dueAt ?? Number.POSITIVE_INFINITY,
+      ),
+    );
+    const time = Math.max(...this.inputs.map((input) => input.greatestTimeAt(nowMs)));
+    if (dueAt === Number.POSITIVE_INFINITY) {
+      return dueAt;
+    }
+    return time === NO_TIME ? 0 : Math.max(0, nowMs + dueAt - time);
+  }
+
+  /**
+   * Takes the work since the last commit; undefined when there is none.
+   * @param isTimeWanted whether the `wakeAtMs` of any task of the application is near
+   */
+  seal(isTimeWanted = true): SealedWork | undefined {
     const { before, after } = this.#watermarks.enclose((topic) => this.#work.writesTo(topic), {
       isSettled: this.#isSettled,
+      isTimeWanted,
       nowMs: Math.floor(this.#options.runtime.clock.nowMs()),
     });
     if (!this.#isChanged && after.length === 0) {

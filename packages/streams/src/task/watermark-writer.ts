@@ -19,6 +19,12 @@ export interface WatermarkWriterOptions {
   tableOffsetOf(topic: string): number | undefined;
 }
 
+interface Moment {
+  readonly isSettled: boolean;
+  readonly isTimeWanted: boolean;
+  readonly nowMs: number;
+}
+
 export class WatermarkWriter {
   readonly #options: WatermarkWriterOptions;
   readonly #stages = new Map<string, Stage>();
@@ -66,38 +72,45 @@ export class WatermarkWriter {
   /**
    * Returns the records that go before and after those of a commit.
    * @param isSettled false while the stages' timers may still write older records
+   * @param isTimeWanted false while no reader has a timer that waits for an idle task's time
    */
   enclose(
     hasRecords: (topic: string) => boolean,
-    { isSettled, nowMs }: { readonly isSettled: boolean; readonly nowMs: number },
+    { isSettled, isTimeWanted, nowMs }: Moment,
   ): { readonly before: TakenRecord[]; readonly after: TakenRecord[] } {
-    const { idleMs, task } = this.#options;
+    const { task } = this.#options;
     const before: TakenRecord[] = [];
     const after: TakenRecord[] = [];
     for (const [topic, stage] of this.#stages) {
       const last = this.#last.get(topic);
       const { time, isIdle } = isSettled ? stage : (last ?? firstWatermark(task));
-      const isFresh = !isIdle || Math.abs(nowMs - (last?.atMs ?? 0)) < idleIntervalMs(idleMs);
       const offset = this.#options.tableOffsetOf(topic);
-      const isSame =
-        this.#started.has(topic) &&
-        last?.time === time &&
-        last.isIdle === isIdle &&
-        last.offset === offset;
-      if ((!isSettled || (isSame && isFresh)) && !hasRecords(topic)) {
+      // Its `atMs` tells a watermark from the one before.
+      const mark = { task, time, isIdle, atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs, offset };
+      if (!(isSettled && this.#isNews(topic, mark, isTimeWanted)) && !hasRecords(topic)) {
         continue;
       }
       const link = this.#links.get(topic);
       if (link !== undefined && !this.#started.has(topic)) {
         before.push(...this.#records(topic, link, nowMs));
       }
-      // Its `atMs` tells a watermark from the one before.
-      const mark = { task, time, isIdle, atMs: nowMs === last?.atMs ? nowMs + 1 : nowMs, offset };
       after.push(...this.#records(topic, mark, nowMs));
       this.#last.set(topic, mark);
       this.#started.add(topic);
     }
     return { before, after };
+  }
+
+  #isNews(topic: string, mark: Watermark, isTimeWanted: boolean): boolean {
+    const last = this.#started.has(topic) ? this.#last.get(topic) : undefined;
+    if (last === undefined || last.isIdle !== mark.isIdle || last.offset !== mark.offset) {
+      return true;
+    }
+    if (!mark.isIdle) {
+      return last.time !== mark.time;
+    }
+    const isStale = Math.abs(mark.atMs - last.atMs) >= idleIntervalMs(this.#options.idleMs);
+    return isTimeWanted && (isStale || last.time !== mark.time);
   }
 
   #records(topic: string, mark: Watermark, timestamp: number): TakenRecord[] {

@@ -18,6 +18,7 @@ import { changelogRecords, type Restored, restore, withPosition } from "./change
 import type { TaskHealth } from "./health.js";
 import { checkInput } from "./input-positions.js";
 import { persist } from "./persist.js";
+import { withoutWakeTime, withWakeTime } from "./wake-times.js";
 
 /** A deposed leader can report an old end of the changelog for a few seconds. */
 const MISSING_COMMIT_MS = 60_000;
@@ -39,6 +40,8 @@ export interface WorkerParts
   readonly client: ClusterClient;
   readonly consumer: Consumer;
   readonly deployment: Deployment;
+  /** Whether idle tasks write watermarks; see wake-times.ts. */
+  readonly idleTime: { isWanted: boolean };
   /** Returns whether a task of the process is still restoring, or loading its tables. */
   isStarting(): boolean;
 }
@@ -73,6 +76,7 @@ export class OwnedTask {
   #restored: Restored = { stamp: undefined, isInherited: false };
   /** The monotonic time up to which the task waits for the others; 0 once it has stopped waiting. */
   #waitsUntilMs: number;
+  #isWindingDown = false;
   #isDraining = false;
   #restoredRecords = 0;
   #remainingOffsets: number | null = null;
@@ -208,8 +212,9 @@ export class OwnedTask {
     }
     const holdsStreams = this.#tableEnds.size > 0 || this.#waitsUntilMs > 0;
     for (const { definition, isTable } of task.inputs) {
-      const { topic } = definition;
-      const mustWait = task.retryAtMs !== undefined || (holdsStreams && !isTable);
+      const { role, topic } = definition;
+      const isDone = this.#isWindingDown && role !== "keyBy";
+      const mustWait = isDone || task.retryAtMs !== undefined || (holdsStreams && !isTable);
       if (mustWait && !this.#paused.has(topic)) {
         this.#paused.add(topic);
         consumer.pause([{ topic, partition }]);
@@ -234,7 +239,8 @@ export class OwnedTask {
   quietInputs(): TaskInput[] {
     const { client, config } = this.#parts;
     const nowMs = client.runtime.clock.monotonicMs();
-    return this.#task?.inputs.filter((input) => input.isQuiet(nowMs, config.idleMs)) ?? [];
+    const inputs = this.#isWindingDown ? [] : (this.#task?.inputs ?? []);
+    return inputs.filter((input) => input.isQuiet(nowMs, config.idleMs));
   }
 
   /** Lets the quiet inputs that are read to their end follow the wall clock. */
@@ -284,18 +290,21 @@ export class OwnedTask {
       const fetched = epochBefore(this.#parts.consumer, place, input.position);
       input.leaderEpoch = fetched < 0 ? input.leaderEpoch : fetched;
     }
-    const work = task?.seal();
+    const { deployment, idleTime } = this.#parts;
+    const work = task?.seal(idleTime.isWanted && !this.#isWindingDown);
     if (task === undefined || work === undefined) {
       return undefined;
     }
     const { changes, checkpoint } = work;
     const atMs = Math.floor(this.#parts.client.runtime.clock.nowMs());
-    const metadata = this.#metadataPrefix + checkpoint.sequence;
+    const plain = this.#metadataPrefix + checkpoint.sequence;
+    const ofReader = withWakeTime(plain, task.wakeAtMs());
     return {
       owner: this,
       records: [...work.records, ...changelogRecords(this.#changelog, changes, atMs)],
       offsets: checkpoint.inputs.map(([topic, { offset }]) => {
         const { topicId, partition, epoch } = this.#claims.get(topic) as Claim;
+        const metadata = deployment.layout.writers.has(topic) ? ofReader : plain;
         return { topicId, partition, epoch, offset, leaderEpoch: -1, metadata, progress: null };
       }),
       onCommitted: (stored) => {
@@ -313,6 +322,17 @@ export class OwnedTask {
         }
       },
     };
+  }
+
+  /** Returns the task's position in an input; undefined while it reads no records of that input. */
+  positionIn(topic: string): number | undefined {
+    const input = this.#task?.inputs.find(({ definition }) => definition.topic === topic);
+    return this.#paused.has(topic) ? undefined : input?.position;
+  }
+
+  /** Stops reading all inputs but the `keyBy` topics, from the next `process` on. */
+  windDown(): void {
+    this.#isWindingDown = true;
   }
 
   /** Stops processing. The work so far can still be committed. */
@@ -350,11 +370,10 @@ export class OwnedTask {
       const all = await new Admin({ client }).listGroupOffsets(config.name, { signal });
       throwIfAborted(signal);
       const own = all.filter(({ partition }) => partition === this.partition);
-      const sequences = own.map(({ metadata }) =>
-        metadata?.startsWith(this.#metadataPrefix)
-          ? Number(metadata.slice(this.#metadataPrefix.length))
-          : 0,
-      );
+      const prefix = this.#metadataPrefix;
+      const sequences = own
+        .map(({ metadata }) => withoutWakeTime(metadata ?? ""))
+        .map((text) => (text.startsWith(prefix) ? Number(text.slice(prefix.length)) : 0));
       if ((readCheckpoint(this.#store)?.sequence ?? 0) >= Math.max(0, ...sequences)) {
         this.#remainingOffsets = 0;
         // The state's own offsets are no start for a task whose changelog has lost all commits.

@@ -1,16 +1,16 @@
 // The periodic work of a process beside its commits.
 
-import { Admin } from "@millrace/client-admin";
-import { describeError } from "@millrace/client-core/internal";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { changelogOf, changeRefusal } from "../application/manifest.js";
 import { idleIntervalMs } from "../task/event-time.js";
 import { highWatermarks } from "./high-watermarks.js";
 import type { OwnedTask, WorkerParts } from "./owned-task.js";
+import { isTimeWanted } from "./wake-times.js";
 
-const PURGE_INTERVAL_MS = 30_000;
 const WATCH_INTERVAL_MS = 10_000;
+
+const tickMsOf = (idleMs: number): number => Math.min(Math.max(idleIntervalMs(idleMs), 10), 60_000);
 
 type Tasks = ReadonlyMap<number, OwnedTask>;
 
@@ -25,7 +25,7 @@ export async function followClock(
 ): Promise<void> {
   const { clock } = client.runtime;
   while (Number.isFinite(config.idleMs)) {
-    await clock.sleep(Math.min(Math.max(idleIntervalMs(config.idleMs), 10), 60_000), signal);
+    await clock.sleep(tickMsOf(config.idleMs), signal);
     let isReachable = consumer.health().stalledMs === 0;
     const quiet = [...tasks.values()].flatMap((task) =>
       task.quietInputs().map(({ definition: { topic } }) => ({ topic, partition: task.partition })),
@@ -44,34 +44,14 @@ export async function followClock(
   }
 }
 
-/** Deletes the records of `keyBy` topics whose processing is committed. */
-export async function purgeKeyByTopics(
-  { client, deployment }: WorkerParts,
-  tasks: Tasks,
+/** Lets idle tasks write watermarks while a reader needs them, or while that is unknown. */
+export async function watchWakeTimes(
+  { client, config, deployment: { layout }, idleTime }: WorkerParts,
   signal: AbortSignalLike,
 ): Promise<void> {
-  const { clock, logger } = client.runtime;
-  const admin = new Admin({ client });
-  for (;;) {
-    await clock.sleep(PURGE_INTERVAL_MS, signal);
-    for (const topic of deployment.layout.writers.keys()) {
-      const deletions = [...tasks.values()].flatMap(({ committedOffsets, partition }) => {
-        const beforeOffset = committedOffsets.get(topic);
-        return beforeOffset === undefined ? [] : { partition, beforeOffset };
-      });
-      try {
-        if (deletions.length > 0) {
-          await admin.deleteRecords(topic, deletions, { signal });
-        }
-      } catch (error) {
-        if (!signal.aborted) {
-          logger.warn(
-            { topic, error: describeError(error) },
-            "cannot purge a keyBy topic; it grows",
-          );
-        }
-      }
-    }
+  while (Number.isFinite(config.idleMs) && layout.writers.size > 0) {
+    await client.runtime.clock.sleep(tickMsOf(config.idleMs), signal);
+    idleTime.isWanted = await isTimeWanted(client, config, layout, signal).catch(() => true);
   }
 }
 

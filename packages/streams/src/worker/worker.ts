@@ -13,8 +13,10 @@ import { Committer } from "./committer.js";
 import type { TaskHealth } from "./health.js";
 import { OutputTopics } from "./output-topics.js";
 import { OwnedTask, type WorkerParts } from "./owned-task.js";
+import { purgeKeyByTopics } from "./purge.js";
 import { RegistryLookups } from "./registry-lookups.js";
-import { followClock, purgeKeyByTopics, renewStamps, watchInputs } from "./upkeep.js";
+import { followClock, renewStamps, watchInputs, watchWakeTimes } from "./upkeep.js";
+import { windDown } from "./wind-down.js";
 
 /** The uncommitted work of a process, beside the commit in flight. */
 const BUDGET_BYTES = 4 * 2 ** 20;
@@ -27,7 +29,14 @@ const RESTART_MS = 500;
 export interface WorkerOptions
   extends Omit<
     WorkerParts,
-    "budget" | "checkOutput" | "client" | "consumer" | "isStarting" | "placement" | "registry"
+    | "budget"
+    | "checkOutput"
+    | "client"
+    | "consumer"
+    | "idleTime"
+    | "isStarting"
+    | "placement"
+    | "registry"
   > {
   readonly client: ClusterClient;
   /** Creates the consumer, so that closing the client ends the run. */
@@ -89,6 +98,7 @@ export class Worker {
       consumer: this.#consumer,
       registry,
       placement: new Placement(config, options.warnings),
+      idleTime: { isWanted: false },
       isStarting: () => [...this.#tasks.values()].some(({ isLoaded }) => !isLoaded),
       budget: { bytes: BUDGET_BYTES },
       checkOutput: (record, bytes) => outputs.check(record, bytes),
@@ -115,11 +125,12 @@ export class Worker {
 
   async run(signal: AbortSignalLike): Promise<void> {
     const { clock, logger } = this.#parts.client.runtime;
-    const stopListening = onAbort(signal, () => this.#stop());
+    const stopListening = onAbort(signal, () => this.#windDown());
     this.#inBackground(this.#commitPeriodically());
     this.#inBackground(followClock(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(purgeKeyByTopics(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(renewStamps(this.#parts, this.#tasks, this.#stopping.signal));
+    this.#inBackground(watchWakeTimes(this.#parts, this.#stopping.signal));
     this.#inBackground(watchInputs(this.#parts, this.#stopping.signal));
     await this.#read().catch((error: unknown) => this.#failUnlessStopping(this.#explain(error)));
     stopListening();
@@ -337,6 +348,23 @@ export class Worker {
       this.#failure ??= { error };
     }
     this.#stop();
+  }
+
+  /** Stops, after the tasks have read their `keyBy` topics to the end. */
+  #windDown(): void {
+    if (this.#parts.deployment.layout.writers.size === 0) {
+      this.#stop();
+      return;
+    }
+    for (const task of this.#tasks.values()) {
+      task.windDown();
+    }
+    const options = {
+      tasks: this.#tasks,
+      signal: this.#stopping.signal,
+      flush: () => this.#flush(),
+    };
+    void windDown(this.#parts, options).then(() => this.#stop());
   }
 
   #stop(): void {
