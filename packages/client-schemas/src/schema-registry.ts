@@ -15,7 +15,7 @@ import {
 } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
-import type { AbortSignalLike } from "@millrace/runtime";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import {
   type CompatibilityLevel,
   type CompatibilityResult,
@@ -79,6 +79,14 @@ const withType = <T extends Schema>(stored: T): T => ({
   schemaType: stored.schemaType ?? "AVRO",
 });
 
+interface RegistryInternals {
+  readonly runtime: ClientRuntime;
+  readonly get: <T>(path: string, options: RegistryCallOptions) => Promise<T>;
+}
+
+/** Gives this package's other modules the requests that applications do not need. */
+export let internalsOf: (registry: SchemaRegistry) => RegistryInternals;
+
 /**
  * Reads and changes the schema registry. Calls throw a `MillraceError` with the REST API's code in
  * `details.errorCode`: `RESOURCE_NOT_FOUND`, `POLICY_VIOLATION` for an incompatible schema,
@@ -86,6 +94,13 @@ const withType = <T extends Schema>(stored: T): T => ({
  */
 export class SchemaRegistry {
   readonly #client: ClusterClient;
+
+  static {
+    internalsOf = (registry) => ({
+      runtime: registry.#client.runtime,
+      get: (path, options) => registry.#call("GET", path, options),
+    });
+  }
 
   /** Applications use `client.schemas`. */
   constructor(client: ClusterClient) {

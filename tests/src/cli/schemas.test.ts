@@ -79,3 +79,28 @@ it("leaves an unregistered topic alone, even if its bytes begin like an id", asy
     stderr: "",
   });
 });
+
+it("reads a nested message whose writer counts a map's entry type", async () => {
+  // The file below as a descriptor, in which M nests LEntry, A and B.
+  const descriptor =
+    "IlsKAU0SFAoBbBgBIAMoCzIJLk0uTEVudHJ5GiQKBkxFbnRyeRIJCgNrZXkYASgJEgsKBXZhbHVlGAIoCToCOAEaDAoBQRIHCgFhGAEoBRoMCgFCEgcKAWIYASgF";
+  const register = (schema: string) =>
+    client.schemas.register("nested-value", { schemaType: "PROTOBUF", schema });
+  await topicWith("nested");
+  const asText = await register(
+    "message M { map<string, string> l = 1; message A { optional int32 a = 1; } message B { optional int32 b = 1; } }",
+  );
+  const found = await client.schemas.find("nested-value", {
+    schemaType: "PROTOBUF",
+    schema: descriptor,
+  });
+  expect(found?.id).toBe(asText.id);
+
+  const { id } = await register(descriptor);
+  const records = [id, asText.id].map((each) => ({
+    topic: "nested",
+    value: Uint8Array.of(0, 0, 0, 0, each, 4, 0, 2, 8, 5),
+  }));
+  await client.producer().send(records);
+  expect(await consume("nested")).toBe('{"a":5}\n{"b":5}\n');
+});

@@ -211,3 +211,46 @@ it("client.schemas checks, configures and deletes a subject with any name", asyn
   expect(await schemas.delete(subject, { version: 1 })).toEqual([1]);
   expect(await schemas.versions(subject)).toEqual([2]);
 });
+
+it("no producer writes an id that another client has deleted permanently", async () => {
+  const name = await newTopic();
+  const registering = client.topic(name, { value: order(), register: true });
+  const lookingUp = client.topic(name, { value: order() });
+  await registering.send({ value: { id: 1 } });
+  await lookingUp.send({ value: { id: 2 } });
+  await using other = new Millrace(broker.url);
+  await other.schemas.delete(`${name}-value`);
+  await other.schemas.delete(`${name}-value`, { permanent: true });
+
+  const refusal = await lookingUp.send({ value: { id: 3 } }).catch((error) => error);
+  expect([refusal.code, isDefinite(refusal)]).toEqual(["RESOURCE_NOT_FOUND", true]);
+  await Promise.all([4, 5].map((id) => registering.send({ value: { id } })));
+  const reader = other.topic(name, { value: order() }).consumer({ from: { offset: 2 } });
+  expect(await valuesOf(reader, 2)).toEqual([{ id: 4n }, { id: 5n }]);
+});
+
+describe("the REST API", () => {
+  const request = (path: string, init: RequestInit) =>
+    fetch(broker.url.replace("ws", "http") + path, init);
+
+  it("answers in the JSON type that the client accepts, also at its root", async () => {
+    const headers = { accept: "application/json" };
+    const { headers: received } = await request("/subjects", { headers });
+    expect(received.get("content-type")).toBe("application/json");
+    expect(await (await request("/", { headers })).json()).toEqual({});
+  });
+
+  it("misses the version when it checks against an unknown subject", async () => {
+    const init = { method: "POST", body: JSON.stringify({ schema: '"int"' }) };
+    const response = await request("/compatibility/subjects/unknown/versions/1", init);
+    expect(await response.json()).toMatchObject({ error_code: 40402 });
+  });
+
+  it("drops map entry types from a text whose writer normalizes, and so skips them", async () => {
+    const schema = `syntax = "proto3"; message M { repeated .M.AEntry a = 1;
+      message AEntry { option map_entry = true; string key = 1; string value = 2; } message N {} }`;
+    const init = { method: "POST", body: JSON.stringify({ schemaType: "PROTOBUF", schema }) };
+    await request("/subjects/normalized/versions?normalize=true", init);
+    expect((await client.schemas.get("normalized")).schema).not.toContain("AEntry");
+  });
+});

@@ -82,6 +82,17 @@ describe("a stream application", () => {
     return app;
   }
 
+  it("stops when its output schema is deleted permanently", async () => {
+    await client.topic("in", { value: OrderV2, register }).send({ value: { amount: 1, note: "" } });
+    const app = newApp();
+    app.stream("in", { value: OrderV2 }).to("out", { value: OrderV2, register });
+    const failure = app.run().catch((error) => error);
+    await expect.poll(() => broker.records("out")).toHaveLength(1);
+    await client.schemas.delete("out-value");
+    await client.schemas.delete("out-value", { permanent: true });
+    expect(await failure).toMatchObject({ code: "RESOURCE_NOT_FOUND" });
+  });
+
   it("joins Avro with a restored Protobuf table, and writes registered keys and values", async () => {
     const rows = client.topic("rows", { key: Id, value: Label, register, idIn: "header" });
     await rows.send({ key: { id: 1 }, value: { text: "one" } });

@@ -9,8 +9,8 @@ import {
   trueOrFalse,
 } from "@millrace/client-core";
 import type { ProducerRecord } from "@millrace/client-producer";
-import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
-import { findVersion, SchemaStamp } from "@millrace/client-schemas/internal";
+import type { IdPlace, SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
+import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { PendingWork } from "../pending-work.js";
@@ -68,7 +68,9 @@ interface Waiter {
 export class SchemaIds {
   readonly #options: SchemaIdsOptions;
   #stamps: readonly SchemaStamp[] | undefined;
-  #isLookingUp = false;
+  /** Undefined before the first look-up, and for a topic without schemas. */
+  #lease: SchemaLease | undefined;
+  #lookUp: Promise<void> | undefined;
   /** In the order of the calls. */
   readonly #waiters = new Set<Waiter>();
 
@@ -81,8 +83,9 @@ export class SchemaIds {
     return this.#options.lookUps;
   }
 
+  /** False while sends may be waiting for the registry. */
   get areKnown(): boolean {
-    return this.#stamps !== undefined;
+    return this.#stamps !== undefined && this.#waiters.size === 0;
   }
 
   /** Adds the ids to a record that `serialize` made, and returns it. */
@@ -94,6 +97,9 @@ export class SchemaIds {
         { details: { definite: true } },
       );
     }
+    if (this.#lease !== undefined && this.#lease.state !== "valid") {
+      void this.#startLookUp();
+    }
     for (const stamp of this.#stamps) {
       stamp.apply(record);
     }
@@ -101,11 +107,11 @@ export class SchemaIds {
   }
 
   /**
-   * Calls `work` as soon as the ids are known, in the order of the calls. A failed look-up rejects
-   * all calls that wait for it, and the next call starts another.
+   * Calls `work` as soon as the ids are known and leased, in the order of the calls. A failed
+   * look-up rejects all calls that wait for it, and the next call starts another.
    */
   whenKnown<T>(work: () => Promise<T>, signal?: AbortSignalLike): Promise<T> {
-    if (this.#stamps !== undefined) {
+    if (this.areKnown && this.#lease?.state !== "ended") {
       return work();
     }
     if (signal?.aborted === true) {
@@ -125,27 +131,51 @@ export class SchemaIds {
       };
       const stopListening = onAbort(signal, () => signal && waiter.fail(abortedError(signal)));
       this.#waiters.add(waiter);
-      if (!this.#isLookingUp) {
-        this.#isLookingUp = true;
-        this.#options.lookUps.add(this.#lookUp());
+      const lookUp = this.#startLookUp();
+      if (this.#waiters.size === 1) {
+        this.#options.lookUps.add(lookUp);
       }
     });
   }
 
-  async #lookUp(): Promise<void> {
+  #startLookUp(): Promise<void> {
+    this.#lookUp ??= this.#lookUpAndStart();
+    return this.#lookUp;
+  }
+
+  /** Finds or registers the schemas. */
+  async #findIds(): Promise<void> {
     const { idIn, register, registry, schemas, topic } = this.#options;
+    const stamps: SchemaStamp[] = [];
+    const versions: SchemaVersion[] = [];
+    for (const { defaultPlace, indexes, part, source } of schemas) {
+      const version = await findVersion(
+        registry,
+        { subject: `${topic}-${part}`, source },
+        register,
+      );
+      versions.push(version);
+      stamps.push(new SchemaStamp(version, { part, place: idIn ?? defaultPlace, indexes }));
+    }
+    const lease = new SchemaLease(registry, versions);
+    const deleted = await lease.renew();
+    if (deleted !== undefined) {
+      const { subject } = deleted;
+      const message = `the schema of ${subject} was deleted during its look-up; send again`;
+      throw new MillraceError("RESOURCE_NOT_FOUND", message, { details: { subject } });
+    }
+    this.#lease = lease;
+    this.#stamps = stamps;
+  }
+
+  async #lookUpAndStart(): Promise<void> {
     try {
-      const stamps: SchemaStamp[] = [];
-      for (const { defaultPlace, indexes, part, source } of schemas) {
-        const version = await findVersion(
-          registry,
-          { subject: `${topic}-${part}`, source },
-          register,
-        );
-        stamps.push(new SchemaStamp(version, { part, place: idIn ?? defaultPlace, indexes }));
+      if (this.#lease === undefined || (await this.#lease.renew()) !== undefined) {
+        this.#lease = undefined;
+        this.#stamps = undefined;
+        await this.#findIds();
       }
-      // The waiters start in this same turn, so no later send can overtake them.
-      this.#stamps = stamps;
+      // The waiters start in one turn, so no later send can overtake them.
       for (const waiter of this.#waiters) {
         waiter.start();
       }
@@ -155,7 +185,7 @@ export class SchemaIds {
       }
     } finally {
       this.#waiters.clear();
-      this.#isLookingUp = false;
+      this.#lookUp = undefined;
     }
   }
 

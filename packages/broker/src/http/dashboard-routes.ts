@@ -1,7 +1,7 @@
 // The dashboard's files. They are public: the page logs in over its WebSocket.
 
 import type { HttpResponse } from "@millrace/runtime";
-import { notFound, text } from "./responses.js";
+import { json, notFound, text } from "./responses.js";
 import type { Route, RouteRequest, Site } from "./route.js";
 
 export const dashboardRoutes: readonly Route[] = [
@@ -9,10 +9,15 @@ export const dashboardRoutes: readonly Route[] = [
     method: "GET",
     path: "/",
     access: "public",
-    respond: (request) =>
-      request.http.headers["accept"]?.includes("text/html")
-        ? file(request)
-        : text(200, welcome(request.site)),
+    respond(request) {
+      const accepted = request.http.headers["accept"] ?? "";
+      if (accepted.includes("text/html")) {
+        return file(request);
+      }
+      // Clients of Confluent's registry check its liveness here.
+      const wantsJson = accepted.includes("json") && !accepted.includes("text/plain");
+      return wantsJson ? json(200, {}) : text(200, welcome(request.site));
+    },
   },
   { method: "GET", path: "/index.html", access: "public", respond: file },
   { method: "GET", path: "/assets/**", access: "public", respond: file },

@@ -28,6 +28,7 @@ import type { ShardHost } from "../coordinators/shard-host.js";
 import { takenByUser } from "../partitions/internal-topic.js";
 import type { Caller } from "../requests/caller.js";
 import { forwardedUserOf } from "../security/login.js";
+import { VersionLeases } from "./version-leases.js";
 
 /** How long a request waits for a new leader. Several clients do not retry by themselves. */
 const FAILOVER_WAIT_MS = 10_000;
@@ -63,6 +64,7 @@ export class RegistryHost {
 
   constructor(broker: BrokerServices) {
     this.#broker = broker;
+    const leases = new VersionLeases(broker.runtime.clock);
     this.#host = broker.shards.add({
       subject: "schemas",
       topic: SCHEMAS_TOPIC,
@@ -73,7 +75,10 @@ export class RegistryHost {
         request: command,
         response: () => response,
         partitionOf: () => 0,
-        execute: ({ registry }, given) => registry.execute(this.#requestOf(given)),
+        execute: ({ registry }, given) => {
+          const request = this.#requestOf(given);
+          return leases.around(request, () => registry.execute(request));
+        },
       },
     });
   }

@@ -11,6 +11,7 @@ import {
 import { errorResponse, json, text } from "../http/responses.js";
 import {
   type OperationAdapter,
+  type OperationRoute,
   operationRoute,
   type Route,
   type RouteRequest,
@@ -20,7 +21,13 @@ import type { RegistryHost, SchemaRequest } from "./registry-host.js";
 
 /** A schema of 1 MiB grows when JSON escapes it. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024;
-const headers = { "content-type": "application/vnd.schemaregistry.v1+json" };
+/** In the order of preference. */
+const jsonTypes = [
+  "application/vnd.schemaregistry.v1+json",
+  "application/vnd.schemaregistry+json",
+  "application/json",
+] as const;
+const headers = { "content-type": jsonTypes[0] };
 const decoder = createTextDecoder({ fatal: true });
 
 /** The parts of an HTTP request that the native API `schemaRegistry` also has. */
@@ -141,5 +148,20 @@ export const registryAdapters = (host: RegistryHost): RegistryAdapter[] =>
     encodeError,
   }));
 
+/** Labels a response with the JSON type that the request prefers, as Confluent's registry does. */
+function negotiating(route: OperationRoute): OperationRoute {
+  return {
+    ...route,
+    async run(broker, caller, request, body) {
+      const response = await route.run(broker, caller, request, body);
+      const accepted = request.http.headers["accept"]?.toLowerCase() ?? "";
+      const type = jsonTypes.find((each) => accepted.includes(each));
+      return type === undefined
+        ? response
+        : { ...response, headers: { ...response.headers, "content-type": type } };
+    },
+  };
+}
+
 export const registryRoutes = (host: RegistryHost): Route[] =>
-  registryAdapters(host).map(operationRoute);
+  registryAdapters(host).map(operationRoute).map(negotiating);

@@ -12,8 +12,10 @@ import { parseWithReferences, type SchemaCodec, type SchemaSource } from "../sch
 import { readAvro } from "./read-avro.js";
 import { writeAvro } from "./write-avro.js";
 
+export { avroShape } from "./avro-shape.js";
+
 /** @throws DataError */
-export function avroTypeOf(source: SchemaSource): AvroType {
+function avroTypeOf(source: SchemaSource): AvroType {
   // A program may list references side by side, each using those before it.
   let earlier: ParsedAvro[] = [];
   return parsing(() =>
@@ -25,10 +27,14 @@ export function avroTypeOf(source: SchemaSource): AvroType {
   ).root;
 }
 
-export function avroCodec<In, Out>(source: SchemaSource, origin: Origin): SchemaCodec<In, Out> {
+export function avroCodec<In, Out>(
+  source: SchemaSource,
+  origin: Origin,
+): SchemaCodec<In, Out> & { readonly type: AvroType } {
   const type = avroTypeOf(source);
   return {
     source,
+    type,
     write: (value) => writeAvro(type, value, origin),
     readerOf(writer) {
       const writerType = avroTypeOf(writer);

@@ -13,6 +13,7 @@ export {
   withoutPrefix,
   withPrefix,
 } from "../schema-id.js";
+export { SchemaLease } from "../schema-lease.js";
 export { isNotFound } from "../schema-registry.js";
 export {
   type PayloadReader,
@@ -21,6 +22,7 @@ export {
   type SchemaSource,
 } from "../schema-serde.js";
 export { fetchSource, findVersion } from "../schema-sources.js";
+export type { ValueForm, ValueKind, ValueShape } from "../value-shape.js";
 export { latestVersion, loadPartEncoder, type PartEncoder } from "./part-encoder.js";
 export { type DecodedPart, RecordDecoder } from "./record-decoder.js";
 export { schemaText } from "./schema-text.js";

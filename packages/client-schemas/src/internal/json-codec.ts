@@ -5,9 +5,12 @@ import { ByteReader } from "../encoding/byte-reader.js";
 import { exactJson, parseExactJson } from "../encoding/exact-json.js";
 import { utf8Of } from "../encoding/scalars.js";
 import type { PayloadReader, SchemaSource } from "../schema-serde.js";
+import type { ValueShape } from "../value-shape.js";
 
 export interface JsonCodec {
   readonly indexes?: readonly number[] | undefined;
+  /** The types that `fromJson` takes. Undefined for a JSON Schema. */
+  readonly shape?: ValueShape | undefined;
   /** Does not validate against a JSON Schema. @throws DataError, SyntaxError */
   readonly fromJson: (text: string) => Uint8Array;
   /** @throws DataError, SyntaxError */
@@ -17,19 +20,24 @@ export interface JsonCodec {
 /** `message` names the Protobuf message that `fromJson` writes. */
 export async function loadJsonCodec(source: SchemaSource, message?: string): Promise<JsonCodec> {
   if (source.schemaType === "AVRO") {
-    const codec = (await import("../avro/avro-codec.js")).avroCodec(source, "json");
+    const { avroCodec, avroShape } = await import("../avro/avro-codec.js");
+    const codec = avroCodec(source, "json");
     const read = codec.readerOf(source);
     return {
+      shape: avroShape(codec.type),
       fromJson: (text) => codec.write(parseExactJson(text)),
       toJson: (payload, indexes) => exactJson(read(payload, indexes)),
     };
   }
   if (source.schemaType === "PROTOBUF") {
-    const { anyMessageReader, protobufCodec } = await import("../protobuf/protobuf-codec.js");
+    const { anyMessageReader, protobufCodec, protoShape } = await import(
+      "../protobuf/protobuf-codec.js"
+    );
     const codec = protobufCodec(source, message, "json");
     const read = anyMessageReader(source);
     return {
       indexes: codec.indexes,
+      shape: protoShape(codec.message),
       fromJson: (text) => codec.write(parseExactJson(text)),
       toJson: (payload, indexes) => exactJson(read(payload, indexes)),
     };

@@ -8,7 +8,7 @@ import type { IdPlace, SchemaSource } from "../schema-serde.js";
 import { resolveSource } from "../schema-sources.js";
 import { type JsonCodec, loadJsonCodec } from "./json-codec.js";
 
-export interface PartEncoder extends Pick<JsonCodec, "fromJson"> {
+export interface PartEncoder extends Pick<JsonCodec, "fromJson" | "shape"> {
   readonly version: SchemaVersion;
   readonly source: SchemaSource;
   /** Adds the schema's id to a record with the result of `fromJson`. */
@@ -44,7 +44,13 @@ export async function loadPartEncoder(
 ): Promise<PartEncoder> {
   const { part, idIn, message } = options;
   const source = await resolveSource(registry, version);
-  const { fromJson, indexes } = await loadJsonCodec(source, message);
+  const { fromJson, indexes, shape } = await loadJsonCodec(source, message);
   const place = idIn ?? (source.schemaType === "JSON" ? "header" : "prefix");
-  return { version, source, fromJson, stamp: new SchemaStamp(version, { part, place, indexes }) };
+  return {
+    version,
+    source,
+    fromJson,
+    shape,
+    stamp: new SchemaStamp(version, { part, place, indexes }),
+  };
 }

@@ -11,12 +11,15 @@ import {
   type Origin,
   utf8Of,
 } from "../encoding/scalars.js";
+import type { ValueKind } from "../value-shape.js";
 
 export const wireTypes = { VARINT: 0, FIXED64: 1, SIZED: 2, FIXED32: 5 } as const;
 
 export interface Scalar {
   readonly wireType: number;
   readonly zero: unknown;
+  /** The types of its values in JSON. */
+  readonly kinds: readonly ValueKind[];
   read(input: ByteReader): unknown;
   write(out: ByteWriter, value: unknown, origin: Origin): void;
 }
@@ -40,6 +43,7 @@ function integer(bits: 32 | 64, isSigned: boolean, form: "varint" | "zigzag" | "
   return {
     wireType: form === "fixed" ? fixedType : wireTypes.VARINT,
     zero: bits === 32 ? 0 : 0n,
+    kinds: ["integer"],
     read(input) {
       const raw = readBits(input);
       const value = isSigned ? BigInt.asIntN(bits, raw) : BigInt.asUintN(bits, raw);
@@ -75,6 +79,7 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
     float: {
       wireType: wireTypes.FIXED32,
       zero: 0,
+      kinds: ["number"],
       read: (input) => input.fixed(4).getFloat32(0, true),
       write: (out, value, origin) =>
         out.fixed(4, (view) => view.setFloat32(0, floatOf(value, origin), true)),
@@ -82,6 +87,7 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
     double: {
       wireType: wireTypes.FIXED64,
       zero: 0,
+      kinds: ["number"],
       read: (input) => input.fixed(8).getFloat64(0, true),
       write: (out, value, origin) =>
         out.fixed(8, (view) => view.setFloat64(0, floatOf(value, origin), true)),
@@ -89,18 +95,21 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
     bool: {
       wireType: wireTypes.VARINT,
       zero: false,
+      kinds: ["boolean"],
       read: (input) => input.varint64() !== 0n,
       write: (out, value) => out.byte(Number(booleanOf(value))),
     },
     string: {
       wireType: wireTypes.SIZED,
       zero: "",
+      kinds: ["string"],
       read: (input) => input.text(input.varint()),
       write: (out, value) => writeSized(out, utf8Of(value)),
     },
     bytes: {
       wireType: wireTypes.SIZED,
       zero: new Uint8Array(),
+      kinds: ["string"],
       read: (input) => new Uint8Array(input.take(input.varint())),
       write: (out, value, origin) => writeSized(out, bytesOf(value, origin)),
     },
@@ -116,6 +125,7 @@ export function enumScalar(
   return {
     wireType: wireTypes.VARINT,
     zero: names.get(0) ?? 0,
+    kinds: ["integer", "symbol"],
     read(input) {
       const number = int32.read(input) as number;
       return names.get(number) ?? number;

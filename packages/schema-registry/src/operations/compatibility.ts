@@ -3,7 +3,7 @@
 import { inSlices } from "@millrace/schema-formats/internal";
 import { INCOMPATIBILITIES_MAX, incompatibilities, type ParsedSchema } from "../formats/format.js";
 import { loadFormat } from "../formats/load-format.js";
-import { RegistryError } from "../registry-error.js";
+import { RegistryError, refusal } from "../registry-error.js";
 import { isFields } from "../state/fields.js";
 import { stableJson } from "../state/fingerprint.js";
 import type { Content, Version } from "../state/records.js";
@@ -86,6 +86,9 @@ export async function compatibilityProblems(
 export async function checkCompatibility(call: Call): Promise<Plan> {
   const wanted = call.parameters.has("version") ? versionParameter(call) : undefined;
   const live = call.state.versionsOf(call.subject);
+  if (typeof wanted === "number" && live.length === 0) {
+    throw refusal("versionNotFound", `Version ${wanted} not found.`);
+  }
   const latest = wanted === "latest" ? live.slice(-1) : live;
   const versions = typeof wanted === "number" ? [requestedVersion(call, false)] : latest;
   const candidate = await readCandidate(call, bodyOf(call));

@@ -2,11 +2,14 @@
 // needs a schema waits, and asks again when it is woken.
 
 import type { SchemaRegistry, SchemaVersion } from "@millrace/client-schemas";
-import { findVersion, SchemaStamp } from "@millrace/client-schemas/internal";
+import { findVersion, SchemaLease, SchemaStamp } from "@millrace/client-schemas/internal";
+import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import type { SchemaNeeded } from "millrace/internal";
 import type { OutputSchemas, TaskRegistry } from "../topology/topic-serde.js";
 import { persist } from "./persist.js";
+
+const LEASE_CHECK_MS = 250;
 
 export interface RegistryLookupsOptions {
   readonly registry: SchemaRegistry;
@@ -42,12 +45,27 @@ export class RegistryLookups implements TaskRegistry {
         this.#request(`looking up the schema of ${subject}`, async () => {
           const found = await findVersion(this.#options.registry, { subject, source }, register);
           this.#versions.set(subject, known.set(source.schema, found));
+          this.#watch(found).catch(this.#options.onError);
         });
         return undefined;
       }
       stamps.push(new SchemaStamp(version, { part, place: idIn ?? defaultPlace, indexes }));
     }
     return stamps;
+  }
+
+  /** Rejects when the version is deleted permanently, because the tasks keep writing its id. */
+  async #watch(version: SchemaVersion): Promise<void> {
+    const { registry, runtime, signal } = this.#options;
+    const lease = new SchemaLease(registry, [version]);
+    while (!signal.aborted) {
+      if (lease.state !== "valid" && (await lease.renew()) !== undefined) {
+        const { subject } = version;
+        const message = `the output schema of ${subject} was deleted permanently; start the application again`;
+        throw new MillraceError("RESOURCE_NOT_FOUND", message, { details: { subject } });
+      }
+      await runtime.clock.sleep(LEASE_CHECK_MS, signal).catch(() => undefined);
+    }
   }
 
   #request(operation: string, attempt: () => Promise<void>): void {

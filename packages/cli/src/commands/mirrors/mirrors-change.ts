@@ -7,7 +7,12 @@ import type { CommandContext } from "../../context.js";
 import { addClientOptions, addExamples } from "../../options.js";
 import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
-import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
+import {
+  addRemoteOptions,
+  type RemoteOptions,
+  remoteSettings,
+  withEitherPassword,
+} from "./remote-options.js";
 import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
 
 interface Change {
@@ -42,7 +47,9 @@ export function mirrorsAlterCommand(context: CommandContext): Command {
         );
       }
       const work: Change["work"] = (all) =>
-        all.alter(name, { ...settings, signal: context.signal });
+        withEitherPassword(settings, (tried) =>
+          all.alter(name, { ...tried, signal: context.signal }),
+        );
       return change(context, options, { name, done: "Changed", work });
     });
   addClientOptions(addRemoteOptions(command), context);

@@ -6,7 +6,12 @@ import type { CommandContext } from "../../context.js";
 import { addClientOptions, addExamples } from "../../options.js";
 import { parseCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
-import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
+import {
+  addRemoteOptions,
+  type RemoteOptions,
+  remoteSettings,
+  withEitherPassword,
+} from "./remote-options.js";
 import { noteText, type Options, waiting, withMirrors } from "./with-mirrors.js";
 
 interface CreateOptions extends Options, RemoteOptions {
@@ -37,7 +42,9 @@ async function create(
     context.terminal.note(noteText(message));
   };
   await withMirrors(context, options, async (all) => {
-    await all.create(name, { ...settings, allSchemas, onWarning, ...wait });
+    await withEitherPassword(settings, (tried) =>
+      all.create(name, { ...tried, allSchemas, onWarning, ...wait }),
+    );
     const mirrors = await all.list({ signal: context.signal });
     mirrors.filter((mirror) => mirror.name === name).forEach(wait.onProgress);
   });

@@ -8,7 +8,12 @@ import { addClientOptions, addExamples } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
-import { addRemoteOptions, type RemoteOptions, remoteSettings } from "./remote-options.js";
+import {
+  addRemoteOptions,
+  type RemoteOptions,
+  remoteSettings,
+  withEitherPassword,
+} from "./remote-options.js";
 import { nameArgument, type Options, waiting, withMirrors } from "./with-mirrors.js";
 
 interface ReverseOptions extends Options, RemoteOptions {
@@ -45,7 +50,7 @@ async function reverse(
   const settings = { ...remoteSettings(options), ...waiting(context), from };
   const bootstrap = options.from ? options.bootstrap : await oldSource(context, name, options);
   const mirror = await withMirrors(context, { ...options, bootstrap }, (all) =>
-    all.reverse(name, settings),
+    withEitherPassword(settings, (tried) => all.reverse(name, tried)),
   ).catch((error: unknown) => {
     if (options.from || !isMillraceError(error) || !error.code.endsWith("AUTHENTICATION_FAILED")) {
       throw error;

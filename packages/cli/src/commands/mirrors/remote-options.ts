@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import type { AlterMirrorOptions } from "@millrace/client-admin";
-import { reasonOf } from "@millrace/protocol";
+import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { cleanPassword, decodeText } from "@millrace/server/internal";
 import { type Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
@@ -73,3 +73,21 @@ export const remoteSettings = (options: RemoteOptions): AlterMirrorOptions => ({
   }),
   bytesPerSecond: options.bandwidth,
 });
+
+/** Runs `use`, and again without the spaces around the password if the other cluster refuses it. */
+export async function withEitherPassword<Settings extends AlterMirrorOptions, Result>(
+  settings: Settings,
+  use: (settings: Settings) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await use(settings);
+  } catch (error) {
+    const { auth } = settings;
+    const password = auth?.password?.trim();
+    const isRefused = isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED";
+    if (!isRefused || password === auth?.password) {
+      throw error;
+    }
+    return use({ ...settings, auth: { ...auth, password } });
+  }
+}

@@ -1,8 +1,12 @@
-// `produce --input-format csv` and `tsv`: each row is a record. Fields stay text.
+// `produce --input-format csv` and `tsv`: each row is a record. Fields stay text, unless the
+// topic's schema gives them another type.
 
 import { quoteInput } from "@millrace/client-core/internal";
+import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
+import { CliError } from "../../cli-error.js";
 import { counted } from "../../terminal/numbers.js";
 import { type Row, readRows } from "./csv-rows.js";
+import { fieldJson, type NumberStyle, wholeFieldJson } from "./field-conversion.js";
 import { type InputRecord, lineError, type Note } from "./input-line.js";
 import { encodeHeaders, type LineRecordOptions } from "./line-record.js";
 
@@ -12,6 +16,9 @@ export interface CsvOptions extends LineRecordOptions {
   /** A name from the header row, or a number from 1. */
   readonly keyColumn?: string | undefined;
   readonly valueColumn?: string | undefined;
+  readonly decimalMark?: NumberStyle["decimalMark"];
+  /** The types that the topic's schemas expect. */
+  readonly shapes?: Partial<Record<RecordPart, ValueShape>> | undefined;
 }
 
 /** The columns, as the first row shows them. */
@@ -21,6 +28,10 @@ interface Layout {
   readonly names: readonly string[] | undefined;
   readonly keyIndex: number | undefined;
   readonly valueIndex: number | undefined;
+  readonly style: NumberStyle;
+  readonly shapes: NonNullable<CsvOptions["shapes"]>;
+  /** The type of each column inside a value that is an object or an array. */
+  readonly columnShapes: readonly (ValueShape | undefined)[];
 }
 
 const TITLE_HINT = "Remove any title above the table. --separator names another separator.";
@@ -46,7 +57,8 @@ function indexOfName(names: readonly string[], wanted: string): number {
   return names.indexOf(other === undefined ? (alike ?? wanted) : wanted);
 }
 
-function layoutOf(first: Row, { headerRow, keyColumn, valueColumn }: CsvOptions): Layout {
+function layoutOf(first: Row, options: CsvOptions): Layout {
+  const { decimalMark, headerRow, keyColumn, shapes = {}, valueColumn } = options;
   const hasHeader = headerRow === true || isName(keyColumn) || isName(valueColumn);
   const names = hasHeader ? namesIn(first) : undefined;
   const indexOf = (column: string | undefined): number | undefined => {
@@ -61,16 +73,54 @@ function layoutOf(first: Row, { headerRow, keyColumn, valueColumn }: CsvOptions)
     }
     return index;
   };
-  return { first, names, keyIndex: indexOf(keyColumn), valueIndex: indexOf(valueColumn) };
+  const [keyIndex, valueIndex] = [indexOf(keyColumn), indexOf(valueColumn)];
+  const columnShapes = first.fields.map((_, index) =>
+    shapes.value?.member(names?.[index] ?? index - Number(index > (keyIndex ?? index))),
+  );
+  const style = { decimalMark, separator: first.separator };
+  return { first, names, keyIndex, valueIndex, style, shapes, columnShapes };
+}
+
+/** Converts a field, and adds its line and its column to an error. */
+function converted<Json>(
+  row: Row,
+  index: number,
+  { names }: Layout,
+  convert: (text: string) => Json,
+): Json {
+  try {
+    return convert(row.fields[index] ?? "");
+  } catch (error) {
+    if (!(error instanceof CliError)) {
+      throw error;
+    }
+    const column = names?.[index] ? quoteInput(names[index]) : index + 1;
+    throw lineError(row.line, `Column ${column}: ${error.message}.`, error.hint);
+  }
+}
+
+const memberIn = (row: Row, index: number, layout: Layout): string | undefined =>
+  converted(row, index, layout, (text) =>
+    fieldJson(text, layout.columnShapes[index], layout.style),
+  );
+
+/** Returns the text of a field that is a whole key or value. */
+function partIn(row: Row, index: number, part: RecordPart, layout: Layout): string {
+  const shape = layout.shapes[part];
+  return converted(row, index, layout, (text) =>
+    shape === undefined ? text : wholeFieldJson(text, shape, layout.style),
+  );
 }
 
 /** Writes the members in the order of the columns, which an object would not keep for all names. */
-function objectOf({ fields, line }: Row, names: readonly string[]): string {
+function objectOf(row: Row, layout: Layout): string {
+  const { fields, line } = row;
   const members = fields.flatMap((field, index) => {
-    const name = names[index] ?? "";
+    const name = layout.names?.[index] ?? "";
     // R and pandas leave their index column unnamed. Spreadsheets add empty columns at the end.
     if (name !== "" || (index === 0 && field !== "")) {
-      return `${JSON.stringify(name)}:${JSON.stringify(field)}`;
+      const json = memberIn(row, index, layout);
+      return json === undefined ? [] : `${JSON.stringify(name)}:${json}`;
     }
     if (field !== "") {
       throw lineError(line, `Column ${index + 1} has no name in the header row.`, TITLE_HINT);
@@ -80,15 +130,19 @@ function objectOf({ fields, line }: Row, names: readonly string[]): string {
   return `{${members.join(",")}}`;
 }
 
-function valueIn(row: Row, { keyIndex, names, valueIndex }: Layout): string {
-  if (valueIndex !== undefined) {
-    return row.fields[valueIndex] ?? "";
+/** Returns null for a tombstone. */
+function valueIn(row: Row, layout: Layout, nullValue: string | undefined): string | null {
+  const { keyIndex, names, valueIndex } = layout;
+  const others = [...row.fields.keys()].filter((index) => index !== keyIndex);
+  if (valueIndex !== undefined || (names === undefined && others.length <= 1)) {
+    const index = valueIndex ?? others[0] ?? -1;
+    return (row.fields[index] ?? "") === nullValue ? null : partIn(row, index, "value", layout);
   }
-  if (names !== undefined) {
-    return objectOf(row, names);
-  }
-  const others = row.fields.filter((_, index) => index !== keyIndex);
-  return others.length > 1 ? JSON.stringify(others) : (others[0] ?? "");
+  const json =
+    names === undefined
+      ? `[${others.map((index) => memberIn(row, index, layout) ?? "null").join(",")}]`
+      : objectOf(row, layout);
+  return json === nullValue ? null : json;
 }
 
 function checkWidth({ fields, line }: Row, { first }: Layout): void {
@@ -149,10 +203,12 @@ export async function* readCsv(
       noted.add(oddity);
       note(`line ${row.line} ${oddity}`);
     }
-    const keyText = keyIndex === undefined ? "" : (row.fields[keyIndex] ?? "");
-    const valueText = valueIn(row, layout);
-    const key = keyText === "" ? null : Buffer.from(keyText);
-    const value = valueText === nullValue ? null : Buffer.from(valueText);
+    const key =
+      keyIndex === undefined || row.fields[keyIndex] === ""
+        ? null
+        : Buffer.from(partIn(row, keyIndex, "key", layout));
+    const valueText = valueIn(row, layout, nullValue);
+    const value = valueText === null ? null : Buffer.from(valueText);
     yield { line: row.line, record: { topic, partition, key, value, headers } };
   }
 }

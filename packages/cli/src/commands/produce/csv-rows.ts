@@ -13,6 +13,7 @@ export interface Row {
   /** The line on which the row begins. A quoted field may have line breaks. */
   readonly line: number;
   readonly fields: readonly string[];
+  readonly separator: string;
 }
 
 const SEPARATORS = [",", ";", "\t", "|"];
@@ -137,7 +138,8 @@ export async function* readRows(
   const declared = SEPARATOR_LINE.exec(sample)?.[1];
   const table = sample.replace(TYPE_LINE, "");
   const hasPreamble = declared !== undefined || table !== sample;
-  const dialect = dialectOf(table, given ?? declared ?? detectSeparator(table));
+  const separator = given ?? declared ?? detectSeparator(table);
+  const dialect = dialectOf(table, separator);
   let line = 1;
   try {
     for await (const bytes of parseRows(all, dialect)) {
@@ -146,7 +148,7 @@ export async function* readRows(
       }
       const fields = bytes.map((field) => Buffer.from(field).toString());
       if (!isEmptyRow(fields) && (line > 1 || !hasPreamble)) {
-        yield { line, fields };
+        yield { line, fields, separator };
       }
       line += 1 + (fields.join(",").match(LINE_BREAK)?.length ?? 0);
     }

@@ -27,6 +27,7 @@ const formatsByOption: Partial<Record<keyof InputOptions, readonly InputFormat[]
   headerRow: ["csv", "tsv"],
   keyColumn: ["csv", "tsv"],
   valueColumn: ["csv", "tsv"],
+  decimalMark: ["csv", "tsv"],
 };
 
 /** @throws CliError for an option that the format would ignore */
@@ -79,5 +80,11 @@ export function addFormatOptions(command: Command): Command {
     .option("--separator <text>", "csv: between fields (default: detected)", parseSeparator)
     .option("--header-row", "csv, tsv: the first row names the columns; values are JSON objects")
     .option("--key-column <column>", "csv, tsv: the key, by number from 1 or by header name")
-    .option("--value-column <column>", "csv, tsv: the value (default: the whole row)");
+    .option("--value-column <column>", "csv, tsv: the value (default: the whole row)")
+    .addOption(
+      new Option(
+        "--decimal-mark <mark>",
+        "csv, tsv: in the fields that the topic's schema makes numbers",
+      ).choices([".", ","]),
+    );
 }

@@ -18,7 +18,7 @@ export const placeOf = (metadata: RecordMetadata): string =>
 export async function produceInteractively(
   context: CommandContext,
   producer: Producer,
-  toRecord: (line: Buffer) => ProducerRecord,
+  toRecord: (line: Buffer) => Promise<ProducerRecord>,
 ): Promise<void> {
   const { terminal, signal } = context;
   const { noteColors } = terminal;
@@ -45,7 +45,9 @@ export async function produceInteractively(
       break;
     }
     if (line !== "") {
-      await acknowledge(context, () => producer.send(toRecord(Buffer.from(line)), { signal }));
+      await acknowledge(context, async () =>
+        producer.send(await toRecord(Buffer.from(line)), { signal }),
+      );
     }
     prompt.prompt();
   }

@@ -2,6 +2,7 @@
 // refused or noted, unless the user has asked for lines.
 
 import { isUtf8 } from "node:buffer";
+import type { RecordPart, ValueShape } from "@millrace/client-schemas/internal";
 import { CliError } from "../../cli-error.js";
 import { counted } from "../../terminal/numbers.js";
 import { type InputRecord, lineError, type Note } from "./input-line.js";
@@ -14,6 +15,8 @@ export interface LinesOptions extends LineRecordOptions {
   readonly file?: string | undefined;
   /** Set if the user has named the format. */
   readonly inputFormat?: string | undefined;
+  /** The types that the topic's schemas expect. */
+  readonly shapes?: Partial<Record<RecordPart, ValueShape>> | undefined;
 }
 
 const QUOTE = 0x22;
@@ -22,7 +25,7 @@ const CSV_HINT =
   "Replace --key-separator by --input-format csv --key-column 1, or add --input-format lines to split the lines as they are.";
 const RECORD_LINE = /^\{"topic":"[^"]*","partition":\d+,"offset":\d+,"timestamp":/;
 
-export const isBlank = (line: Buffer): boolean =>
+export const isBlank = (line: Uint8Array): boolean =>
   line.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d);
 
 /** Whether a line is text with the line ends of classic Mac OS, which Excel can still write. */
@@ -78,6 +81,10 @@ class Oddities {
 
   count({ line, record }: InputRecord, bytes: Buffer, options: LinesOptions): void {
     const { delimiter, encoding, inputFormat, keySeparator } = options;
+    if (options.shapes?.value !== undefined && isBlank(bytes)) {
+      // The encoder skips and reports such a line.
+      return;
+    }
     if (bytes.length === 0) {
       this.#add("empty", line);
     } else if (keySeparator !== undefined && record.key === null) {

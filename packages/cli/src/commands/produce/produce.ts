@@ -42,9 +42,9 @@ import { streamLogLines } from "./log-stream.js";
 import {
   addEncodingOptions,
   createEncoder,
-  type Encode,
   type EncodingOptions,
   encodeAll,
+  type RecordEncoder,
 } from "./record-encoding.js";
 import { addTimeOptions, createProducer, type TimeOptions } from "./record-times.js";
 import { type ProduceResult, printSummary } from "./summary.js";
@@ -68,7 +68,7 @@ const STOP_TIMEOUT_MS = 2_000;
 type Source = (
   producer: Producer,
   topic: TopicMetadata,
-  encode: Encode | undefined,
+  encoder: RecordEncoder | undefined,
 ) => Promise<Omit<ProduceResult, "seconds" | "topic"> | undefined>;
 
 /** With --json, standard error has lines of JSON only. */
@@ -153,17 +153,25 @@ function chooseSource(
   }
   const isLines = (options.inputFormat ?? "lines") === "lines";
   if (file === undefined && terminal.isInteractive && !options.json && isLines) {
-    return async (producer, _, encode = (plain) => plain) => {
-      await produceInteractively(context, producer, (line) => encode(toRecord(line)));
+    return async (producer, _, encoder) => {
+      await produceInteractively(context, producer, async (line) => {
+        await encoder?.confirm();
+        return encoder?.encode(toRecord(line)) ?? toRecord(line);
+      });
       return undefined;
     };
   }
   const note = noteOf(context, options);
-  return async (producer, metadata, encode) => {
+  return async (producer, metadata, encoder) => {
     const sender = new LineSender(producer, metadata);
     const input = file?.createReadStream() ?? terminal.streams.stdin;
-    const plain = readInput(untilAborted(input, signal), record, note);
-    const records = encode === undefined ? plain : encodeAll(plain, encode);
+    const plain = readInput(
+      untilAborted(input, signal),
+      { ...record, shapes: encoder?.shapes },
+      note,
+    );
+    const records =
+      encoder === undefined ? plain : encodeAll(plain, encoder, { note, skipsBlank: isLines });
     await sendAll(context, sender, { records, max: options.max, note });
     return sender;
   };
@@ -211,9 +219,12 @@ async function produceFrom(
   const metadata = await client.metadata.topic(topic, { signal: context.signal });
   // The format `records` holds stored bytes, and a stream's lines are not the user's data.
   const isRaw = options.raw || options.stream || options.inputFormat === "records";
-  const encode = isRaw
+  const encoder = isRaw
     ? undefined
     : await createEncoder(client, { topic, signal: context.signal }, options);
+  if (options.decimalMark !== undefined && encoder === undefined) {
+    throw usageError(`--decimal-mark needs a schema of ${topic}; without one, fields stay text.`);
+  }
   const { acks, compression } = options;
   await using producer = createProducer({ client, acks, compression }, options);
   waiting.watch(watchDelivery(producer));
@@ -222,7 +233,7 @@ async function produceFrom(
   const stop = (): void => void producer.close({ timeoutMs: STOP_TIMEOUT_MS });
   context.signal.addEventListener("abort", stop, { once: true });
   const startedMs = performance.now();
-  const result = await source(producer, metadata, encode);
+  const result = await source(producer, metadata, encoder);
   if (result !== undefined) {
     const seconds = (performance.now() - startedMs) / 1000;
     // Named one by one: a sender's are getters, which do not spread.

@@ -8,12 +8,16 @@ import {
   latestVersion,
   loadPartEncoder,
   type RecordPart,
+  SchemaLease,
+  type ValueShape,
 } from "@millrace/client-schemas/internal";
-import { reasonOf } from "@millrace/protocol";
+import { isMillraceError, reasonOf } from "@millrace/protocol";
 import { type Command, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import { exitCodes } from "../../exit-codes.js";
-import { type ByteRecord, type InputRecord, lineError } from "./input-line.js";
+import { counted } from "../../terminal/numbers.js";
+import { type ByteRecord, type InputRecord, lineError, type Note } from "./input-line.js";
+import { isBlank } from "./lines-input.js";
 
 export interface EncodingOptions {
   readonly raw?: boolean;
@@ -22,7 +26,15 @@ export interface EncodingOptions {
 }
 
 /** @throws CliError for a record that does not match its schema */
-export type Encode = (record: ByteRecord) => ByteRecord;
+type Encode = (record: ByteRecord) => ByteRecord;
+
+export interface RecordEncoder {
+  readonly encode: Encode;
+  /** The types that the schemas expect. A part without a schema has none. */
+  readonly shapes: Partial<Record<RecordPart, ValueShape>>;
+  /** Must precede each `encode`. @throws CliError if a schema has been deleted permanently */
+  readonly confirm: () => Promise<void> | undefined;
+}
 
 const RAW_HINT = "--raw sends the input as it is.";
 const LOOKUP_TIMEOUT_MS = 10_000;
@@ -38,42 +50,95 @@ export function addEncodingOptions(command: Command): Command {
     .option("--message <name>", "the value's Protobuf message (default: the schema's first)");
 }
 
+/** Explains why a text is not JSON. */
+function syntaxError(part: RecordPart, text: string, cause: SyntaxError): CliError {
+  const isOpen = /^\s*[[{]/.test(text) && /[[{,]\s*$/.test(text);
+  const message = isOpen
+    ? `The ${part} is JSON that continues on the next line, but each line is one record.`
+    : `The ${part} is not JSON, which the topic's schema needs: ${text.trim() === "" ? "it is empty" : cause.message}.`;
+  const hint = isOpen
+    ? "Write one value on each line: `jq -c '.[]'` converts an array, and `jq -c .` indented values."
+    : `Write it as JSON, or add --input-format csv for a table; ${RAW_HINT}`;
+  return new CliError(message, { exitCode: exitCodes.DATA, hint, cause });
+}
+
+function mismatchHint(text: string, shape: ValueShape | undefined): string {
+  if (/^\s*\[/.test(text) && shape?.forms.every(({ kind }) => kind !== "array")) {
+    return "The schema describes no array. `jq -c '.[]'` puts each item on a line, and --header-row makes objects of CSV rows.";
+  }
+  return "Correct the input, or register a version that allows it.";
+}
+
 async function partEncoder(
   registry: SchemaRegistry,
   { part, version }: { readonly part: RecordPart; readonly version: SchemaVersion },
   options: EncodingOptions,
-): Promise<Encode> {
-  const { fromJson, source, stamp } = await loadPartEncoder(registry, version, {
+): Promise<{ readonly encode: Encode; readonly shape: ValueShape }> {
+  const name = `version ${version.version} of ${version.subject}`;
+  const unusable = (cause: unknown): never => {
+    if (isMillraceError(cause)) {
+      throw cause;
+    }
+    const message = `The ${part} cannot be encoded with ${name}: ${reasonOf(cause)}.`;
+    throw new CliError(message, { exitCode: exitCodes.DATA, hint: RAW_HINT, cause });
+  };
+  const {
+    fromJson,
+    shape: known,
+    source,
+    stamp,
+  } = await loadPartEncoder(registry, version, {
     part,
     idIn: options.idIn,
     message: part === "value" ? options.message : undefined,
-  });
+  }).catch(unusable);
   const validate =
     source.schemaType === "JSON"
-      ? (await import("./json-validation.js")).jsonValidation(source)
+      ? await import("./json-validation.js")
+          .then(({ jsonValidation }) => jsonValidation(source))
+          .catch(unusable)
       : undefined;
-  const encode = (bytes: Uint8Array): Uint8Array => {
-    if (!isUtf8(bytes)) {
-      throw new DataError("it is not UTF-8");
-    }
+  const shape = known ?? (await import("./json-shape.js")).jsonShape(source);
+  const encodeBytes = (bytes: Uint8Array): Uint8Array => {
     const text = Buffer.from(bytes).toString();
-    validate?.(text);
-    return fromJson(text);
-  };
-  return (record) => {
-    const bytes = record[part];
     try {
-      const encoded = { ...record, [part]: bytes === null ? null : encode(bytes) };
-      stamp.apply(encoded);
-      return encoded;
+      if (!isUtf8(bytes)) {
+        throw new DataError("it is not UTF-8");
+      }
+      validate?.(text);
+      return fromJson(text);
     } catch (cause) {
+      if (cause instanceof SyntaxError) {
+        throw syntaxError(part, text, cause);
+      }
       const problem = cause instanceof DataError ? cause.describe() : reasonOf(cause);
-      throw new CliError(
-        `The ${part} does not match version ${version.version} of ${version.subject}: ${problem}.`,
-        { exitCode: exitCodes.DATA, hint: `Write it as JSON; ${RAW_HINT}`, cause },
-      );
+      throw new CliError(`The ${part} does not match ${name}: ${problem}.`, {
+        exitCode: exitCodes.DATA,
+        hint: mismatchHint(text, shape),
+        cause,
+      });
     }
   };
+  const encode: Encode = (record) => {
+    const bytes = record[part];
+    const encoded = { ...record, [part]: bytes === null ? null : encodeBytes(bytes) };
+    stamp.apply(encoded);
+    return encoded;
+  };
+  return { encode, shape };
+}
+
+async function renew(lease: SchemaLease): Promise<void> {
+  const deleted = await lease.renew();
+  if (deleted !== undefined) {
+    throw new CliError(
+      `Version ${deleted.version} of ${deleted.subject} was deleted permanently.`,
+      {
+        exitCode: exitCodes.DATA,
+        hint: "Run the command again for the remaining input.",
+      },
+    );
+  }
 }
 
 /** Returns undefined if the topic has no schema. */
@@ -81,9 +146,11 @@ export async function createEncoder(
   client: ClusterClient,
   { topic, signal }: { readonly topic: string; readonly signal: AbortSignal },
   options: EncodingOptions,
-): Promise<Encode | undefined> {
+): Promise<RecordEncoder | undefined> {
   const registry = new SchemaRegistry(client);
   const encoders: Encode[] = [];
+  const versions: SchemaVersion[] = [];
+  const shapes: RecordEncoder["shapes"] = {};
   for (const part of ["key", "value"] as const) {
     const subject = `${topic}-${part}`;
     const version = await latestVersion(registry, subject, {
@@ -95,11 +162,19 @@ export async function createEncoder(
       throw new CliError(message, { exitCode: exitCodes.TEMPORARY, hint: RAW_HINT, cause });
     });
     if (version !== undefined) {
-      encoders.push(await partEncoder(registry, { part, version }, options));
+      const { encode, shape } = await partEncoder(registry, { part, version }, options);
+      encoders.push(encode);
+      versions.push(version);
+      shapes[part] = shape;
     }
   }
   if (encoders.length > 0) {
-    return (record) => encoders.reduce((encoded, encode) => encode(encoded), record);
+    const lease = new SchemaLease(registry, versions);
+    return {
+      encode: (record) => encoders.reduce((encoded, encode) => encode(encoded), record),
+      shapes,
+      confirm: () => (lease.state === "valid" ? undefined : renew(lease)),
+    };
   }
   if ((options.idIn ?? options.message) !== undefined) {
     throw usageError(
@@ -109,17 +184,34 @@ export async function createEncoder(
   return undefined;
 }
 
+/** A blank line holds no JSON, so it is skipped if values have a schema. */
 export async function* encodeAll(
   records: AsyncIterable<InputRecord>,
-  encode: Encode,
+  { confirm, encode, shapes }: RecordEncoder,
+  { note, skipsBlank }: { readonly note: Note; readonly skipsBlank: boolean },
 ): AsyncGenerator<InputRecord> {
+  let blankCount = 0;
   for await (const { line, record } of records) {
+    if (
+      skipsBlank &&
+      shapes.value &&
+      record.key === null &&
+      record.value &&
+      isBlank(record.value)
+    ) {
+      blankCount += 1;
+      continue;
+    }
     let encoded: ByteRecord;
     try {
+      await confirm();
       encoded = encode(record);
     } catch (error) {
       throw error instanceof CliError ? lineError(line, error.message, error.hint) : error;
     }
     yield { line, record: encoded };
+  }
+  if (blankCount > 0) {
+    note(`skipped ${counted(blankCount, "blank line")}, because the topic's schema needs JSON.`);
   }
 }

@@ -3,7 +3,7 @@
 import { extname } from "node:path";
 import { buffer } from "node:stream/consumers";
 import type { Schema, SchemaReference, SchemaType } from "@millrace/client-schemas";
-import { decodeText, readTextFile, TextError } from "@millrace/server/internal";
+import { decodeText, parseJsonText, readTextFile, TextError } from "@millrace/server/internal";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { CliError, usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
@@ -39,6 +39,41 @@ export function addSchemaFileOptions(command: Command): Command {
     );
 }
 
+const STRING = /"(?:[^"\\\n]|\\.)*"/.source;
+const stringsAndComments = new RegExp(`(${STRING})|//[^\\r\\n]*|/\\*[^]*?\\*/`, "g");
+const stringsAndTrailingCommas = new RegExp(`(${STRING})|,(?=\\s*[\\]}])`, "g");
+
+/**
+ * Returns JSON without comments and trailing commas, and any other text unchanged. The JSON is not
+ * written again, because that would round large numbers.
+ * @throws CliError that names the line of a syntax error
+ */
+function withPlainJson(path: string, text: string): string {
+  const plain = text
+    .replace(stringsAndComments, "$1")
+    .replace(stringsAndTrailingCommas, "$1")
+    .trim();
+  if (!/^["[{]/.test(plain)) {
+    return text.trim();
+  }
+  try {
+    JSON.parse(plain);
+    return plain;
+  } catch (error) {
+    const cause = errorWithLine(text) ?? (error as Error);
+    throw new CliError(`${path}: ${cause.message}.`, { exitCode: exitCodes.DATA, cause });
+  }
+}
+
+function errorWithLine(text: string): Error | undefined {
+  try {
+    parseJsonText(text, undefined);
+    return undefined;
+  } catch (error) {
+    return error as Error;
+  }
+}
+
 /**
  * Avro and JSON Schema are both JSON, so a file counts as one only by a mark that the other lacks.
  */
@@ -48,15 +83,9 @@ function typeOf(path: string, text: string): SchemaType | undefined {
     return extension === ".avsc" ? "AVRO" : "PROTOBUF";
   }
   if (!/^["[{]/.test(text)) {
-    return /\bmessage\s+\w+\s*\{/.test(text) ? "PROTOBUF" : undefined;
+    return /\b(message|enum)\s+\w+\s*\{/.test(text) ? "PROTOBUF" : undefined;
   }
-  let root: { type?: unknown; $schema?: unknown };
-  try {
-    root = JSON.parse(text);
-  } catch (cause) {
-    const message = `${path} is not JSON: ${(cause as Error).message}`;
-    throw new CliError(message, { exitCode: exitCodes.DATA, cause });
-  }
+  const root: { type?: unknown; $schema?: unknown } = JSON.parse(text);
   if (root.$schema !== undefined || root.type === "object") {
     return "JSON";
   }
@@ -82,7 +111,7 @@ export async function readSchemaFile(
   path: string,
   options: SchemaFileOptions,
 ): Promise<Schema> {
-  const schema = (await readText(context, path)).trim();
+  const schema = withPlainJson(path, await readText(context, path));
   if (schema === "") {
     throw new CliError(`${path} is empty.`, { exitCode: exitCodes.DATA });
   }

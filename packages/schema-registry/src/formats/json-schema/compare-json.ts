@@ -4,7 +4,14 @@
 import type { Work } from "@millrace/schema-formats/internal";
 import { type Budget, INCOMPATIBILITIES_MAX, type Incompatibility } from "../format.js";
 import { brokenBound } from "./bounds.js";
-import { type Combination, type Constraint, nothing, type Rules } from "./constraint.js";
+import {
+  type Combination,
+  type Constraint,
+  nothing,
+  type Opaque,
+  type Rules,
+} from "./constraint.js";
+import { matches } from "./name-patterns.js";
 import {
   type Conjunction,
   flatten,
@@ -15,6 +22,7 @@ import {
   propertyOf,
   type Shape,
   shapesOf,
+  undeclaredOf,
 } from "./shape.js";
 
 type Found = readonly Incompatibility[];
@@ -45,6 +53,28 @@ function describe({ constant, kind }: Shape): string {
   }
   return kind === "fraction" ? "numbers with a fraction" : `the type ${kind}`;
 }
+
+/** Explains why nothing is known about a property of the writer's data. */
+function whyUnrestricted({ opaque, rules }: Conjunction, name: string): string {
+  const [source] =
+    rules
+      .filter(({ additionalProperties }) => additionalProperties !== undefined)
+      .flatMap(({ patternProperties }) => [...patternProperties])
+      .find(([, { pattern }]) => matches(pattern, name) === undefined) ?? [];
+  if (source !== undefined) {
+    return `the writer's pattern ${source} may match its name; the registry compares only a pattern's literal start, such as ^x-`;
+  }
+  if (opaque.some(({ keyword }) => keyword === "unevaluatedProperties")) {
+    return 'the registry cannot tell what "unevaluatedProperties" allows in the writer\'s object';
+  }
+  const remedy = 'properties can be added to an object with "additionalProperties": false';
+  return `the writer's object is open, so its data may hold any value under this name; ${remedy}`;
+}
+
+const opaqueChange = ({ keyword }: Opaque): string =>
+  keyword.startsWith("unevaluated")
+    ? `the reader adds or changes "${keyword}" or a keyword that it depends on, which cannot be compared`
+    : `the reader adds or changes "${keyword}", which cannot be compared`;
 
 export class JsonComparison {
   readonly #budget: Budget;
@@ -99,11 +129,8 @@ export class JsonComparison {
 
   *#shape(reader: Conjunction, shape: Shape, path: string): Work<Found> {
     for (const one of reader.opaque) {
-      if (!(yield* this.#isAmong(one, shape.of.opaque))) {
-        return problem(
-          path,
-          `the reader adds or changes "${one.keyword}", which cannot be compared`,
-        );
+      if (!(yield* this.#isImplied(one, shape.of.opaque, path))) {
+        return problem(path, opaqueChange(one));
       }
     }
     const found = yield* each(reader.rules, (rules) => this.#rules(rules, shape, path));
@@ -189,7 +216,7 @@ export class JsonComparison {
           problem(`${path}/${name}`, "the reader requires this property, and the writer does not"),
         ),
       ...(yield* each(reader.properties, ([name, property]) =>
-        this.#property(property, propertyOf(writer, name), `${path}/${name}`),
+        this.#property(property, writer, name, path),
       )),
       ...(yield* this.#otherProperties(reader, writer, path)),
       ...(propertyNames
@@ -198,14 +225,13 @@ export class JsonComparison {
     ];
   }
 
-  *#property(reader: Constraint, writer: readonly Constraint[], path: string): Work<Found> {
-    const found = yield* this.compare(reader, writer, path);
-    if (found.length === 0 || writer.length > 0) {
-      return found;
-    }
-    const cause = "the writer's object is open, so its data may hold any value under this name";
-    const remedy = 'properties can be added to an object with "additionalProperties": false';
-    return problem(path, `the reader restricts this property, but ${cause}; ${remedy}`);
+  *#property(reader: Constraint, writer: Conjunction, name: string, outer: string): Work<Found> {
+    const path = `${outer}/${name}`;
+    const written = propertyOf(writer, name, this.#budget);
+    const found = yield* this.compare(reader, written, path);
+    return found.length === 0 || written.length > 0
+      ? found
+      : problem(path, `the reader restricts this property, but ${whyUnrestricted(writer, name)}`);
   }
 
   /** Compares the properties that the reader describes by pattern or as additional ones. */
@@ -216,20 +242,32 @@ export class JsonComparison {
     }
     const names = new Set(writer.rules.flatMap(({ properties }) => [...properties.keys()]));
     this.#budget.spend((names.size + patterns.size) * writer.rules.length);
-    const unnamed = writer.rules.flatMap((rules) =>
-      rules.patternProperties.size === 0 ? (rules.additionalProperties ?? []) : [],
-    );
-    // Patterns are never run, so a new or changed one must accept every property of the writer.
-    const byPattern = yield* each(patterns, ([pattern, property]) => {
-      const same = writer.rules.flatMap((rules) => rules.patternProperties.get(pattern) ?? []);
-      const sources =
-        same.length > 0 ? [same] : [unnamed, ...[...names].map((n) => propertyOf(writer, n))];
-      return each(sources, (source) => this.compare(property, source, `${path}/(${pattern})`), 1);
+    const budget = this.#budget;
+    // A new or changed pattern must accept every property of the writer that it may match.
+    const byPattern = yield* each(patterns, ([source, { constraint, pattern }]) => {
+      const same = writer.rules.flatMap(
+        (rules) => rules.patternProperties.get(source)?.constraint ?? [],
+      );
+      const named = (): Constraint[][] => {
+        budget.spend(names.size);
+        return [...names]
+          .filter((name) => matches(pattern, name) !== false)
+          .map((name) => propertyOf(writer, name, budget));
+      };
+      const written =
+        same.length > 0 ? [same] : [...undeclaredOf(writer, pattern, budget), ...named()];
+      return each(written, (one) => this.compare(constraint, one, `${path}/(${source})`), 1);
     });
     if (additional === undefined) {
       return byPattern;
     }
-    const removed = [...names].filter((name) => !reader.properties.has(name));
+    const removed = [...names].filter((name) => {
+      budget.spend(patterns.size);
+      const isCovered = [...patterns.values()].some(
+        ({ pattern }) => matches(pattern, name) === true,
+      );
+      return !reader.properties.has(name) && !isCovered;
+    });
     const rest = writer.rules.flatMap((rules) =>
       [...rules.patternProperties.keys()].every((pattern) => patterns.has(pattern))
         ? (rules.additionalProperties ?? [])
@@ -239,12 +277,27 @@ export class JsonComparison {
     return [
       ...byPattern,
       ...(yield* each(removed, (name) =>
-        this.compare(additional, propertyOf(writer, name), `${path}/${name}`),
+        this.compare(additional, propertyOf(writer, name, budget), `${path}/${name}`),
       )),
       ...(others.length > 0 && additional === nothing
         ? problem(path, "the writer allows additional properties, and the reader does not")
         : others),
     ];
+  }
+
+  /** A `not` also holds if the writer's `not` excludes all that it excludes. */
+  *#isImplied(reader: Opaque, writer: readonly Opaque[], path: string): Work<boolean> {
+    if (yield* this.#isAmong(reader, writer)) {
+      return true;
+    }
+    const negated =
+      reader.keyword === "not" ? writer.filter(({ keyword }) => keyword === "not") : [];
+    for (const excluded of negated.flatMap(({ children }) => children)) {
+      if ((yield* this.compare(excluded, reader.children, path)).length === 0) {
+        return true;
+      }
+    }
+    return false;
   }
 
   *#isAmong(one: Constraint, others: readonly Constraint[]): Work<boolean> {

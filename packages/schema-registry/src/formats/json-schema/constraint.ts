@@ -6,6 +6,7 @@ import {
   JsonNumber,
   printJson,
 } from "@millrace/schema-formats/internal";
+import type { NamePattern } from "./name-patterns.js";
 
 /** The disjoint kinds of JSON values. A `number` is an integer or a fraction. */
 export const kinds = [
@@ -27,6 +28,11 @@ interface Base {
   readonly children: Constraint[];
 }
 
+export interface PatternProperty {
+  readonly pattern: NamePattern;
+  readonly constraint: Constraint;
+}
+
 /** The keywords of one schema object that apply to the value itself or to its members. */
 export interface Rules extends Base {
   readonly type: "rules";
@@ -39,7 +45,7 @@ export interface Rules extends Base {
   readonly exact: ReadonlyMap<string, string>;
   readonly required: ReadonlySet<string>;
   readonly properties: ReadonlyMap<string, Constraint>;
-  readonly patternProperties: ReadonlyMap<string, Constraint>;
+  readonly patternProperties: ReadonlyMap<string, PatternProperty>;
   readonly additionalProperties: Constraint | undefined;
   readonly propertyNames: Constraint | undefined;
   readonly prefixItems: readonly Constraint[];

@@ -5,7 +5,7 @@ import { finish, type Json, type JsonObject, type Work } from "@millrace/schema-
 import { DEPTH_MAX, NAME_LENGTH_MAX, SUBSCHEMAS_MAX } from "../../limits.js";
 import { invalidSchema } from "../../registry-error.js";
 import { anything, type Constraint, combination, nothing } from "./constraint.js";
-import { readOpaque, readRules } from "./read-rules.js";
+import { readOpaque, readRules, withoutUnevaluated } from "./read-rules.js";
 
 export type ResolveUri = (base: string, reference: string) => string;
 
@@ -44,6 +44,8 @@ function percentDecoded(text: string): string {
 export class JsonDocument {
   #root: Constraint = nothing;
   readonly #json: Json;
+  /** The draft is 2019-09 or later. A schema without a known `$schema` counts as draft 7. */
+  readonly #isModern: boolean;
   readonly #resolveUri: ResolveUri;
   readonly #references: ReadonlyMap<string, JsonDocument>;
   /** The schemas with an `$id` or an anchor, by URI. */
@@ -60,6 +62,8 @@ export class JsonDocument {
     resolveUri: ResolveUri,
   ) {
     this.#json = json;
+    const dialect = json instanceof Map ? json.get("$schema") : undefined;
+    this.#isModern = typeof dialect === "string" && /2019-09|2020-12/.test(dialect);
     this.#resolveUri = resolveUri;
     this.#references = references;
     this.#identified.set("", json);
@@ -135,7 +139,9 @@ export class JsonDocument {
     if (this.#pending.length === 1) {
       // The loop also visits the entries that it appends.
       for (const [each, { children }] of this.#pending) {
-        children.push(...this.#partsOf(each));
+        for (const part of this.#partsOf(each)) {
+          children.push(part);
+        }
         yield;
       }
       yield* assertNoCycle(this.#pending.splice(0).map(([, each]) => each));
@@ -159,12 +165,16 @@ export class JsonDocument {
     return constraint;
   };
 
-  #partsOf(schema: JsonObject): Constraint[] {
-    const parts: Constraint[] = [readRules(schema, this.#constraintOf)];
-    const reference = schema.get("$ref");
-    if (typeof reference === "string") {
-      parts.push(this.#target(reference, this.#bases.get(schema) ?? ""));
+  #partsOf(given: JsonObject): Constraint[] {
+    const reference = given.get("$ref");
+    const targets =
+      typeof reference === "string" ? [this.#target(reference, this.#bases.get(given) ?? "")] : [];
+    if (targets.length > 0 && !this.#isModern) {
+      // Up to draft 7, the keywords beside a `$ref` have no effect.
+      return targets;
     }
+    const schema = this.#isModern ? withoutUnevaluated(given) : given;
+    const parts: Constraint[] = [readRules(schema, this.#constraintOf), ...targets];
     for (const keyword of ["allOf", "anyOf", "oneOf"] as const) {
       const branches = schema.get(keyword);
       if (Array.isArray(branches)) {

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compare, compareParsed, normalized, parse } from "../../test-support/compare.js";
 import { jsonSchema } from "./json-schema.js";
+import { matches, readPattern } from "./name-patterns.js";
 
 const [string, number, integer] = ["string", "number", "integer"].map((type) => ({ type }));
 const open = (properties, more = {}) => ({ type: "object", properties, ...more });
@@ -11,6 +12,17 @@ const closed = (properties, more = {}) =>
 const tagged = (tag) => open({ tag: { const: tag } }, { required: ["tag"] });
 const upTo = (maximum) => `{"type":"integer","maximum":${maximum}}`;
 const tree = (value) => closed({ value, next: { $ref: "#" } });
+const extensible = (properties, patterns = {}) =>
+  closed(properties, { patternProperties: { "^x-": string, ...patterns } });
+const $schema = "https://json-schema.org/draft/2020-12/schema";
+const sealed = (properties) => open(properties, { $schema, unevaluatedProperties: false });
+const short = { type: "string", maxLength: 2 };
+const besideRef = (more) => ({
+  definitions: { s: string },
+  $ref: "#/definitions/s",
+  maxLength: 2,
+  ...more,
+});
 
 describe("JSON Schema compatibility", () => {
   it.each([
@@ -33,10 +45,54 @@ describe("JSON Schema compatibility", () => {
     ["a changed pattern", { pattern: "a" }, { pattern: "b" }, ["/"]],
     ["an unchanged not", { not: string, minimum: 0 }, { not: string, minimum: 1 }, []],
     ["a changed not", { not: string }, { not: number }, ["/"]],
+    ["a narrower not", { not: integer }, { not: number }, []],
+    ["a wider not", { not: number }, { not: integer }, ["/"]],
+    [
+      "a dropped dependency",
+      { dependencies: { a: ["b"] } },
+      { dependencies: { a: ["b", "c"], d: {} } },
+      [],
+    ],
+    [
+      "a new dependency",
+      { dependencies: { a: ["b", "c"] } },
+      { dependencies: { a: ["b"] } },
+      ["/"],
+    ],
+    ["a new property beside a pattern", extensible({ b: integer }), extensible({}), []],
+    ["a new property under a pattern", extensible({ "x-b": integer }), extensible({}), ["/x-b"]],
+    [
+      "a property that becomes a pattern",
+      extensible({}, { "^y-": integer }),
+      extensible({ "y-a": integer }),
+      [],
+    ],
+    ["a new property beside unevaluatedProperties", sealed({ a: string }), sealed({}), []],
+    ["a removed one beside unevaluatedProperties", sealed({}), sealed({ a: string }), ["/a"]],
+    ["a keyword beside $ref in draft 7", short, besideRef({}), ["/"]],
+    ["a keyword beside $ref in draft 2020-12", short, besideRef({ $schema }), []],
     ["wider recursion", tree(number), tree(integer), []],
     ["narrower recursion", tree(integer), tree(number), ["/value"]],
   ])("judges %s", (_, reader, writer, paths) => {
     expect(compare(jsonSchema, reader, writer).map(({ path }) => path)).toEqual(paths);
+  });
+
+  it("names the pattern that may match a new property", () => {
+    const patterns = { "^[a-z]+$": string };
+    expect(
+      compare(jsonSchema, extensible({ b: integer }, patterns), extensible({}, patterns)),
+    ).toEqual([{ path: "/b", reason: expect.stringContaining("pattern ^[a-z]+$ may match") }]);
+  });
+
+  it("decides about a pattern only as a regular expression does", () => {
+    const words = (units) =>
+      fc.array(fc.constantFrom(...units), { maxLength: 4 }).map((all) => all.join(""));
+    const pattern = words(["^", "a", "b", "\\.", ".", "a*", "b?", "a{0}", "|", "$", ".*", "[ab]"]);
+    const decides = (source, name) => {
+      const actual = new RegExp(source).test(name);
+      return (matches(readPattern(source), name) ?? actual) === actual;
+    };
+    fc.assert(fc.property(pattern, words(["a", "b", "."]), decides), { numRuns: 5000 });
   });
 
   it("refuses what takes too long to compare", () => {
@@ -77,7 +133,9 @@ describe("JSON Schema compatibility", () => {
         ...{ anyOf: list, oneOf: list, allOf: list, not: sub, items: fc.oneof(sub, list) },
         ...{ additionalItems: sub, additionalProperties: sub, required: fc.subarray(["a", "b"]) },
         properties: fc.dictionary(fc.constantFrom("a", "b"), sub, { maxKeys: 2 }),
-        patternProperties: fc.dictionary(fc.constantFrom("a", "[bc]"), sub, { maxKeys: 1 }),
+        patternProperties: fc.dictionary(fc.constantFrom("a", "^a", "^b", "[bc]"), sub, {
+          maxKeys: 2,
+        }),
       };
       const entry = fc.oneof(
         ...Object.entries(keywords).map(([key, value]) => fc.tuple(fc.constant(key), value)),

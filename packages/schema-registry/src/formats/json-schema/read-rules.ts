@@ -15,6 +15,7 @@ import {
   type Rules,
   valueKey,
 } from "./constraint.js";
+import { readPattern } from "./name-patterns.js";
 
 export type Compile = (schema: Json) => Constraint;
 
@@ -68,6 +69,30 @@ function numbersIn(schema: JsonObject): Rules["numbers"] {
   return numbers;
 }
 
+/** The keywords through which other subschemas evaluate properties and items of the same value. */
+const inPlaceKeywords = [
+  ...["$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf", "if"],
+  ...["dependencies", "dependentSchemas", "contains"],
+];
+
+/** Replaces `unevaluated*` by the simple keyword that means the same without other subschemas. */
+export function withoutUnevaluated(schema: JsonObject): JsonObject {
+  const replacements = [
+    ["unevaluatedProperties", "additionalProperties"],
+    ["unevaluatedItems", Array.isArray(schema.get("items")) ? "additionalItems" : "items"],
+  ] as const;
+  const present = replacements.filter(([keyword]) => schema.has(keyword));
+  if (present.length === 0 || inPlaceKeywords.some((keyword) => schema.has(keyword))) {
+    return schema;
+  }
+  const simple = new Map(schema);
+  for (const [keyword, replacement] of present) {
+    simple.set(replacement, schema.get(replacement) ?? schema.get(keyword) ?? true);
+    simple.delete(keyword);
+  }
+  return simple;
+}
+
 export function readRules(schema: JsonObject, compile: Compile): Rules {
   const optional = (value: Json | undefined): Constraint | undefined =>
     value === undefined ? undefined : compile(value);
@@ -88,7 +113,12 @@ export function readRules(schema: JsonObject, compile: Compile): Rules {
     ),
     required: new Set(listOf(schema.get("required")) as string[]),
     properties: byName("properties"),
-    patternProperties: byName("patternProperties"),
+    patternProperties: new Map(
+      [...byName("patternProperties")].map(([source, constraint]) => [
+        source,
+        { pattern: readPattern(source), constraint },
+      ]),
+    ),
     additionalProperties: optional(schema.get("additionalProperties")),
     propertyNames: optional(schema.get("propertyNames")),
     prefixItems: listOf(isTuple ? items : schema.get("prefixItems")).map(compile),
@@ -97,7 +127,7 @@ export function readRules(schema: JsonObject, compile: Compile): Rules {
   const single = [own.additionalProperties, own.propertyNames, own.items];
   const children = [
     ...own.properties.values(),
-    ...own.patternProperties.values(),
+    ...[...own.patternProperties.values()].map(({ constraint }) => constraint),
     ...own.prefixItems,
     ...single.filter((each) => each !== undefined),
   ];
@@ -139,13 +169,16 @@ export function readOpaque(
   add("if", () => [null, ["if", "then", "else"].map(sub)]);
   add("contains", () => [["minContains", "maxContains"].map(text), [sub("contains")]]);
   for (const keyword of ["dependencies", "dependentRequired", "dependentSchemas"]) {
-    add(keyword, () => {
-      const members = [...membersOf(schema.get(keyword))];
-      return [
-        members.map(([name, each]) => [name, Array.isArray(each) && printJson(each)]),
-        members.flatMap(([, each]) => (Array.isArray(each) ? [] : [compile(each)])),
-      ];
-    });
+    // Each dependency is a constraint of its own, so that a new version can drop it.
+    for (const [name, each] of membersOf(schema.get(keyword))) {
+      if (Array.isArray(each)) {
+        for (const needed of each) {
+          found.push(opaque(keyword, [name, needed], []));
+        }
+      } else {
+        found.push(opaque(keyword, name, [compile(each)]));
+      }
+    }
   }
   for (const keyword of ["$dynamicRef", "$recursiveRef"]) {
     // The target depends on the path of evaluation, so no two of these are known to be equal.

@@ -12,6 +12,7 @@ import {
   type Opaque,
   type Rules,
 } from "./constraint.js";
+import { areDisjoint, matches, type NamePattern } from "./name-patterns.js";
 
 /** Constraints that all hold. */
 export interface Conjunction {
@@ -77,12 +78,40 @@ export function shapesOf(of: Conjunction, budget: Budget): Shape[] {
 export const isRequired = ({ rules }: Conjunction, name: string): boolean =>
   rules.some(({ required }) => required.has(name));
 
-/** Returns constraints that hold for a property. Patterns are never run, so they hide the rest. */
-export const propertyOf = ({ rules }: Conjunction, name: string): Constraint[] =>
-  rules.flatMap(
-    ({ additionalProperties, patternProperties, properties }) =>
-      properties.get(name) ?? (patternProperties.size === 0 ? (additionalProperties ?? []) : []),
+/** Returns constraints that hold for a property. A pattern that may match hides the additional one. */
+export function propertyOf({ rules }: Conjunction, name: string, budget: Budget): Constraint[] {
+  return rules.flatMap(({ additionalProperties, patternProperties, properties }) => {
+    budget.spend(patternProperties.size * (1 + (name.length >> 6)));
+    const possible = [...patternProperties.values()].filter(
+      ({ pattern }) => matches(pattern, name) !== false,
+    );
+    const certain = possible.filter(({ pattern }) => matches(pattern, name) === true);
+    const own = properties.get(name) ?? (possible.length === 0 ? additionalProperties : undefined);
+    return [...(own === undefined ? [] : [own]), ...certain.map(({ constraint }) => constraint)];
+  });
+}
+
+/** Returns alternatives, one of which holds for each undeclared property that matches a pattern. */
+export function undeclaredOf(
+  { rules }: Conjunction,
+  wanted: NamePattern,
+  budget: Budget,
+): Constraint[][] {
+  const common = rules.flatMap((each) =>
+    each.patternProperties.size === 0 ? (each.additionalProperties ?? []) : [],
   );
+  const closing = rules.find(
+    (each) => each.patternProperties.size > 0 && each.additionalProperties !== undefined,
+  );
+  if (closing?.additionalProperties === undefined) {
+    return [common];
+  }
+  budget.spend(closing.patternProperties.size);
+  const overlapping = [...closing.patternProperties.values()]
+    .filter(({ pattern }) => !areDisjoint(pattern, wanted))
+    .map(({ constraint }) => constraint);
+  return [closing.additionalProperties, ...overlapping].map((each) => [...common, each]);
+}
 
 export const itemOf = ({ rules }: Conjunction, index: number): Constraint[] =>
   rules.flatMap(({ items, prefixItems }) => prefixItems[index] ?? items ?? []);
@@ -111,8 +140,8 @@ export function isDisjoint(shape: Shape, constraint: Constraint, budget: Budget)
   return [...shape.of.rules, ...other.rules].some(({ required }) =>
     [...required].some((name) => {
       budget.spend();
-      const own = flatten(propertyOf(shape.of, name), budget);
-      const theirs = flatten(propertyOf(other, name), budget);
+      const own = flatten(propertyOf(shape.of, name, budget), budget);
+      const theirs = flatten(propertyOf(other, name, budget), budget);
       return (
         isEmpty(own) ||
         isEmpty(theirs) ||

@@ -1,0 +1,20 @@
+// The JSON types of a Protobuf message's fields.
+
+import type { ValueKind, ValueShape } from "../value-shape.js";
+import type { ProtoField, ProtoMessage } from "./proto-messages.js";
+
+function kindsOf({ isRepeated, keyType, oneof, type }: ProtoField): readonly ValueKind[] {
+  if (isRepeated || keyType !== undefined || "fields" in type) {
+    return [isRepeated ? "array" : "object"];
+  }
+  // An empty string would choose its branch of a oneof.
+  return type.kinds.map((kind) => (kind === "string" && oneof !== undefined ? "symbol" : kind));
+}
+
+export const protoShape = ({ fields }: ProtoMessage): ValueShape => ({
+  forms: [{ kind: "object" }],
+  member(key) {
+    const field = fields.get(String(key));
+    return field && { forms: kindsOf(field).map((kind) => ({ kind })), member: () => undefined };
+  },
+});
