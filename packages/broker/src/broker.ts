@@ -26,6 +26,7 @@ import { schedulingFeature } from "./features/scheduling.js";
 import { schemaRegistryFeature } from "./features/schema-registry.js";
 import { shardsFeature } from "./features/shards.js";
 import { storageFeature } from "./features/storage.js";
+import { problemsOf } from "./handlers/cluster/describe-cluster.js";
 import { KafkaConnection } from "./kafka/connection.js";
 import { CaughtUp } from "./monitoring/caught-up.js";
 import { describeStall } from "./monitoring/cluster-stalls.js";
@@ -136,6 +137,7 @@ export class Broker {
       uncleanable: namesOf((log) => log.uncleanable !== undefined),
       replicasBehind: this.#caughtUp.replicasBehind,
       stalls: runtime.stalls.list().map(describeStall),
+      problems: problemsOf(this.#services),
       connections: listener.connectionCount,
       cleaner: logs.cleaner.totals,
       scrub: logs.scrubTotals,

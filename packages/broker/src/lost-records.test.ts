@@ -31,9 +31,9 @@ async function fetchAfterLoss(lose: (world: World) => Promise<void>, offset: num
     const { body, records } = await reader.request("fetch", request);
     const waitedMs = world.simulation.nowMs - startedMs;
     await world.simulation.sleep(60_000);
-    const { stalls } = second.broker.health();
+    const { problems, stalls } = second.broker.health();
     await second.stop();
-    return { answer: body.partitions[0], offsets: offsetsOf(records), stalls, waitedMs };
+    return { answer: body.partitions[0], offsets: offsetsOf(records), problems, stalls, waitedMs };
   });
 }
 
@@ -69,6 +69,7 @@ it("a quarantined log is a stall in the broker's health", async () => {
   const loseNewest = async (world: World): Promise<void> => {
     world.simulation.node("broker").disk.loseFile(segments(world).at(-1) ?? "");
   };
-  const { stalls } = await fetchAfterLoss(loseNewest, 0);
+  const { problems, stalls } = await fetchAfterLoss(loseNewest, 0);
   expect(stalls).toEqual([expect.stringMatching(/t-0.*quarantined/)]);
+  expect(problems).toEqual([{ severity: "warning", message: expect.stringContaining(stalls[0]) }]);
 });

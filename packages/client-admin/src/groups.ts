@@ -31,6 +31,8 @@ export interface GroupMember {
    */
   readonly clientHost: string | null;
   readonly isConnected: boolean;
+  /** The topics that the member subscribes to by name, also those that do not exist. */
+  readonly topics: readonly string[];
   /** The member's current partitions, including those that it is releasing. */
   readonly partitions: readonly TopicPartitions[];
   /** The member's target assignment. */
@@ -112,6 +114,7 @@ export function describeGroup(
         clientId: member.clientId,
         clientHost: member.clientHost,
         isConnected: member.isConnected,
+        topics: member.settings.topics,
         partitions: named(member.partitions, names),
         target: named(member.target, names),
       })),

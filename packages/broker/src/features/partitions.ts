@@ -1,6 +1,7 @@
 // Topics and their replicas: retries for logs that could not be created, and their metrics.
 
 import { minInsyncReplicas, type PartitionImage } from "@millrace/controller";
+import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
@@ -16,7 +17,11 @@ export const partitionsFeature = (broker: FeatureContext): Feature => ({
       intervalMs: RETRY_INTERVAL_MS,
       run: () => broker.partitions.retryMissing(),
     },
-    { name: "quarantines", intervalMs: RETRY_INTERVAL_MS, run: quarantineReporter(broker) },
+    {
+      name: "faults of logs",
+      intervalMs: RETRY_INTERVAL_MS,
+      run: logFaultReporter(broker.partitions, broker.runtime.stalls),
+    },
   ],
   metrics(text, { withPartitions }) {
     addTopics(text, broker);
@@ -27,26 +32,6 @@ export const partitionsFeature = (broker: FeatureContext): Feature => ({
     }
   },
 });
-
-/** Returns the task that lists quarantined logs among the stalls, which every health report shows. */
-function quarantineReporter({ partitions, runtime: { stalls } }: FeatureContext): () => void {
-  const operation = "writing to a partition";
-  const cause =
-    "its log is damaged and quarantined. Another replica refills it; without one, stop the broker and run millrace log repair";
-  let reported = new Set<string>();
-  return () => {
-    const damaged = [...partitions].filter(({ log }) => log.state === "quarantined");
-    const subjects = new Set(damaged.map(({ partition, topic }) => `${topic}-${partition}`));
-    for (const subject of new Set([...reported, ...subjects])) {
-      if (subjects.has(subject)) {
-        stalls?.blocked({ operation, subject }, cause);
-      } else {
-        stalls?.resolved({ operation, subject });
-      }
-    }
-    reported = subjects;
-  };
-}
 
 function addTopics(text: MetricsText, { config, controller, partitions }: FeatureContext): void {
   const topics = [...controller.image.topicsById.values()];

@@ -22,6 +22,7 @@ export const withoutNames = (health: Health): Health => ({
   quarantined: health.quarantined.map(() => "a partition"),
   uncleanable: health.uncleanable.map(() => "a partition"),
   stalls: (health.stalls ?? []).map(() => "an operation"),
+  problems: (health.problems ?? []).map(({ severity }) => ({ severity, message: "a problem" })),
 });
 
 const probe = (path: string, respond: (health: Health) => HttpResponse): Route => ({

@@ -1,6 +1,7 @@
 // The response to `GET /health`: what a load balancer or a person wants to know first. No names, no
 // payload.
 
+import type { ClusterProblem } from "@millrace/controller";
 import type { CleanerTotals, ScrubTotals } from "@millrace/storage";
 
 export type BrokerStatus = "starting" | "running" | "stopping" | "stopped" | "failed";
@@ -24,6 +25,8 @@ export interface Health {
   readonly uncleanable: readonly string[];
   /** Background work that keeps failing, each with its cause. Absent while the broker starts. */
   readonly stalls?: readonly string[];
+  /** The whole cluster's problems, as `millrace cluster health` lists them. Absent at the start. */
+  readonly problems?: readonly ClusterProblem[];
   /** Replicas here that have not caught up since the start. Absent while the broker starts. */
   readonly replicasBehind?: number;
   readonly connections: number;

@@ -62,11 +62,9 @@ export function recentValue(traffic: ClusterTraffic, name: string): number {
     : values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
 }
 
-/** Returns the cluster's errors and warnings, and those that only the statistics reveal. */
-export function trafficProblems({ cluster, nodes, topics }: ClusterTraffic): TrafficProblem[] {
-  const problems: TrafficProblem[] = cluster.problems.filter(
-    ({ severity }) => severity !== "notice",
-  );
+/** Returns the nodes that are silent, or whose disk is nearly full. */
+export function nodeProblems({ cluster, nodes }: ClusterTraffic): TrafficProblem[] {
+  const problems: TrafficProblem[] = [];
   for (const [index, { nodeId, state }] of cluster.brokers.entries()) {
     const node = nodes[index];
     const free = node?.series["diskFreeBytes"]?.at(-1) ?? -1;
@@ -78,6 +76,16 @@ export function trafficProblems({ cluster, nodes, topics }: ClusterTraffic): Tra
       problems.push({ severity: "warning", message: `The disk of node ${nodeId} is nearly full.` });
     }
   }
+  return problems;
+}
+
+/** Returns the cluster's errors and warnings, and those that only the statistics reveal. */
+export function trafficProblems(traffic: ClusterTraffic): TrafficProblem[] {
+  const { cluster, topics } = traffic;
+  const problems: TrafficProblem[] = cluster.problems.filter(
+    ({ severity }) => severity !== "notice",
+  );
+  problems.push(...nodeProblems(traffic));
   const damaged = topics.filter(({ state }) => state !== "online");
   for (const { name: topic, state } of damaged.slice(0, DAMAGED_TOPICS_SHOWN)) {
     problems.push({ severity: "error", message: `${topic} has ${state} partitions.`, topic });

@@ -3,7 +3,7 @@
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { GroupLag } from "../group-progress.js";
-import type { GroupListing } from "../groups.js";
+import type { GroupDescription, GroupListing } from "../groups.js";
 import type { RecordFacts, WorkSources } from "./work-sources.js";
 
 export interface PartitionLag extends GroupLag {
@@ -22,8 +22,10 @@ export interface GroupHealth extends GroupSummary {
   readonly isEstimate: boolean;
   /** The age of the oldest unprocessed record; null if there is none or it cannot be read. */
   readonly lagMs: number | null;
-  /** The reason why waiting records are not processed; null if the group works or is idle. */
-  readonly stall: "no-members" | "no-progress" | null;
+  /** The reason why the group does not process its records; null if the group works or is idle. */
+  readonly stall: "no-members" | "no-progress" | "missing-topic" | null;
+  /** The topics that members subscribe to, and that do not exist. Absent if there is none. */
+  readonly missingTopics?: readonly string[];
   /** The reason why the group could not be checked. */
   readonly failure: string | null;
   /** Set when a stall is possible, but the age of the waiting records could not be read. */
@@ -92,6 +94,20 @@ export async function partitionLags(
   return (await measure(sources, groupId, options)).rows;
 }
 
+/** A stable group has assigned all partitions, so a subscribed topic without any does not exist. */
+export function missingTopicsOf({ members, state, type }: GroupDescription): string[] {
+  // In a classic group a client assigns the partitions, and may leave some out.
+  if (state !== "stable" || type === "classic") {
+    return [];
+  }
+  const assigned = new Set(members.flatMap(({ target }) => target.map(({ topic }) => topic)));
+  const subscribed = new Set(members.flatMap(({ topics }) => topics));
+  return [...subscribed].filter((topic) => !assigned.has(topic)).sort();
+}
+
+export const missingTopicsText = (groupId: string, topics: readonly string[]): string =>
+  `Group ${groupId} subscribes to ${topics.join(", ")}, which ${topics.length === 1 ? "does" : "do"} not exist. Create or restore the topic, or stop the group's consumers.`;
+
 /** Checks one group repeatedly. Earlier checks reveal stalls that a single check cannot see. */
 export class GroupCheck {
   readonly #sources: WorkSources;
@@ -107,9 +123,12 @@ export class GroupCheck {
   async check(group: GroupSummary, options: LagOptions): Promise<GroupHealth> {
     const { groupId, memberCount, state } = group;
     const { nowMs, signal } = options;
-    const [{ firstRecords, rows }, commits] = await Promise.all([
+    const [{ firstRecords, rows }, commits, missingTopics] = await Promise.all([
       measure(this.#sources, groupId, options),
       this.#sources.admin.listGroupOffsets(groupId, { signal }),
+      memberCount === 0
+        ? []
+        : this.#sources.admin.describeGroup(groupId, { signal }).then(missingTopicsOf),
     ]);
     const offline = rows.find(({ isOffline }) => isOffline);
     if (offline !== undefined) {
@@ -151,6 +170,7 @@ export class GroupCheck {
       lag: rows.reduce((sum, { lag }) => sum + lag, 0),
       lagMs: ages.length === 0 ? null : ages.reduce((most, age) => Math.max(most, age)),
       stall,
+      ...(missingTopics.length > 0 && { stall: stall ?? "missing-topic", missingTopics }),
       ...(stall === null && mayHaveWaitedLong && { isUncertain: true }),
       isEstimate: false,
       failure: null,

@@ -5,6 +5,7 @@
 export {
   type ClusterFigures,
   clusterFigures,
+  nodeProblems,
   recentValue,
   type TrafficProblem,
   topicState,
@@ -13,5 +14,10 @@ export {
 } from "./cluster-figures.js";
 export { type ConnectedClient, connectedClients } from "./connected-clients.js";
 export type { DeadLetterCount } from "./dead-letter-counts.js";
-export type { GroupHealth, PartitionLag } from "./group-health.js";
+export {
+  type GroupHealth,
+  missingTopicsOf,
+  missingTopicsText,
+  type PartitionLag,
+} from "./group-health.js";
 export { type WorkProblem, type WorkReading, WorkWatch } from "./work-watch.js";

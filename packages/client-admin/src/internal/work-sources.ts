@@ -27,7 +27,7 @@ export interface RecordProbe {
 }
 
 export interface WorkSources {
-  readonly admin: Pick<Admin, "groupLag" | "listGroupOffsets" | "listOffsets"> & {
+  readonly admin: Pick<Admin, "describeGroup" | "groupLag" | "listGroupOffsets" | "listOffsets"> & {
     readonly acls: Pick<Admin["acls"], "check">;
   };
   readonly probe: RecordProbe;

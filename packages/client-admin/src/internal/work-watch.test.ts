@@ -24,6 +24,7 @@ function setUp(change = {}) {
     clock: { nowMs: () => state.nowMs, setTimer: () => ({ cancel() {} }) },
     admin: {
       acls: { check: async () => ({ isAllowed: state.seesAll }) },
+      describeGroup: async () => ({ state: "stable", members: [] }),
       groupLag: async () => {
         if (state.failure) {
           throw state.failure;

@@ -14,13 +14,14 @@ import {
   type GroupHealth,
   type GroupSummary,
   type LagOptions,
+  missingTopicsText,
   type PartitionLag,
   partitionLags,
 } from "./group-health.js";
 import { mapBounded, type WorkSources } from "./work-sources.js";
 
 export interface WorkProblem {
-  readonly kind: "stalled-group" | "dead-letters" | "unchecked";
+  readonly kind: "stalled-group" | "dead-letters" | "node" | "unchecked";
   /** The group or the topic; null when the problem concerns several. */
   readonly name: string | null;
   readonly message: string;
@@ -191,7 +192,10 @@ function ageText(ms: number): string {
   return minutes < 2_880 ? `${Math.floor(minutes / 60)} h` : `${Math.floor(minutes / 1_440)} d`;
 }
 
-function stallMessage({ groupId, lag, lagMs, stall }: GroupHealth): string {
+function stallMessage({ groupId, lag, lagMs, missingTopics = [], stall }: GroupHealth): string {
+  if (stall === "missing-topic") {
+    return missingTopicsText(groupId, missingTopics);
+  }
   const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
   return stall === "no-members"
     ? `Group ${groupId} has no members and is ${behind} behind. Start its consumers, or delete the group.`

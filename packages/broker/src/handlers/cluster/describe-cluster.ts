@@ -2,11 +2,13 @@
 
 import {
   type BrokerImage,
+  type ClusterProblem,
   clusterProblems,
   type MetadataImage,
   type QuorumStatus,
 } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
 import { urlOf } from "./metadata.js";
 
@@ -23,9 +25,7 @@ export const describeCluster: NativeOperation<"describeCluster"> = {
     const { leaders, replicas } = countsOf(image);
     const isSilent = broker.registration.isControllerSilent;
     const voters = votersOf(quorum);
-    const [only = -1] = voters.length === 1 ? voters : [];
-    const controllerId = quorum.controllerId === -1 ? only : quorum.controllerId;
-    const outage = isSilent ? { controllerId, nodeId: broker.nodeId, voters } : undefined;
+    const controllerId = lastControllerOf(quorum);
     const byNumber = [...image.brokers.values()].sort((one, other) => one.nodeId - other.nodeId);
     const brokers = byNumber.map((entry): BrokerAnswer => {
       const { nodeId, rack, isDraining, nodeUrl, softwareVersion } = entry;
@@ -50,13 +50,7 @@ export const describeCluster: NativeOperation<"describeCluster"> = {
         softwareVersion: broker.softwareVersion,
         topicCount: mayLookCloser ? image.topicsById.size : 0,
         partitionCount: mayLookCloser ? image.partitionCount : 0,
-        problems: mayLookCloser
-          ? clusterProblems(image, {
-              outage,
-              refusals: broker.refusedNodes.reasons,
-              stalls: broker.stalls.problems(),
-            })
-          : [],
+        problems: mayLookCloser ? problemsOf(broker) : [],
         voters: voters.map((nodeId) => ({
           nodeId,
           url: brokers.find((entry) => entry.nodeId === nodeId)?.url ?? null,
@@ -67,6 +61,26 @@ export const describeCluster: NativeOperation<"describeCluster"> = {
     };
   },
 };
+
+/** Returns the problems that `/health`, `cluster health`, `top` and the dashboard all show. */
+export function problemsOf(broker: BrokerServices): readonly ClusterProblem[] {
+  const { image, quorum } = broker.controller;
+  const outage = broker.registration.isControllerSilent
+    ? { controllerId: lastControllerOf(quorum), nodeId: broker.nodeId, voters: votersOf(quorum) }
+    : undefined;
+  const { refusedNodes, stalls } = broker;
+  return clusterProblems(image, {
+    outage,
+    refusals: refusedNodes.reasons,
+    stalls: stalls.problems(),
+  });
+}
+
+function lastControllerOf(quorum: QuorumStatus): number {
+  const voters = votersOf(quorum);
+  const [only = -1] = voters.length === 1 ? voters : [];
+  return quorum.controllerId === -1 ? only : quorum.controllerId;
+}
 
 const stateOf = ({ isFenced, isShuttingDown }: BrokerImage): string =>
   isFenced ? "fenced" : isShuttingDown ? "stopping" : "running";

@@ -7,7 +7,7 @@ import {
   type ClusterProblem,
   ClusterWatch,
 } from "@millrace/client-admin";
-import type { WorkProblem } from "@millrace/client-admin/internal";
+import { nodeProblems, type WorkProblem } from "@millrace/client-admin/internal";
 import type { ClusterClient } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import { Command, Option } from "commander";
@@ -96,7 +96,11 @@ async function workProblems(
       describeStats: (options) => admin.describeStats(options),
     });
     const traffic = await watch.read({ include: ["groups", "topics"], signal });
-    return (await workWatchOf(client).read(traffic, { signal })).problems;
+    const { problems } = await workWatchOf(client).read(traffic, { signal });
+    const ofNodes = nodeProblems(traffic).map(
+      ({ message }): WorkProblem => ({ kind: "node", name: null, message }),
+    );
+    return [...ofNodes, ...problems];
   } catch (error) {
     const message = `Groups and dead letters could not be checked: ${reasonOf(error)}`;
     return [{ kind: "unchecked", name: null, message }];

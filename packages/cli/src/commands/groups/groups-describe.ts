@@ -1,7 +1,11 @@
 // `millrace groups describe NAME`: how far the group is in each partition, and who its members are.
 
 import { Admin, type GroupDescription, type GroupMember } from "@millrace/client-admin";
-import type { PartitionLag } from "@millrace/client-admin/internal";
+import {
+  missingTopicsOf,
+  missingTopicsText,
+  type PartitionLag,
+} from "@millrace/client-admin/internal";
 import { Argument, Command } from "commander";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
@@ -124,6 +128,10 @@ function print(
   }
   if (rows.some(({ queue }) => queue?.isFull)) {
     terminal.note(FULL);
+  }
+  const missingTopics = missingTopicsOf(group);
+  if (missingTopics.length > 0) {
+    terminal.note(escapeControls(missingTopicsText(group.groupId, missingTopics)));
   }
   if (group.members.length > 0) {
     terminal.out("");

@@ -6,7 +6,11 @@ import { State } from "../ui/bits.js";
 
 const tones = { stable: "good", empty: "plain", assigning: "warn", reconciling: "warn" } as const;
 
-const stallTexts = { "no-members": "stalled: no members", "no-progress": "stalled" } as const;
+const stallTexts = {
+  "no-members": "stalled: no members",
+  "no-progress": "stalled",
+  "missing-topic": "stalled: a topic is missing",
+} as const;
 
 export function GroupState({ state, stall }: Pick<GroupHealth, "state" | "stall">): JSX.Element {
   return stall === null ? (
