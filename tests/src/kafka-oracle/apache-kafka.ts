@@ -16,15 +16,14 @@ const LOG4J_VERSION = "2.25.4";
 const START_TIMEOUT_MS = 180_000;
 const jvm = ["-Xmx384M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 
-const cache = fileURLToPath(
-  new URL(`../../../node_modules/.cache/kafka-oracle/${KAFKA_VERSION}`, import.meta.url),
-);
+const caches = fileURLToPath(new URL("../../../node_modules/.cache", import.meta.url));
 
 const dependency = (group: string, artifact: string, version: string): string =>
   `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`;
 
 /** Returns the class path. The first call fetches the jars. */
-export function fetchJars(): string {
+export function fetchJars(folder = "kafka-oracle", artifact = "kafka_2.13"): string {
+  const cache = join(caches, folder, KAFKA_VERSION);
   if (!existsSync(join(cache, "lib"))) {
     console.log(`fetching Apache Kafka ${KAFKA_VERSION} from Maven Central`);
     mkdirSync(cache, { recursive: true });
@@ -32,7 +31,7 @@ export function fetchJars(): string {
       join(cache, "pom.xml"),
       `<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>local</groupId><artifactId>kafka-oracle</artifactId><version>1</version><dependencies>
-${dependency("org.apache.kafka", "kafka_2.13", KAFKA_VERSION)}
+${dependency("org.apache.kafka", artifact, KAFKA_VERSION)}
 ${dependency("org.apache.logging.log4j", "log4j-slf4j-impl", LOG4J_VERSION)}
 </dependencies></project>`,
     );
