@@ -7,8 +7,8 @@ import { QueueWindow } from "./queue-window.js";
 it("keeps a queue's finished records, attempts and due times before any end", () => {
   const clock = { monotonicMs: () => 50, nowMs: () => 1_000_000 };
   const ranges = [
-    { first: 10, last: 11, attempts: 2, holder: undefined, untilMs: 3_600_050 },
-    { first: 15, last: 17, attempts: 1, holder: undefined, untilMs: 50 },
+    { first: 10, last: 11, attempts: 2, interruptions: 0, holder: undefined, untilMs: 3_600_050 },
+    { first: 15, last: 17, attempts: 1, interruptions: 0, holder: undefined, untilMs: 50 },
   ];
   const whole = new QueueWindow(20, ranges);
   const position = positionOf(whole, clock);

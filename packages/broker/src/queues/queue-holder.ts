@@ -4,6 +4,7 @@
 export interface HeldQueue {
   /** Releases the holder's locks. */
   detach(holder: QueueHolder): void;
+  hasLocksOf(holder: QueueHolder): boolean;
 }
 
 export class QueueHolder {
@@ -19,6 +20,12 @@ export class QueueHolder {
   fetchCount = 0;
   /** Ends the wait of its parked fetch. */
   endWait: (() => void) | undefined;
+  /** Its last record was a suspect: one that may crash its worker, and so comes alone. */
+  tookSuspect = false;
+  /** Its current fetch passes over suspects. */
+  skipsSuspects = false;
+  /** It renews the lock of a suspect before it begins the work. */
+  confirmsSuspects = false;
   #isClosed = false;
 
   constructor(groupId: string, isKafkaClient: boolean) {
@@ -28,6 +35,10 @@ export class QueueHolder {
 
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  get hasLocks(): boolean {
+    return [...this.queues.keys()].some((queue) => queue.hasLocksOf(this));
   }
 
   endFetch(): void {

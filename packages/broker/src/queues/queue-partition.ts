@@ -2,7 +2,7 @@
 // locks, and wakes waiting fetches in turn. It exists while a member uses it.
 
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../partitions/batch-cursor.js";
 import type { Partition } from "../partitions/partition.js";
@@ -11,6 +11,8 @@ import { positionOf, windowOf } from "./queue-progress.js";
 import type { QueueDefaults, QueueSettings } from "./queue-settings.js";
 import { LEASE_MS, type QueueStore } from "./queue-store.js";
 import {
+  culpritDelayMs,
+  interrupted,
   lengthOf,
   type Offer,
   type QueueRange,
@@ -65,10 +67,12 @@ const READ_BEHIND_BYTES = 32 * 1024;
 
 export class QueuePartition implements HeldQueue {
   readonly partition: Partition;
-  /** The parked fetches, longest wait first. */
-  readonly waiters = new Set<() => void>();
+  /** The parked fetches and their members, longest wait first. */
+  readonly waiters = new Map<() => void, QueueHolder>();
   readonly #options: QueuePartitionOptions;
   readonly #holders = new Set<QueueHolder>();
+  /** The locked suspects whose members have not begun them. A crash is not charged to these. */
+  readonly #unbegun = new Set<Offset>();
   readonly #ahead: BatchCursor;
   readonly #behind: BatchCursor;
   readonly #unwatch: () => void;
@@ -136,9 +140,20 @@ export class QueuePartition implements HeldQueue {
     }
   }
 
-  /** Whether a fetch would get a record, or pass over a gap. */
-  get hasWork(): boolean {
-    return this.#isOpen && this.#offer() !== undefined;
+  hasLocksOf(holder: QueueHolder): boolean {
+    return this.window?.ranges.some((range) => range.holder === holder) === true;
+  }
+
+  /** Whether the holder's fetch would get a record, or pass over a gap. */
+  hasWorkFor(holder: QueueHolder): boolean {
+    const offer = this.#isOpen ? this.#offer(holder) : undefined;
+    return offer !== undefined && !this.#isWithheld(offer, holder);
+  }
+
+  /** Whether the holder's next record is a suspect. */
+  hasSuspectFor(holder: QueueHolder): boolean {
+    const offer = this.#isOpen && this.#window.releasedCount > 0 ? this.#offer(holder) : undefined;
+    return offer !== undefined && this.#isSuspect(offer, holder);
   }
 
   /**
@@ -152,7 +167,7 @@ export class QueuePartition implements HeldQueue {
     while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
       this.#assertOpen();
       this.#dropDeleted();
-      const offer = this.#offer();
+      const offer = this.#offer(holder);
       // A response lists its offsets in order, so one that was released meanwhile waits.
       if (offer === undefined || offer.first <= taken.lastOffset || holder.isClosed) {
         break;
@@ -190,16 +205,32 @@ export class QueuePartition implements HeldQueue {
    */
   settle(span: Span, holder: QueueHolder, action: number, delayMs = 0): void {
     const { counts, settings } = this.#options;
-    const { attempts } = this.#window.find(span.first) as QueueRange<QueueHolder>;
+    const range = this.#window.find(span.first) as QueueRange<QueueHolder>;
+    const { attempts } = range;
+    this.#unbegun.delete(span.first);
+    // A member that resumes its ended lock has not crashed.
+    const resumes = range.holder === undefined && action !== queueActions.release;
+    const interruptions = Math.max(0, range.interruptions - (resumes ? 1 : 0));
     const nowMs = this.#nowMs();
     let state: RangeState<QueueHolder> | undefined;
     if (action === queueActions.renew) {
-      state = { attempts, holder, untilMs: nowMs + settings.lockMs };
+      state = { attempts, interruptions, holder, untilMs: nowMs + settings.lockMs };
     } else if (action === queueActions.return) {
-      state = { attempts: Math.max(0, attempts - 1), holder: undefined, untilMs: nowMs };
+      state = {
+        attempts: Math.max(0, attempts - 1),
+        interruptions,
+        holder: undefined,
+        untilMs: nowMs,
+      };
     } else if (action === queueActions.release) {
       counts.released += lengthOf(span);
-      state = this.#released({ ...span, attempts, holder, untilMs: nowMs + delayMs });
+      state = this.#released({
+        ...span,
+        attempts,
+        interruptions,
+        holder,
+        untilMs: nowMs + delayMs,
+      });
     } else {
       counts[action === queueActions.accept ? "accepted" : "rejected"] += lengthOf(span);
     }
@@ -222,9 +253,14 @@ export class QueuePartition implements HeldQueue {
 
   /** Wakes the fetch that has waited longest, if there is work. That fetch wakes the next one. */
   wake(): void {
-    if (this.waiters.size > 0 && this.hasWork) {
-      const [first] = this.waiters;
-      first?.();
+    if (this.waiters.size === 0 || !this.#isOpen || this.#offer() === undefined) {
+      return;
+    }
+    for (const [wake, holder] of this.waiters) {
+      if (this.hasWorkFor(holder)) {
+        wake();
+        return;
+      }
     }
   }
 
@@ -242,7 +278,7 @@ export class QueuePartition implements HeldQueue {
     for (const holder of this.#holders) {
       holder.queues.delete(this);
     }
-    for (const wake of [...this.waiters]) {
+    for (const wake of [...this.waiters.keys()]) {
       wake();
     }
   }
@@ -286,12 +322,33 @@ export class QueuePartition implements HeldQueue {
     this.#assertOpen();
   }
 
-  #offer(): Offer | undefined {
+  #offer(holder?: QueueHolder): Offer | undefined {
     const { settings } = this.#options;
     const end = this.partition.readableEnd(settings.isolation(this.#defaults));
-    const offer = this.#window.offer(this.#nowMs(), end, settings.locksMax);
+    const offer = this.#window.offer(this.#nowMs(), end, settings.locksMax, holder?.skipsSuspects);
     // The end of the download wakes the queue.
     return offer && this.partition.wholeLog.prepare(offer.first) === "loading" ? undefined : offer;
+  }
+
+  /**
+   * A suspect comes alone, so that a crash is charged to its culprit. As in Kafka, so does the last
+   * delivery to one of its clients.
+   */
+  #isSuspect({ attempts, interruptions }: Offer, { isKafkaClient }: QueueHolder): boolean {
+    const isLast = isKafkaClient && attempts + 1 >= this.#options.settings.deliveryLimit;
+    return isLast || interruptions >= SUSPECT_INTERRUPTIONS;
+  }
+
+  /**
+   * Kafka's clients fetch ahead, so they hold a suspect only beside no other record. The SDK keeps
+   * that rule itself, across all leaders.
+   */
+  #isWithheld(offer: Offer, holder: QueueHolder): boolean {
+    return (
+      holder.isKafkaClient &&
+      (holder.tookSuspect || this.#isSuspect(offer, holder)) &&
+      holder.hasLocks
+    );
   }
 
   /** Returns the batch of an offset, or a promise if the lease or the batch has to be fetched. */
@@ -307,13 +364,10 @@ export class QueuePartition implements HeldQueue {
 
   /**
    * Locks the first records of the offer, or finishes the gap with which it begins. Returns false
-   * if the records do not fit into the response.
+   * if the response cannot take these records.
    */
-  #lock(
-    batch: OpenBatch,
-    { attempts, first, last, room }: Offer,
-    { holder, limits, taken, untilMs }: Taking,
-  ): boolean {
+  #lock(batch: OpenBatch, offer: Offer, { holder, limits, taken, untilMs }: Taking): boolean {
+    const { attempts, first, interruptions, last, room } = offer;
     const { header, offsets } = batch;
     const from = batch.indexOf(first);
     const present: Offset = offsets[from] ?? header.lastOffset + 1;
@@ -322,19 +376,27 @@ export class QueuePartition implements HeldQueue {
       return true;
     }
     const wanted = limits.isExact ? limits.maxRecords - taken.recordCount : room;
-    const most = Math.min(wanted, room, last - first + 1);
+    const isFirst = limits.isFirst && taken.recordCount === 0;
+    const isSuspect = this.#isSuspect(offer, holder);
+    if (isFirst ? this.#isWithheld(offer, holder) : isSuspect || holder.tookSuspect) {
+      return false;
+    }
+    const most = isSuspect ? 1 : Math.min(wanted, room, last - first + 1);
     let count = 1;
     while (count < most && offsets[from + count] === first + count) {
       count += 1;
     }
     const part = { from, to: from + count };
-    const mayExceed = limits.isFirst && taken.recordCount === 0;
-    if (!mayExceed && taken.responseBytesWith(batch, part) > limits.maxBytes) {
+    if (!isFirst && taken.responseBytesWith(batch, part) > limits.maxBytes) {
       return false;
     }
-    const state = { attempts: attempts + 1, holder, untilMs };
+    const state = { attempts: attempts + 1, interruptions, holder, untilMs };
     this.#window.set({ first, last: first + count - 1 }, state);
-    taken.add(batch, part, state.attempts);
+    taken.add(batch, part, { attempt: state.attempts, interruptions });
+    holder.tookSuspect = isSuspect;
+    if (isSuspect && holder.confirmsSuspects) {
+      this.#unbegun.add(first);
+    }
     this.#wakeAt(untilMs);
     return true;
   }
@@ -352,11 +414,22 @@ export class QueuePartition implements HeldQueue {
 
   /** Ends the locks that pass `test`. Returns the number of their records. */
   #releaseWhere(test: (range: QueueRange<QueueHolder>) => boolean): number {
-    const untilMs = this.#nowMs();
+    const nowMs = this.#nowMs();
     const before = this.#window.lockedCount;
-    this.#window.update((range) =>
-      range.holder !== undefined && test(range) ? this.#released({ ...range, untilMs }) : range,
-    );
+    this.#window.update((range) => {
+      if (range.holder === undefined || !test(range)) {
+        return range;
+      }
+      if (this.#unbegun.delete(range.first)) {
+        return { ...range, attempts: range.attempts - 1, holder: undefined, untilMs: nowMs };
+      }
+      const interruptions = interrupted(range);
+      const untilMs = nowMs + culpritDelayMs(interruptions);
+      if (untilMs > nowMs) {
+        this.#wakeAt(untilMs);
+      }
+      return this.#released({ ...range, interruptions, untilMs });
+    });
     this.wake();
     return before - this.#window.lockedCount;
   }

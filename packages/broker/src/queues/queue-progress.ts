@@ -1,10 +1,10 @@
 // Converts a queue's window to its stored form and back. Locks are not stored: a record that was
-// locked is available to the next leader, with its attempt counted.
+// locked is available to the next leader, with its delivery counted as an interruption.
 
 import { checkedItem, encodeCbor, MillraceError, type RequestOf } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
-import { lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
+import { interrupted, lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
 
 export type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 
@@ -17,12 +17,13 @@ export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePos
   }
   const monotonicMs = clock.monotonicMs();
   const done: { open: number; done: number }[] = [];
-  const tried: { length: number; attempts: number; delayMs: number }[] = [];
+  const tried: { length: number; attempts: number; delayMs: number; interruptions: number }[] = [];
   let open = 0;
   for (const [index, range] of ranges.entries()) {
     const { attempts, holder, last, untilMs } = range;
     const delayMs = holder === undefined ? Math.max(0, Math.ceil(untilMs - monotonicMs)) : 0;
-    tried.push({ length: lengthOf(range), attempts, delayMs });
+    const interruptions = holder === undefined ? range.interruptions : interrupted(range);
+    tried.push({ length: lengthOf(range), attempts, delayMs, interruptions });
     open += lengthOf(range);
     const gap = (ranges[index + 1]?.first ?? next) - last - 1;
     if (gap > 0) {
@@ -49,9 +50,16 @@ export function windowOf<Holder>(
   let first = start;
   let pair = 0;
   let open = 0;
-  for (const { attempts, delayMs, length } of tried) {
+  for (const { attempts, delayMs, interruptions, length } of tried) {
     const last = first + length - 1;
-    ranges.push({ first, last, attempts, holder: undefined, untilMs: storedMs + delayMs });
+    ranges.push({
+      first,
+      last,
+      attempts,
+      interruptions,
+      holder: undefined,
+      untilMs: storedMs + delayMs,
+    });
     first += length;
     open += length;
     if (open === done[pair]?.open) {

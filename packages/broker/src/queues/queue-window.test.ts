@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { QueueWindow } from "./queue-window.js";
 
-const state = { attempts: 1, holder: undefined, untilMs: 0 };
+const state = { attempts: 1, interruptions: 0, holder: undefined, untilMs: 0 };
 const range = (first: number, last: number) => ({ first, last, ...state });
 const violation = expect.objectContaining({ name: "InvariantViolation" });
 

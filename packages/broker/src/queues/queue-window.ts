@@ -7,6 +7,7 @@
 //   2. `next` passes an offset only by delivering or finishing it, or when the log has deleted it.
 
 import type { Offset } from "@millrace/protocol";
+import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/storage/internal";
 import { firstIndexWhere } from "../first-index.js";
 
@@ -15,6 +16,11 @@ import { firstIndexWhere } from "../first-index.js";
  * progress, which holds 64 KiB.
  */
 export const UNFINISHED_MAX = 3_500;
+
+/** The largest number that takes one byte of the stored progress. */
+const INTERRUPTIONS_MAX = 23;
+const CULPRIT_DELAY_MS = 250;
+const CULPRIT_DELAY_MAX_MS = 600_000;
 
 export interface Span {
   readonly first: Offset;
@@ -25,6 +31,8 @@ export interface Span {
 export interface QueueRange<Holder> extends Span {
   /** How often they were delivered. */
   readonly attempts: number;
+  /** How many of those deliveries ended without an outcome, as in a crash of the worker. */
+  readonly interruptions: number;
   /** The owner of their lock; undefined for released records. */
   readonly holder: Holder | undefined;
   /** The end of the lock, or of a released record's delay. */
@@ -36,11 +44,25 @@ export type RangeState<Holder> = Omit<QueueRange<Holder>, keyof Span>;
 /** Offsets that may be delivered now. */
 export interface Offer extends Span {
   readonly attempts: number;
+  readonly interruptions: number;
   /** The most records of it that may be locked. */
   readonly room: number;
 }
 
 export const lengthOf = ({ first, last }: Span): number => last - first + 1;
+
+/** Returns the range's interruptions after one more. */
+export const interrupted = ({ interruptions }: QueueRange<unknown>): number =>
+  Math.min(interruptions + 1, INTERRUPTIONS_MAX);
+
+/**
+ * Returns how long a record waits after it has crashed a worker alone. It would otherwise be the
+ * first record of each restarted worker, and no other would ever run.
+ */
+export function culpritDelayMs(interruptions: number): number {
+  const crashes = interruptions - SUSPECT_INTERRUPTIONS;
+  return crashes <= 0 ? 0 : Math.min(CULPRIT_DELAY_MS * 2 ** (crashes - 1), CULPRIT_DELAY_MAX_MS);
+}
 
 export class QueueWindow<Holder> {
   /** In the order of their offsets. */
@@ -77,13 +99,17 @@ export class QueueWindow<Holder> {
   }
 
   /** Returns the oldest deliverable offsets. `end` is the end of the readable log. */
-  offer(nowMs: number, end: Offset, locksMax: number): Offer | undefined {
+  offer(nowMs: number, end: Offset, locksMax: number, skipsSuspects = false): Offer | undefined {
     const room = locksMax - this.#locked;
     const due =
       this.releasedCount === 0
         ? undefined
         : this.#ranges.find(
-            ({ first, holder, untilMs }) => holder === undefined && untilMs <= nowMs && first < end,
+            ({ first, holder, interruptions, untilMs }) =>
+              holder === undefined &&
+              untilMs <= nowMs &&
+              first < end &&
+              !(skipsSuspects && interruptions >= SUSPECT_INTERRUPTIONS),
           );
     const offer =
       due === undefined
@@ -91,9 +117,16 @@ export class QueueWindow<Holder> {
             first: this.#next,
             last: end - 1,
             attempts: 0,
+            interruptions: 0,
             room: Math.min(room, UNFINISHED_MAX - this.#unfinished),
           }
-        : { first: due.first, last: Math.min(due.last, end - 1), attempts: due.attempts, room };
+        : {
+            first: due.first,
+            last: Math.min(due.last, end - 1),
+            attempts: due.attempts,
+            interruptions: due.interruptions,
+            room,
+          };
     return offer.room > 0 && offer.first <= offer.last ? offer : undefined;
   }
 
@@ -178,9 +211,12 @@ export class QueueWindow<Holder> {
       const details = { previous: previous?.last, first, last, next: this.#next };
       assertInvariant(false, "a queue's ranges are in order, and end before next", details);
     }
+    // Suspects are locked and charged one by one.
     const isSame =
+      (range.holder === undefined || range.interruptions < SUSPECT_INTERRUPTIONS) &&
       previous?.last === range.first - 1 &&
       previous.attempts === range.attempts &&
+      previous.interruptions === range.interruptions &&
       previous.holder === range.holder &&
       previous.untilMs === range.untilMs;
     if (isSame) {
@@ -204,5 +240,5 @@ export class QueueWindow<Holder> {
 const rangeOf = <Holder>(
   first: Offset,
   last: Offset,
-  { attempts, holder, untilMs }: RangeState<Holder>,
-): QueueRange<Holder> => ({ first, last, attempts, holder, untilMs });
+  { attempts, holder, interruptions, untilMs }: RangeState<Holder>,
+): QueueRange<Holder> => ({ first, last, attempts, interruptions, holder, untilMs });

@@ -10,6 +10,7 @@ export interface AcquiredRange {
   last: number;
   /** The delivery count, with this delivery. */
   readonly attempt: number;
+  readonly interruptions: number;
 }
 
 interface Cut {
@@ -58,15 +59,23 @@ export class TakenRecords {
     return this.responseBytes - (cut ? this.#bytesOf(cut) : 0) + this.#bytesOf(grown);
   }
 
-  add(batch: OpenBatch, { from, to }: Part, attempt: number): void {
+  add(
+    batch: OpenBatch,
+    { from, to }: Part,
+    { attempt, interruptions }: Omit<AcquiredRange, "first" | "last">,
+  ): void {
     this.responseBytes = this.responseBytesWith(batch, { from, to });
     const first = batch.offsets[from] as number;
     const last = first + to - from - 1;
     const previous = this.acquired.at(-1);
-    if (previous?.last === first - 1 && previous.attempt === attempt) {
+    if (
+      previous?.last === first - 1 &&
+      previous.attempt === attempt &&
+      previous.interruptions === interruptions
+    ) {
       previous.last = last;
     } else {
-      this.acquired.push({ first, last, attempt });
+      this.acquired.push({ first, last, attempt, interruptions });
     }
     let cut = this.#cutOf(batch);
     if (cut === undefined) {

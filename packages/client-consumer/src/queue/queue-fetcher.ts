@@ -17,6 +17,7 @@ import type { Timer } from "@millrace/runtime";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
 import { isForOtherGroup } from "../replay-target.js";
+import { QueueIsolation } from "./queue-isolation.js";
 import { groupBy, type QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
 import { Job, type QueuePlace } from "./queue-record.js";
@@ -59,17 +60,20 @@ export class QueueFetcher {
   readonly troubles = new Map<QueuePlace, Trouble>();
   readonly #link: QueueLink;
   readonly #locks: QueueLocks;
+  readonly #isolation: QueueIsolation;
   readonly #leaders = new Map<NodeId, Leader>();
   readonly #fetches = new Set<Promise<void>>();
   #sink: JobSink | undefined;
   #reserved = 0;
   #turn = 0;
   #isPumpDue = false;
+  #suspectBegun: Promise<void> | undefined;
   #retry: Timer | undefined;
 
   constructor(link: QueueLink, locks: QueueLocks) {
     this.#link = link;
     this.#locks = locks;
+    this.#isolation = new QueueIsolation(link, locks);
   }
 
   /** The leaders that have been asked. */
@@ -90,9 +94,8 @@ export class QueueFetcher {
   async stop(): Promise<void> {
     this.#sink = undefined;
     this.#retry?.cancel();
-    const waiting = [...this.#leaders].filter(([, { isFetching }]) => isFetching);
-    await Promise.all(waiting.map(([nodeId]) => this.#locks.tell(nodeId, { isLeaving: false })));
-    await settledWithin(this.#link, Promise.all(this.#fetches));
+    await this.#endFetches();
+    await (this.#suspectBegun && settledWithin(this.#link, this.#suspectBegun));
   }
 
   /**
@@ -115,6 +118,18 @@ export class QueueFetcher {
     }
   }
 
+  async #endFetches(): Promise<void> {
+    const waiting = [...this.#leaders].filter(([, { isFetching }]) => isFetching);
+    await Promise.all(waiting.map(([nodeId]) => this.#locks.tell(nodeId, { isLeaving: false })));
+    await settledWithin(this.#link, Promise.all(this.#fetches));
+  }
+
+  #wakeAfter(delayMs: number): void {
+    const { clock } = this.#link.client.runtime;
+    this.#retry?.cancel();
+    this.#retry = clock.setTimer(delayMs, () => this.wake(), { keepsAlive: true });
+  }
+
   #leader(nodeId: NodeId): Leader {
     const leader = this.#leaders.get(nodeId) ?? { isFetching: false, hasBacklog: true, turn: 0 };
     if (nodeId >= 0) {
@@ -130,12 +145,23 @@ export class QueueFetcher {
     if (free <= 0) {
       return;
     }
+    const { pauseMs, wantedFrom } = this.#isolation;
+    if (pauseMs > 0) {
+      this.#wakeAfter(pauseMs);
+      return;
+    }
     const { nowMs } = link;
     const restsUntilMs = (place: QueuePlace): number => this.troubles.get(place)?.restsUntilMs ?? 0;
     const usable = this.places.filter(
       (place) => !this.troubles.has(place) || restsUntilMs(place) <= nowMs,
     );
-    const byLeader = groupBy(usable, (place) => link.leaderOf(place));
+    const wanted = usable.filter(
+      (place) => wantedFrom !== undefined && link.leaderOf(place) === wantedFrom,
+    );
+    if (wanted.length === 0) {
+      this.#isolation.wantedFrom = undefined;
+    }
+    const byLeader = groupBy(wanted.length > 0 ? wanted : usable, (place) => link.leaderOf(place));
     const share = Math.ceil(free / byLeader.size);
     const inTurn = [...byLeader].sort(([a], [b]) => this.#leader(a).turn - this.#leader(b).turn);
     for (const [nodeId, places] of inTurn) {
@@ -147,10 +173,8 @@ export class QueueFetcher {
       }
     }
     if (usable.length < this.places.length) {
-      this.#retry?.cancel();
       const nextMs = Math.min(...this.places.map(restsUntilMs).filter((atMs) => atMs > nowMs));
-      const { clock } = link.client.runtime;
-      this.#retry = clock.setTimer(nextMs - nowMs + 1, () => this.wake(), { keepsAlive: true });
+      this.#wakeAfter(nextMs - nowMs + 1);
     }
   }
 
@@ -163,8 +187,13 @@ export class QueueFetcher {
     leader.turn = ++this.#turn;
     this.#reserved += reserved;
     const reservation = this.#reserve(reserved);
+    const isForSuspect = this.#isolation.wantedFrom === nodeId;
     try {
-      const response = await this.#request(nodeId, places, count, reserved > 0 ? 0 : MAX_WAIT_MS);
+      const maxWaitMs = reserved > 0 || isForSuspect ? 0 : MAX_WAIT_MS;
+      const response = await this.#request(nodeId, places, count, maxWaitMs);
+      if (isForSuspect) {
+        this.#isolation.wantedFrom = undefined;
+      }
       leader.hasBacklog = (await this.#receive(response, places)) === count;
     } catch (error) {
       leader.hasBacklog = false;
@@ -203,7 +232,15 @@ export class QueueFetcher {
       throw new MillraceError("LEADER_NOT_AVAILABLE");
     }
     this.#leader(nodeId);
-    const request = { ...name, maxRecords, maxBytes: config.maxBytes, maxWaitMs, partitions };
+    const request = {
+      ...name,
+      maxRecords,
+      maxBytes: config.maxBytes,
+      maxWaitMs,
+      partitions,
+      confirmsSuspects: true,
+      skipsSuspects: this.#isolation.hasSuspect,
+    };
     const options = { channel, timeoutMs: maxWaitMs + config.requestTimeoutMs };
     return await client.request({ nodeId }, "queueFetch", request, options);
   }
@@ -261,19 +298,53 @@ export class QueueFetcher {
         while ((acquired[range]?.last ?? walker.offset) < walker.offset) {
           range += 1;
         }
-        const attempt = acquired[range]?.attempt ?? 1;
-        const job = new Job(walker, { place, attempt, lockedUntilMs, settle });
+        const { attempt = 1, interruptions = 0 } = acquired[range] ?? {};
+        const job = new Job(walker, { place, attempt, interruptions, lockedUntilMs, settle });
         if (isForOtherGroup(walker, place.topic, config.groupId)) {
           job.settle(queueActions.accept);
-        } else if (this.#sink === undefined || this.#sink.free <= 0) {
-          job.settle(queueActions.return);
         } else {
-          this.#locks.hold(job);
-          this.#sink.begin(job);
+          this.#begin(job);
         }
       }
     }
     return count;
+  }
+
+  #begin(job: Job): void {
+    const sink = this.#sink;
+    if (
+      sink === undefined ||
+      sink.free <= 0 ||
+      !this.#isolation.admit(job, this.#link.leaderOf(job.place))
+    ) {
+      job.settle(queueActions.return);
+      return;
+    }
+    this.#locks.hold(job);
+    if (job.isSuspect) {
+      this.#suspectBegun = this.#beginSuspect(job);
+    } else {
+      sink.begin(job);
+    }
+  }
+
+  /** Waits until the leaders know that the worker holds nothing else. */
+  async #beginSuspect(job: Job): Promise<void> {
+    const { offset, partition, topic } = job.record;
+    await this.#endFetches();
+    await this.#locks.whenSent();
+    const isConfirmed = this.#sink !== undefined && (await this.#locks.confirm(job));
+    this.#suspectBegun = undefined;
+    if (this.#sink === undefined || this.#sink.free <= 0 || !isConfirmed) {
+      job.settle(queueActions.return);
+    } else {
+      this.#link.client.runtime.logger.warn(
+        { topic, partition, offset, interruptions: job.interruptions },
+        "workers crashed or lost their locks while they held this record, so it runs alone",
+      );
+      this.#sink.begin(job);
+    }
+    this.wake();
   }
 
   async #failed(places: readonly QueuePlace[], cause: unknown): Promise<void> {

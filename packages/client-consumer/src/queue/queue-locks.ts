@@ -34,6 +34,8 @@ export class QueueLocks {
   #unsent: Outcome[] = [];
   #isSendDue = false;
   #renewal: Timer | undefined;
+  /** When the renewal's timer should fire, by the monotonic clock. */
+  #renewalDueMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
   constructor(link: QueueLink) {
@@ -51,6 +53,7 @@ export class QueueLocks {
 
   readonly settle: Settle = (job, { action, delayMs }, done) => {
     const { client, config, nowMs } = this.#link;
+    this.#reportStall(job);
     this.#held.delete(job);
     if (this.#isClosed) {
       done?.(new MillraceError("CLOSED", "the consumer closed before the record was settled"));
@@ -98,6 +101,12 @@ export class QueueLocks {
     }
   }
 
+  /** Tells the leader that the work on a suspect begins. Resolves to whether it has taken note. */
+  async confirm(job: Job): Promise<boolean> {
+    const renewal = { job, action: queueActions.renew, delayMs: 0, giveUpAtMs: 0 };
+    return !job.isLost && (await this.#ask(this.#link.leaderOf(job.place), [renewal])).size === 0;
+  }
+
   /** Ends the member's waiting fetch at a leader, or also releases its locks there. */
   async tell(nodeId: NodeId, { isLeaving }: { readonly isLeaving: boolean }): Promise<void> {
     const { channel, client, name } = this.#link;
@@ -121,14 +130,35 @@ export class QueueLocks {
   }
 
   #renewLater(): void {
-    const { client, lockMs } = this.#link;
-    this.#renewal ??= client.runtime.clock.setTimer(lockMs / RENEWALS_PER_LOCK, () => {
+    if (this.#renewal !== undefined) {
+      return;
+    }
+    const { client, lockMs, nowMs } = this.#link;
+    this.#renewalDueMs = nowMs + lockMs / RENEWALS_PER_LOCK;
+    this.#renewal = client.runtime.clock.setTimer(lockMs / RENEWALS_PER_LOCK, () => {
       this.#renewal = undefined;
+      for (const job of this.#held) {
+        this.#reportStall(job);
+      }
       if (this.#held.size > 0) {
         this.renew();
         this.#renewLater();
       }
     });
+  }
+
+  /** Warns once for each stall that has cost a lock. */
+  #reportStall({ lockedUntilMs, record }: Job): void {
+    const { client, lockMs, name, nowMs } = this.#link;
+    const stalledMs = Math.round(nowMs - this.#renewalDueMs);
+    if (lockedUntilMs <= nowMs && stalledMs >= lockMs / RENEWALS_PER_LOCK) {
+      const { offset, partition, topic } = record;
+      this.#renewalDueMs = Number.POSITIVE_INFINITY;
+      client.runtime.logger.warn(
+        { topic, partition, offset, group: name.groupId, stalledMs, lockMs },
+        "this process stalled for longer than a record's lock, so another worker may run the record too; check for a handler that blocks the event loop, or raise the broker's group.share.record.lock.duration.ms",
+      );
+    }
   }
 
   #send(): void {
@@ -188,11 +218,12 @@ export class QueueLocks {
     const partitions = lists.map(([{ partition, topicId }, some]) => ({
       topicId,
       partition,
-      records: some.map(({ action, delayMs, job: { record } }) => ({
+      records: some.map(({ action, delayMs, job: { isComplete, record } }) => ({
         offset: record.offset,
         attempt: record.attempt,
         action,
         delayMs,
+        isComplete: isComplete && action === queueActions.accept,
       })),
     }));
     try {

@@ -2,7 +2,7 @@
 
 import { integerFrom, readOptions, withDefault } from "@millrace/client-core";
 import { MillraceError, type RecordWalker, type TopicId } from "@millrace/protocol";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import {
   type AbortControllerLike,
   type AbortSignalLike,
@@ -26,6 +26,8 @@ export type Settle = (
 export interface Delivery {
   readonly place: QueuePlace;
   readonly attempt: number;
+  /** How many earlier deliveries ended without an outcome, as in a crash of the worker. */
+  readonly interruptions: number;
   /** When the lock ends at the earliest, by the monotonic clock. */
   readonly lockedUntilMs: number;
   readonly settle: Settle;
@@ -38,6 +40,7 @@ export const lockLost = (): MillraceError =>
 export class Job {
   readonly record: QueueRecord;
   readonly place: QueuePlace;
+  readonly interruptions: number;
   lockedUntilMs: number;
   /** An outcome is chosen; later ones are ignored. */
   isSettled = false;
@@ -53,11 +56,30 @@ export class Job {
   readonly #settle: Settle;
   #controller: AbortControllerLike | undefined;
 
-  constructor(at: RecordWalker, { attempt, lockedUntilMs, place, settle }: Delivery) {
+  constructor(
+    at: RecordWalker,
+    { attempt, interruptions, lockedUntilMs, place, settle }: Delivery,
+  ) {
+    this.interruptions = interruptions;
     this.place = place;
     this.lockedUntilMs = lockedUntilMs;
     this.#settle = settle;
     this.record = new QueueRecord(at, attempt, this);
+  }
+
+  /** It may be what crashed its workers, so it runs alone. */
+  get isSuspect(): boolean {
+    return this.interruptions >= SUSPECT_INTERRUPTIONS;
+  }
+
+  /** Its deliveries, without the interruptions that another job may have caused. */
+  get chargedAttempts(): number {
+    return this.record.attempt - Math.min(this.interruptions, SUSPECT_INTERRUPTIONS);
+  }
+
+  /** Whether a handler that has returned did all its work: no aborted signal has cut it short. */
+  get isComplete(): boolean {
+    return this.byHand === undefined && (!this.isLost || this.#controller === undefined);
   }
 
   /** Aborts when the lock is lost. */

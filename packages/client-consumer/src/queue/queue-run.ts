@@ -3,7 +3,7 @@
 
 import { AbortSource, type Backoff, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
-import { queueActions } from "@millrace/protocol/internal";
+import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import type { EventListeners } from "../consumer-events.js";
 import { type Expiry, expiredError } from "../expiry.js";
 import { FetchHealth } from "../partitions/contact.js";
@@ -129,7 +129,7 @@ export class QueueRun implements JobSink {
   /** Never rejects. `stackOf` knows the name. */
   async #handleRecord(job: Job): Promise<void> {
     const { expiry, fetcher, link } = this.#context;
-    const { deadLetter, deadLetterExpired, retry, timeoutMs } = this.#config;
+    const { deadLetter, deadLetterExpired, timeoutMs } = this.#config;
     const { record } = job;
     const attempt = new Attempt(job, record.attempt);
     job.startedAtMs = link.nowMs;
@@ -140,10 +140,7 @@ export class QueueRun implements JobSink {
       } else if (expiry?.hasExpired(record) === true) {
         expiry.report(record);
         await this.#reject(job, deadLetterExpired ? expiredError(record) : undefined);
-      } else if (
-        deadLetter !== undefined &&
-        record.attempt > Math.max(retry.attempts, link.deliveryLimit)
-      ) {
+      } else if (deadLetter !== undefined && this.#isExhausted(job)) {
         const error = new Error(
           `no worker finished the record in ${record.attempt - 1} deliveries`,
         );
@@ -175,9 +172,17 @@ export class QueueRun implements JobSink {
     }
   }
 
+  #isExhausted({ chargedAttempts, interruptions, record }: Job): boolean {
+    const hasCrashedAlone = interruptions > SUSPECT_INTERRUPTIONS;
+    const deliveries = hasCrashedAlone ? record.attempt : chargedAttempts;
+    return (
+      chargedAttempts > this.#config.retry.attempts && deliveries > this.#context.link.deliveryLimit
+    );
+  }
+
   async #failed(job: Job, error: unknown): Promise<void> {
     const { deadLetter, retry } = this.#config;
-    const { attempt } = job.record;
+    const attempt = job.chargedAttempts;
     if (job.isLost) {
       // The handler may have stopped because of its signal, which is no failure.
       job.settle(queueActions.release);

@@ -14,7 +14,12 @@ export { branchKind, topicHistory } from "../messages/history.js";
 export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
-export { queueActions, queueProgress, queueStateSteps } from "../messages/queues.js";
+export {
+  queueActions,
+  queueProgress,
+  queueStateSteps,
+  SUSPECT_INTERRUPTIONS,
+} from "../messages/queues.js";
 export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
 export { tokenRight } from "../messages/tokens.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";

@@ -34,6 +34,12 @@ const offset = integer(0);
 /** The ways to settle a record. `return` gives back one that no handler has begun. */
 export const queueActions = { accept: 1, release: 2, reject: 3, renew: 4, return: 5 } as const;
 
+/**
+ * A record is a suspect after this many interruptions: deliveries that ended without an outcome.
+ * These do not count as attempts, because another job may have crashed the worker.
+ */
+export const SUSPECT_INTERRUPTIONS = 2;
+
 export const queueHeartbeatRequest = map({
   groupId,
   memberId,
@@ -55,17 +61,28 @@ export const queueHeartbeatResponse = map({
   topics: array(map({ name: topicName, topicId, partitions: array(count) })),
 });
 
-export const queueFetchRequest = map({
-  groupId,
-  memberId,
-  /** The most records to lock, of all partitions. 0 only fixes the start of new partitions. */
-  maxRecords: count,
-  /** No further batch is added beyond this size. */
-  maxBytes: count,
-  /** How long the response may wait for a record. */
-  maxWaitMs: milliseconds,
-  partitions: array(topicIdPartition, PARTITIONS_MAX),
-});
+export const queueFetchRequest = withOptional(
+  map({
+    groupId,
+    memberId,
+    /** The most records to lock, of all partitions. 0 only fixes the start of new partitions. */
+    maxRecords: count,
+    /** Only the first batch may exceed this size. */
+    maxBytes: count,
+    /** How long the response may wait for a record. */
+    maxWaitMs: milliseconds,
+    partitions: array(topicIdPartition, PARTITIONS_MAX),
+    /**
+     * The member renews the lock of a suspect before it begins the work, and the delivery counts
+     * only from then on. A suspect is a record with two or more interruptions, and comes alone.
+     */
+    confirmsSuspects: sparse(boolean, false),
+    /** Passes over suspects. */
+    skipsSuspects: sparse(boolean, false),
+  }),
+  "confirmsSuspects",
+  "skipsSuspects",
+);
 
 export const queueFetchResponse = map({
   /** A lock ends this long after it was taken or renewed. */
@@ -81,9 +98,15 @@ export const queueFetchResponse = map({
       /** The bytes of its batches, which hold exactly the locked records. */
       recordsLength: count,
       /**
-       * `[first, last, attempt]`: the locked offsets, and their delivery count with this delivery.
+       * `[first, last, attempt, interruptions]`: the locked offsets, their delivery count with this
+       * delivery, and how many of their deliveries ended without an outcome.
        */
-      acquired: array(tuple({ first: offset, last: offset, attempt: count })),
+      acquired: array(
+        withOptional(
+          tuple({ first: offset, last: offset, attempt: count, interruptions: optional(count, 0) }),
+          "interruptions",
+        ),
+      ),
       errorMessage,
     }),
   ),
@@ -98,10 +121,20 @@ export const queueAcknowledgeRequest = map({
       partition: count,
       /**
        * `action`: 1 accept, 2 release after `delayMs`, 3 reject, 4 renew, 5 return without counting
-       * the attempt.
+       * the attempt. `isComplete`: the work ran to its end, so the acceptance also counts after the
+       * record was delivered again.
        */
       records: array(
-        tuple({ offset, attempt: count, action: integer(1, 5), delayMs: milliseconds }),
+        withOptional(
+          tuple({
+            offset,
+            attempt: count,
+            action: integer(1, 5),
+            delayMs: milliseconds,
+            isComplete: optional(boolean, false),
+          }),
+          "isComplete",
+        ),
       ),
     }),
     PARTITIONS_MAX,
@@ -169,10 +202,21 @@ export const queueProgress = map({
   /** As in `offset-progress`. */
   done: array(tuple({ open: count, done: offset })),
   /**
-   * `[length, attempts, delayMs]`, for all open records in order: the next `length` of them were
-   * delivered `attempts` times, and are due `delayMs` after `atMs`.
+   * `[length, attempts, delayMs, interruptions]`, for all open records in order: the next `length`
+   * of them were delivered `attempts` times, of which `interruptions` ended without an outcome.
+   * They are due `delayMs` after `atMs`.
    */
-  tried: optional(array(tuple({ length: count, attempts: count, delayMs: milliseconds })), []),
+  tried: optional(
+    array(
+      tuple({
+        length: count,
+        attempts: count,
+        delayMs: milliseconds,
+        interruptions: optional(count, 0),
+      }),
+    ),
+    [],
+  ),
   atMs: optional(safeInteger, 0),
 });
 

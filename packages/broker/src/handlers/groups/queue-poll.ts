@@ -60,7 +60,10 @@ export async function pollQueues(
     // Each fetch begins with another partition, so that none of them starves.
     const turn = fetchCount % Math.max(1, queues.length);
     const rotated = [...queues.slice(turn), ...queues.slice(0, turn)];
-    const taken = await call.caller.inTurn(() => takeAll(broker, rotated, holder, limits));
+    // A suspect comes alone, so it would starve behind the records of other partitions.
+    const withSuspect = rotated.find((queue) => queue.hasSuspectFor(holder));
+    const chosen = withSuspect === undefined ? rotated : [withSuspect];
+    const taken = await call.caller.inTurn(() => takeAll(broker, chosen, holder, limits));
     for (const queue of queues) {
       queue.wake();
     }
@@ -70,7 +73,7 @@ export async function pollQueues(
       return [...taken, ...failed];
     }
     call.releaseRequest(poll.places.length * PLACE_BYTES);
-    const isWoken = await waitForWork(broker, { holder, queues, waitMs }, call);
+    const isWoken = await waitForWork(broker, { holder, queues: chosen, waitMs }, call);
     call.startedAtMs = clock.monotonicMs();
     if (!isWoken) {
       return [];
@@ -121,7 +124,7 @@ async function takeAll(
   const polled: PolledPartition[] = [];
   let { maxBytes, maxRecords } = limits;
   for (const queue of queues) {
-    if (maxRecords > 0 && maxBytes > 0 && queue.hasWork) {
+    if (maxRecords > 0 && maxBytes > 0 && queue.hasWorkFor(holder)) {
       const { partition, topicId, traffic } = queue.partition;
       try {
         const isFirst = maxRecords === limits.maxRecords;
@@ -164,7 +167,7 @@ async function waitForWork(
       holder.endWait = end;
       caller.waits.add(end);
       for (const { waiters } of queues) {
-        waiters.add(wake);
+        waiters.set(wake, holder);
       }
       return () => {
         holder.endWait = undefined;
@@ -176,7 +179,7 @@ async function waitForWork(
     },
   });
   // Work may have arrived while another partition was being read.
-  if (queues.some((queue) => queue.hasWork || queue.window === undefined)) {
+  if (queues.some((queue) => queue.hasWorkFor(holder) || queue.window === undefined)) {
     wake();
   }
   await parked;

@@ -82,6 +82,8 @@ export const queueFetch: ConnectionOperation<"queueFetch"> = {
     const maxBytes = Math.max(1, request.maxBytes);
     refuseRepeats(places);
     const holder = broker.queues.holder(call.caller, request);
+    holder.confirmsSuspects = request.confirmsSuspects === true;
+    holder.skipsSuspects = request.skipsSuspects === true;
     const poll = { holder, places, maxRecords, maxBytes, maxWaitMs, isExact: true };
     const polled = await pollQueues(broker, poll, call);
     const { deliveryLimit, lockMs } = new QueueSettings(groupId, broker);
@@ -129,6 +131,7 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge"> = {
 /**
  * Returns the offsets that the member has lost. A member whose lock has ended may still settle or
  * renew a record that was not delivered since, which spares a repetition after a reconnect.
+ * Complete work counts even later: a job that outlasts each of its locks would never end otherwise.
  */
 async function acknowledge(
   broker: BrokerServices,
@@ -140,12 +143,18 @@ async function acknowledge(
   const queue = attached instanceof Promise ? await attached : attached;
   const window = queue.openWindow();
   const lost: number[] = [];
-  for (const { action, attempt, delayMs, offset } of entry.records) {
+  for (const { action, attempt, delayMs, isComplete, offset } of entry.records) {
     const range = window.find(offset);
     const finishes = action === queueActions.accept || action === queueActions.reject;
     // A repeated request finds its record finished.
     const isRepeated = finishes && range === undefined && offset < window.next;
-    if (range?.attempts === attempt && (range.holder ?? holder) === holder) {
+    // A Kafka client that lost one record would have all its acknowledgements refused.
+    const isLate =
+      isComplete === true &&
+      action === queueActions.accept &&
+      attempt < (range?.attempts ?? 0) &&
+      range?.holder?.isKafkaClient !== true;
+    if (isLate || (range?.attempts === attempt && (range.holder ?? holder) === holder)) {
       queue.settle({ first: offset, last: offset }, holder, action, delayMs);
     } else if (!isRepeated) {
       lost.push(offset);

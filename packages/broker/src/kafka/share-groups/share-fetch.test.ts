@@ -72,6 +72,28 @@ describe("a share session", () => {
 });
 
 describe("a share fetch", () => {
+  it("brings a record alone after two crashes, so that only the culprit is dropped", () =>
+    World.run(async (started) => {
+      const { accept, connect, fetch } = await setUp(started, 3);
+      const accepted: number[] = [];
+      const work = async (kafka: KafkaClient) => {
+        for (let epoch = 0; ; epoch += 3) {
+          const [range] = (await fetch(kafka, epoch))?.acquiredRecords ?? [];
+          if (range === undefined || (range.firstOffset <= 1 && range.lastOffset >= 1)) {
+            return kafka.connection.close();
+          }
+          expect((await fetch(kafka, epoch + 1))?.acquiredRecords ?? []).toEqual([]);
+          expect(await accept(kafka, epoch + 2, range.firstOffset)).toBe(0);
+          accepted.push(range.firstOffset);
+        }
+      };
+      for (let start = 0; start < 7; start++) {
+        await work(await connect());
+        await started.world.simulation.sleep(1_000);
+      }
+      expect(accepted).toEqual([0, 2]);
+    }));
+
   it("is no larger than the stored batch when it locks a part of a compressed one", () =>
     World.run(async (started) => {
       const { fetch, kafka } = await setUp(started, 100);
