@@ -72,7 +72,7 @@ export interface ConsumerOptions extends GroupOptions {
   readonly isolation?: "committed" | "uncommitted" | undefined;
   /**
    * The response to an unreadable batch: throw `CORRUPT_RECORD`, or log and skip it. `"skip"` also
-   * passes a damaged object of a tiered topic. Default `"fail"`.
+   * passes damage on a broker's disk or in a tiered object. Default `"fail"`.
    */
   readonly onCorrupt?: "fail" | "skip" | undefined;
   /**

@@ -15,7 +15,7 @@ export interface Gap extends TopicPartition {
    * `"deleted"`: the log begins later now. `"recreated"`: the topic was deleted and created again.
    * `"beyond-end"`: the log ends before the position. `"truncated"`: the log lost records that were
    * handed out (an unclean election); reading goes on with what took their place. `"corrupt"`: a
-   * record batch or a tiered object is damaged, and `onCorrupt` is `"skip"`.
+   * record batch, a segment or a tiered object is damaged, and `onCorrupt` is `"skip"`.
    */
   readonly reason: "deleted" | "recreated" | "beyond-end" | "truncated" | "corrupt";
   /** The first missing offset. */

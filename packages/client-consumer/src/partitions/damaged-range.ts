@@ -9,7 +9,7 @@ export function damagedRange(
   { code, details, reason }: MillraceError,
 ): Gap | undefined {
   const toOffset = (details["damageEndOffset"] as Offset | undefined) ?? -1;
-  if (code !== "PARTITION_QUARANTINED" || toOffset <= fromOffset) {
+  if ((code !== "PARTITION_QUARANTINED" && code !== "CORRUPT_MESSAGE") || toOffset <= fromOffset) {
     return undefined;
   }
   const message = `${topic}-${partition}@${fromOffset}: ${reason}; reading continues at offset ${toOffset}`;

@@ -34,6 +34,22 @@ export class LogDamage {
     }
   }
 
+  /** Returns the first offset from this one on that is not known to be lost; undefined if unknown. */
+  async endOf(offset: number): Promise<number | undefined> {
+    const { segments } = this.#log;
+    const segment = segments.at(offset);
+    await this.mapped(segment);
+    if (offset < segment.baseOffset) {
+      return segment.baseOffset;
+    }
+    if (segment.runs === undefined && offset < segment.endOffset) {
+      return undefined;
+    }
+    const run = segment.runs?.find(({ endOffset }) => endOffset > offset);
+    const next = segments.all.find(({ baseOffset }) => baseOffset > offset);
+    return run ? Math.max(run.baseOffset, offset) : (next?.baseOffset ?? segment.endOffset);
+  }
+
   #map(segment: Segment): Promise<void> {
     const running = this.#mapping.get(segment);
     if (running !== undefined) {

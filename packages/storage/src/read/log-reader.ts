@@ -27,6 +27,8 @@ interface Cursor {
 
 type Start = Pick<SegmentReadOptions, "from" | "fromOffset" | "fromLastOffset" | "slackBytes">;
 
+const damageCodes: ReadonlySet<string> = new Set(["CORRUPT_MESSAGE", "PARTITION_QUARANTINED"]);
+
 export class LogReader {
   readonly #log: LogState;
   readonly #damage: LogDamage;
@@ -57,10 +59,29 @@ export class LogReader {
     if (options.offset >= endOffset || this.#isKnownTooLarge(options)) {
       return { chunks: [], sizeBytes: 0, nextOffset: options.offset };
     }
-    return (
-      this.#readTail({ ...options, endOffset }) ??
-      this.#orQuarantine(() => this.#readFile({ ...options, endOffset }))
-    );
+    return this.#readTail({ ...options, endOffset }) ?? this.#readDisk({ ...options, endOffset });
+  }
+
+  /** The error for a damaged offset names the damage's end, where a reader can go on. */
+  async #readDisk(options: ReadOptions, isRepeated = false): Promise<LogSlice> {
+    try {
+      return await this.#orQuarantine(() => this.#readFile(options));
+    } catch (error) {
+      if (!isMillraceError(error) || !damageCodes.has(error.code)) {
+        throw error;
+      }
+      const damageEndOffset = await this.#damage.endOf(options.offset);
+      if (damageEndOffset === options.offset && !isRepeated) {
+        // The search for the offset has met the damage of an earlier batch.
+        return await this.#readDisk(options, true);
+      }
+      throw damageEndOffset !== undefined && damageEndOffset > options.offset
+        ? new MillraceError(error.code, error.reason, {
+            cause: error,
+            details: { damageEndOffset },
+          })
+        : error;
+    }
   }
 
   /** Whether an earlier read has shown that not even the first batch fits, which saves a read. */
