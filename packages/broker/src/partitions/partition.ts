@@ -23,8 +23,10 @@ import {
   type LogConfig,
   type LogSlice,
 } from "@millrace/storage";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
+import { NODE_PRINCIPAL } from "../security/access.js";
 import { type CompressedContents, inCommonFraming } from "./compressed-contents.js";
 import type { ExpiredBatches } from "./expired-batches.js";
 import { LogHolds } from "./log-holds.js";
@@ -323,9 +325,28 @@ export class Partition {
    */
   append(request: AppendRequest): Appended | Promise<Appended> {
     const { batch, sender } = request;
+    const repeated = request.writer === NODE_PRINCIPAL ? this.#repeatedDelivery(batch) : undefined;
+    if (repeated !== undefined) {
+      return repeated;
+    }
     return sender.isWaiting || isCompressed(batch) || checksSchemas(this.log.config)
       ? sender.queue(() => this.#appendChecked(request))
       : this.#appendNow(request);
+  }
+
+  /**
+   * Recognizes a stored batch of delayed records before the topic's rules apply, which may have
+   * changed since. A refusal thus proves to the scheduler that the batch is not stored.
+   */
+  #repeatedDelivery(batch: Uint8Array): Appended | undefined {
+    const header = readBatchHeader(batch, 0);
+    const isDelivery = this.isLeading && header.producerEpoch === LASTING_PRODUCER_EPOCH;
+    const verdict = isDelivery ? this.log.producers.check(header) : undefined;
+    if (verdict?.kind !== "duplicate") {
+      return undefined;
+    }
+    const { baseOffset, lastOffset } = verdict.original;
+    return { ok: true, baseOffset, lastOffset, logAppendTime: -1, isDuplicate: true };
   }
 
   async #appendChecked(request: AppendRequest): Promise<Appended> {

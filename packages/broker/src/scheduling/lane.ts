@@ -18,6 +18,7 @@ import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { InternalProducer } from "../partitions/internal-producer.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import type { ProducerIds } from "../partitions/producer-ids.js";
+import { checksSchemas } from "../partitions/schema-check.js";
 import { within } from "../within.js";
 import { RefusedRecords, refusalOf, type TargetRules } from "./refused-records.js";
 import type { Delivery, ScheduleLog, Target } from "./schedule-log.js";
@@ -35,12 +36,22 @@ export interface LaneContext {
   readonly log: ScheduleLog;
   readonly waiting: WaitingRecords;
   readonly counts: ScheduleCounts;
+  /** Starts the lanes whose refused records are due again. */
+  wake(): void;
 }
 
 const BATCH_RECORDS_MAX = 2_000;
 const BATCH_BYTES_MAX = 1024 * 1024;
 const SEQUENCE_MODULUS = 2 ** 31;
 const SEND_TIMEOUT_MS = 20_000;
+/** The errors by which a topic refuses a batch for its content. */
+const refusals: ReadonlySet<string> = new Set([
+  "INVALID_RECORD",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+]);
+/** A broker of this `metadata.version` recognizes a repeated batch before it applies any rule. */
+const RECOGNIZES_FIRST_VERSION = 10;
 
 /** Returns the record in an envelope, with copies of its bytes: a view would keep a whole batch. */
 export function openEnvelope(envelope: DecodedRecord) {
@@ -50,6 +61,13 @@ export function openEnvelope(envelope: DecodedRecord) {
     value: each.value && new Uint8Array(each.value),
   }));
   return { envelopeKey: new Uint8Array(envelope.key as Uint8Array), key, value, headers };
+}
+
+interface Attempt {
+  readonly topic: string;
+  readonly records: ReadonlyMap<Offset, ReturnType<typeof openEnvelope>>;
+  /** The batch was announced earlier, and may have been sent. */
+  readonly isRepeated: boolean;
 }
 
 export class Lane implements Target {
@@ -64,11 +82,13 @@ export class Lane implements Target {
   /** The offsets of due records, in the order of delivery; those before `#dueFrom` are taken. */
   #due: Offset[] = [];
   #dueFrom = 0;
+  /** The records of a refused batch. Each is delivered alone, which finds the culprit. */
+  readonly #alone = new Set<Offset>();
 
   constructor({ partition, topicId }: Target, context: LaneContext) {
     this.topicId = topicId;
     this.partition = partition;
-    this.refused = new RefusedRecords(context.services.runtime.stalls);
+    this.refused = new RefusedRecords(context.services.runtime, context.wake);
     this.#context = context;
   }
 
@@ -126,6 +146,7 @@ export class Lane implements Target {
   /** Takes a record out of the index. */
   remove(offset: Offset): void {
     this.refused.delete(offset);
+    this.#alone.delete(offset);
     this.waitingCount -= this.#context.waiting.remove(offset) === undefined ? 0 : 1;
   }
 
@@ -137,12 +158,15 @@ export class Lane implements Target {
     const { counts, log, services } = this.#context;
     const topic = await this.#topicName();
     await this.#leaveForeignId();
-    const delivery = this.inFlight ?? (await this.#announceNext(topic));
+    const repeated = this.inFlight;
+    const delivery = repeated ?? (await this.#announceNext(topic));
     const offsets = delivery?.offsets ?? [];
     const records = await log.read(offsets, openEnvelope);
     if (topic !== undefined && delivery !== undefined) {
-      const inOrder = offsets.flatMap((offset) => records.get(offset) ?? []);
-      await this.#send(delivery, inOrder);
+      const attempt = { topic, records, isRepeated: repeated !== undefined };
+      if (!(await this.#sendOrWithdraw(delivery, attempt))) {
+        return;
+      }
     }
     await log.finish(records);
     for (const offset of offsets) {
@@ -156,6 +180,81 @@ export class Lane implements Target {
     if (topic === undefined && this.last !== undefined) {
       await log.announce(this, null);
       this.last = undefined;
+    }
+  }
+
+  /** Resolves to false if the topic has refused the batch. Its records then wait again. */
+  async #sendOrWithdraw(
+    delivery: Delivery,
+    { isRepeated, records, topic }: Attempt,
+  ): Promise<boolean> {
+    const { offsets } = delivery;
+    try {
+      await this.#send(
+        delivery,
+        offsets.flatMap((offset) => records.get(offset) ?? []),
+      );
+      return true;
+    } catch (error) {
+      if (!this.#provesUnstored(error, isRepeated)) {
+        throw error;
+      }
+      await this.#withdraw(delivery, isRepeated);
+      const [only] = records.size === 1 ? records : [];
+      if (only === undefined) {
+        this.#deliverAlone(offsets);
+      } else {
+        this.#setAside(only[0], only[1].envelopeKey, { topic, problem: error.reason });
+        this.refused.retryLater();
+      }
+      return false;
+    }
+  }
+
+  /** Whether the target has refused the batch, and has not stored it in an earlier attempt. */
+  #provesUnstored(error: unknown, isRepeated: boolean): error is MillraceError {
+    const brokers = [...this.#context.services.controller.image.brokers.values()];
+    return (
+      isMillraceError(error) &&
+      refusals.has(error.code) &&
+      (!isRepeated || brokers.every((each) => each.maxMetadataVersion >= RECOGNIZES_FIRST_VERSION))
+    );
+  }
+
+  /** Takes an announcement back, so that its records can be cancelled or sent in other batches. */
+  async #withdraw(delivery: Delivery, isRepeated: boolean): Promise<void> {
+    // An earlier attempt that is still on its way must not pass for the next batch.
+    const sender = isRepeated
+      ? { producerId: await this.#context.services.producerIds.allocate(), baseSequence: 0 }
+      : delivery;
+    await this.#announce({ ...sender, offsets: [] });
+  }
+
+  #deliverAlone(offsets: readonly Offset[]): void {
+    for (const offset of offsets) {
+      this.#alone.add(offset);
+    }
+    this.#putBack(offsets);
+  }
+
+  #putBack(offsets: readonly Offset[]): void {
+    this.#due = [...offsets, ...this.#due.slice(this.#dueFrom)];
+    this.#dueFrom = 0;
+  }
+
+  #setAside(
+    offset: Offset,
+    envelopeKey: Uint8Array,
+    { problem, topic }: { readonly problem: string; readonly topic: string },
+  ): void {
+    const { log, waiting } = this.#context;
+    const { partition } = log.partition;
+    if (waiting.get(offset) !== undefined) {
+      this.refused.add(offset, {
+        id: scheduleIdOf({ partition, offset, token: idTokenOf(envelopeKey) }),
+        rules: this.#rulesOf(topic),
+        problem: `topic ${topic} refuses it, because ${problem}`,
+      });
     }
   }
 
@@ -196,8 +295,7 @@ export class Lane implements Target {
     const producerId = last?.producerId ?? (await producerIds.allocate());
     const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
     const accepted = await this.#withoutRefused(due, topic).catch((error: unknown) => {
-      this.#due = [...due, ...this.#due.slice(this.#dueFrom)];
-      this.#dueFrom = 0;
+      this.#putBack(due);
       throw error;
     });
     // A record may have been cancelled during the check.
@@ -208,11 +306,11 @@ export class Lane implements Target {
       : await this.#announce({ producerId, baseSequence, offsets });
   }
 
-  /** An announced batch is repeated until its topic takes it, so the check comes first. */
+  /** Sets aside the records that the topic's settings rule out, which spares their announcement. */
   async #withoutRefused(offsets: Offset[], topic: string | undefined): Promise<Offset[]> {
     const { log, waiting } = this.#context;
     const rules = this.#rulesOf(topic);
-    if (rules === undefined) {
+    if (topic === undefined || rules === undefined) {
       return offsets;
     }
     // An envelope is larger than its record.
@@ -220,24 +318,13 @@ export class Lane implements Target {
       rules.requiresKey ||
       RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > rules.maxBytes;
     const suspects = await log.read(offsets.filter(isSuspect), openEnvelope);
-    const refused = new Set<Offset>();
     for (const [offset, { envelopeKey, ...record }] of suspects) {
       const problem = refusalOf(record, rules);
-      if (problem !== undefined && waiting.get(offset) !== undefined) {
-        const id = scheduleIdOf({
-          partition: log.partition.partition,
-          offset,
-          token: idTokenOf(envelopeKey),
-        });
-        this.refused.add(offset, {
-          id,
-          rules,
-          problem: `topic ${topic} refuses it, because ${problem}`,
-        });
-        refused.add(offset);
+      if (problem !== undefined) {
+        this.#setAside(offset, envelopeKey, { topic, problem });
       }
     }
-    return offsets.filter((offset) => !refused.has(offset));
+    return offsets.filter((offset) => !this.refused.has(offset));
   }
 
   #rulesOf(topic: string | undefined): TargetRules | undefined {
@@ -247,6 +334,7 @@ export class Lane implements Target {
       : {
           maxBytes: partitions.maxBatchBytes(topic),
           requiresKey: isCompacted(partitions.config(topic)),
+          checksSchemas: checksSchemas(partitions.config(topic)),
         };
   }
 
@@ -258,28 +346,30 @@ export class Lane implements Target {
   }
 
   #takeDue(maxBytes: number): Offset[] {
-    const offsets: Offset[] = [];
+    // A record is due twice if its withdrawn batch was a former leader's.
+    const offsets = new Set<Offset>();
     let bytes = RECORD_BATCH_HEADER_BYTES;
-    for (
-      ;
-      this.#dueFrom < this.#due.length && offsets.length < BATCH_RECORDS_MAX;
-      this.#dueFrom++
-    ) {
+    for (; this.#dueFrom < this.#due.length && offsets.size < BATCH_RECORDS_MAX; this.#dueFrom++) {
       // It is missing if it was cancelled, or was part of a batch that a former leader announced.
-      const record = this.#context.waiting.get(this.#due[this.#dueFrom] as Offset);
+      const offset = this.#due[this.#dueFrom] as Offset;
+      const record = this.refused.has(offset) ? undefined : this.#context.waiting.get(offset);
       bytes += record?.sizeBytes ?? 0;
-      if (bytes > maxBytes && offsets.length > 0) {
+      const [first] = offsets;
+      if (
+        first !== undefined &&
+        (bytes > maxBytes || this.#alone.has(first) || this.#alone.has(offset))
+      ) {
         break;
       }
       if (record !== undefined) {
-        offsets.push(record.offset);
+        offsets.add(offset);
       }
     }
     if (this.#dueFrom >= this.#due.length / 2) {
       this.#due = this.#due.slice(this.#dueFrom);
       this.#dueFrom = 0;
     }
-    return offsets;
+    return [...offsets];
   }
 
   async #send(

@@ -214,7 +214,12 @@ export class Scheduler {
     }
     let number = numbers.get(target.partition);
     if (number === undefined) {
-      const parts = { log: this.#log, waiting: this.#waiting, counts: this.#counts };
+      const parts = {
+        log: this.#log,
+        waiting: this.#waiting,
+        counts: this.#counts,
+        wake: () => this.wake(),
+      };
       number = this.#lanes.push(new Lane(target, { services: this.#services, ...parts }));
       numbers.set(target.partition, number);
     }
