@@ -9,6 +9,7 @@ import type { ConsumerConfig } from "../consumer-config.js";
 import type { GroupConfig } from "../group-options.js";
 import type { Assignment, PartitionSource } from "../partitions/assignment.js";
 import { type PartitionHealth, paused, stalled } from "../partitions/consumer-health.js";
+import { MissingTopics } from "../partitions/missing-topics.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
@@ -47,6 +48,7 @@ export class Group implements PartitionSource {
   readonly #backoff: Backoff;
   readonly #taken = new TakenPartitions();
   readonly #starts: StartOffsets;
+  readonly #missing: MissingTopics;
   readonly #handover: Handover;
   #isWatchingAssignment = false;
   #isClosed = false;
@@ -66,6 +68,7 @@ export class Group implements PartitionSource {
       random: client.runtime.random,
     });
     this.#news = new RebalanceNotifier(group, client.runtime.logger);
+    this.#missing = new MissingTopics(client, group.id);
     this.#link = new CoordinatorLink(client, group.id);
     this.#member = new Member({
       groupId: group.id,
@@ -186,7 +189,7 @@ export class Group implements PartitionSource {
     );
     const activity = trouble === undefined ? paused("joining") : stalled(trouble);
     if (this.#hasAssignment && trouble === undefined) {
-      return partitions;
+      return this.#missing.addTo(partitions);
     }
     if (partitions.length > 0) {
       return partitions.map((each) => ({ ...each, ...activity }));
@@ -226,6 +229,9 @@ export class Group implements PartitionSource {
   }
 
   #answered(): void {
+    if (this.#hasAssignment) {
+      this.#missing.update(this.#member.settings.topics, this.#taken.topics);
+    }
     if (this.#member.partitions.length > 0 || this.#member.hasWaited) {
       this.#assignmentIsKnown();
     } else if (!this.#hasAssignment && !this.#isWatchingAssignment) {

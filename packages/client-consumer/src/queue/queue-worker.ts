@@ -15,6 +15,7 @@ import {
   summarize,
 } from "../partitions/consumer-health.js";
 import type { FetchHealth } from "../partitions/contact.js";
+import { MissingTopics } from "../partitions/missing-topics.js";
 import { settled } from "../processing/run-end.js";
 import type { RunOptions } from "../processing/run-options.js";
 import { Readiness } from "../readiness.js";
@@ -34,6 +35,7 @@ export class QueueWorker {
   readonly context: QueueContext;
   readonly #locks: QueueLocks;
   readonly #member: QueueMember;
+  readonly #missing: MissingTopics;
   readonly #joined: Readiness;
   #reader: QueueRun | QueueLoop | undefined;
   #running: Promise<void> | undefined;
@@ -59,9 +61,14 @@ export class QueueWorker {
       expiry: config.onExpired === "skip" ? expiry : undefined,
     };
     this.#joined = new Readiness({ clock: runtime.clock, isReady: () => this.#hasJoined });
+    this.#missing = new MissingTopics(link.client, config.groupId);
     this.#member = new QueueMember(link, {
       onPlaces: (places) => {
         this.#hasJoined = true;
+        this.#missing.update(
+          config.topics,
+          places.map(({ topic }) => topic),
+        );
         fetcher.places = places;
         fetcher.wake();
         this.#joined.settle();
@@ -138,7 +145,7 @@ export class QueueWorker {
         ...(sinceMs !== undefined && { busyMs: Math.round(nowMs - sinceMs) }),
       };
     });
-    return summarize(partitions);
+    return summarize(this.#closing === undefined ? this.#missing.addTo(partitions) : partitions);
   }
 
   close(timeoutMs: number | undefined): Promise<void> {
