@@ -128,6 +128,10 @@ describe("avro", () => {
     expect(read(reader, new Uint8Array(), avro(record([])))).toEqual({ x: Number.NaN, next: null });
   });
 
+  it("takes null without quotes as a type", () => {
+    expect(write(avro(["int", null]), null)).toEqual(Uint8Array.of(2));
+  });
+
   it("reports an unusable default only when it needs it", () => {
     const lax = avro(record([{ name: "odd-name", type: "long", default: "none" }]));
     expect(read(lax, write(lax, { "odd-name": 1 }))).toEqual({ "odd-name": 1n });

@@ -96,6 +96,17 @@ it("reads a nested message whose writer counts a map's entry type", async () => 
   });
   expect(found?.id).toBe(asText.id);
 
+  // Confluent's JavaScript client counts like the text.
+  const fromJavaScript = await fetch(
+    `${broker.url.replace("ws", "http")}/subjects/nested-value/versions`,
+    {
+      method: "POST",
+      headers: { "confluent-client-version": "javascript/1.10.1" },
+      body: JSON.stringify({ schemaType: "PROTOBUF", schema: descriptor }),
+    },
+  );
+  expect(await fromJavaScript.json()).toEqual({ id: asText.id });
+
   const { id } = await register(descriptor);
   const records = [id, asText.id].map((each) => ({
     topic: "nested",

@@ -125,7 +125,7 @@ it.each([
     /certificate.*--remote-ca/,
   );
   expect(JSON.stringify((await create("wrong", ...trust)).error)).toMatch(/refuses the mirror/);
-  expect((await create("a long password\n", ...trust)).error).toBeUndefined();
+  expect((await create("a long password \n", ...trust)).error).toBeUndefined();
   expect(await connect(us.url).admin().listOffsets("orders", "latest")).toMatchObject([
     { offset: 1 },
   ]);

@@ -91,6 +91,13 @@ const table: readonly (readonly [Route["method"], string, OperationName, Rule])[
   ["DELETE", "/mode/:subject", "deleteMode", changingModes],
 ];
 
+/**
+ * Confluent's JavaScript serializer does not count map entry types in a record's path, unlike
+ * the others. Its older versions are known only by their HTTP library.
+ */
+const isJavaScriptClient = ({ http: { headers: sent } }: RestRequest): boolean =>
+  /^(javascript|axios)\//.test(sent["confluent-client-version"] ?? sent["user-agent"] ?? "");
+
 function decode(operation: OperationName, route: RestRequest, bytes: Uint8Array): SchemaRequest {
   const { subject, ...params } = route.params;
   // A query must not stand in for a part of the path.
@@ -98,6 +105,9 @@ function decode(operation: OperationName, route: RestRequest, bytes: Uint8Array)
   // With this header, Confluent's newer clients ask for the guid and the version beside the id.
   if (operation === "register" && "confluent-accept-unknown-properties" in route.http.headers) {
     query.push(["verbose", "true"]);
+  }
+  if (isJavaScriptClient(route)) {
+    query.push(["skipsMapEntries", "true"]);
   }
   let body: string;
   try {

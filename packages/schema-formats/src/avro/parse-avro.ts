@@ -102,6 +102,9 @@ class AvroParser {
     if (typeof json === "string") {
       return this.#byName(json, outer);
     }
+    if (json === null && this.#isLenient) {
+      return this.#byName("null", outer);
+    }
     const place = { ...outer, depth: outer.depth + 1 };
     if (place.depth > DEPTH_MAX) {
       this.#violation(place, `types are nested deeper than ${DEPTH_MAX} levels`);

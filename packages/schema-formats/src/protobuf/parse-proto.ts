@@ -75,10 +75,7 @@ class ProtoParser {
     if (this.#syntax === "editions") {
       tokens.accept("option");
     }
-    let path = tokens.string();
-    while (isString(tokens.next)) {
-      path += tokens.string();
-    }
+    const path = tokens.string();
     tokens.expect(";");
     return { modifier, path };
   }

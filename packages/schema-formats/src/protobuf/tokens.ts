@@ -59,9 +59,13 @@ export class Tokens {
     return TYPE_NAME.test(name) ? name : this.fail(`expected a type name, but found ${name}`);
   }
 
-  /** Returns the text between the quotes, with its escapes. */
+  /** Returns the content of adjacent strings, with its escapes. */
   string(): string {
-    return isString(this.next) ? this.take().slice(1, -1) : this.unexpected("a string");
+    let content = "";
+    do {
+      content += isString(this.next) ? this.take().slice(1, -1) : this.unexpected("a string");
+    } while (isString(this.next));
+    return content;
   }
 
   integer(least: number, most: number): number {

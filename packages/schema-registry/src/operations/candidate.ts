@@ -80,9 +80,12 @@ export async function readCandidate(call: Call, body: Fields): Promise<Candidate
   if (withoutEntries === undefined) {
     return asSent;
   }
+  const { descriptor } = asSent.parsed;
   // Java's serializer sends text, and skips map entry types in a record's path if it normalizes.
-  const skipsEntries = flag(call, "normalize") && asSent.parsed.descriptor === undefined;
-  const other = await candidateOf(withoutEntries);
+  const skipsEntries =
+    flag(call, "skipsMapEntries") || (flag(call, "normalize") && descriptor === undefined);
+  const folded = await candidateOf(withoutEntries);
+  const other = { ...folded, parsed: { ...folded.parsed, descriptor } };
   return skipsEntries ? { ...other, respelled: asSent } : { ...asSent, respelled: other };
 }
 

@@ -74,6 +74,9 @@ export const remoteSettings = (options: RemoteOptions): AlterMirrorOptions => ({
   bytesPerSecond: options.bandwidth,
 });
 
+/** The broker reports the other cluster's refusal as an invalid request, with that cluster's words. */
+const REFUSED_LOGIN = /refuses the mirror:.*(password|authenticat)/i;
+
 /** Runs `use`, and again without the spaces around the password if the other cluster refuses it. */
 export async function withEitherPassword<Settings extends AlterMirrorOptions, Result>(
   settings: Settings,
@@ -84,7 +87,7 @@ export async function withEitherPassword<Settings extends AlterMirrorOptions, Re
   } catch (error) {
     const { auth } = settings;
     const password = auth?.password?.trim();
-    const isRefused = isMillraceError(error) && error.code === "SASL_AUTHENTICATION_FAILED";
+    const isRefused = isMillraceError(error) && REFUSED_LOGIN.test(error.reason);
     if (!isRefused || password === auth?.password) {
       throw error;
     }

@@ -158,6 +158,7 @@ describe("a Protobuf schema", () => {
       ),
       "FieldDescriptorProto.Type a = 1;",
     ],
+    ["adjacent strings", file('reserved "a" "b";'), 'reserved "ab";'],
     ["an extension inside an option", file("bool a = 1 [(x).(y).z = 1];"), "[(x).(y).z = 1]"],
   ])("may have %s", (_, schema, printed) => {
     expect(parse(protobuf, schema).canonical).toContain(printed);
