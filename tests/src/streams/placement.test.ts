@@ -65,6 +65,14 @@ describe.each([
     }));
 });
 
+it("notices the misplaced rows of a state that was built without the check", () =>
+  SimulatedApps.run(topics, async (apps) => {
+    await send(apps, "b", byCrc);
+    await apps.runOnce(tableJoin(), { checkPartitioning: false });
+    await send(apps, "a", byMurmur);
+    expect((await apps.runOnce(tableJoin())).error).toMatchObject(wrongResult);
+  }));
+
 const remember = (_, { state }) => [state.set(state.get() ?? 1)].map(() => 1);
 
 it.each([

@@ -57,3 +57,18 @@ it.each(["in", "rows", "app.key", "app.changelog"])(
       await stop();
     }),
 );
+
+it("names a deleted output in health()", () =>
+  SimulatedApps.run({ in: 1 }, async (apps) => {
+    const { app, stop } = apps.start((app) => app.stream("in").to("out"));
+    await apps.site.write("in", ["1"]);
+    await apps.simulation.sleep(5_000);
+    await apps.site.admin.deleteTopic("out");
+    await apps.site.write("in", ["2"]);
+    await apps.simulation.sleep(60_000);
+    expect(app.health()).toMatchObject({
+      state: "stopped",
+      error: expect.stringMatching(/\bout\b/),
+    });
+    await stop();
+  }));

@@ -35,6 +35,8 @@ export function unpackBytes(packed: string): Uint8Array {
 /** Returns a key that no packed key equals, for an operator's own entries among those of its keys. */
 export const reservedKey = (name: string): string => `${MARKER}#${name}`;
 
+export const isReserved = (key: string): boolean => key.startsWith(reservedKey(""));
+
 /** Returns a packed key for a message. */
 export function describeKey(packed: string): string {
   const start = packed.slice(0, 100);

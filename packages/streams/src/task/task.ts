@@ -52,6 +52,8 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly registry?: TaskRegistry;
   /** The offsets at which a task without a checkpoint starts. */
   readonly firstOffsets?: ReadonlyMap<string, number>;
+  /** The inputs with misplaced keys in the store, beside those that the checkpoint names. */
+  readonly misplacedTopics?: ReadonlySet<string>;
 }
 
 /** The content of one commit. */
@@ -144,8 +146,10 @@ export class Task {
       },
     });
     this.inputs = [...this.#entrances.keys()].sort((a, b) => Number(b.isTable) - Number(a.isTable));
-    for (const { definition } of this.inputs.filter(({ isMisplaced }) => isMisplaced)) {
-      options.placement.report(definition.topic);
+    for (const input of this.inputs) {
+      if (input.isMisplaced || options.misplacedTopics?.has(input.definition.topic)) {
+        this.#noteMisplaced(input);
+      }
     }
   }
 
@@ -324,13 +328,17 @@ export class Task {
       const { input, source } = this.#current;
       this.#current = undefined;
       if (placement.isMisplaced(source, layout.partitions.get(source.topic) as number)) {
-        input.isMisplaced = true;
-        placement.report(source.topic);
+        this.#noteMisplaced(input);
       }
     }
     if (probe !== undefined) {
       placement.assertAlone(partition, store, id, probe);
     }
+  }
+
+  #noteMisplaced(input: TaskInput): void {
+    input.isMisplaced = true;
+    this.#options.placement.report(input.definition.topic);
   }
 
   #takeWatermark(input: TaskInput, mark: Watermark | Link): void {

@@ -64,7 +64,7 @@ export interface RestoreOptions extends Place {
   /** The time for which the changelog keeps its tombstones. */
   readonly tombstoneMs: number;
   readonly signal: AbortSignalLike;
-  onProgress(records: number, remainingOffsets: number): void;
+  onProgress(records: number, remainingOffsets: number, changes: StateChanges): void;
 }
 
 /** Applies the changelog from the store's position to its end. */
@@ -104,7 +104,7 @@ export async function restore(client: ClusterClient, options: RestoreOptions): P
       readOffset = batch.lastOffset + 1;
       const position = { offset: readOffset, leaderEpoch, stamp, readOffset };
       store.write(withPosition(changes, position), { offset: readOffset, atMs });
-      onProgress(records, Math.max(0, endOffset - batch.lastOffset - 1));
+      onProgress(records, Math.max(0, endOffset - batch.lastOffset - 1), changes);
     },
   });
   const last = await check({ offset: end });

@@ -18,6 +18,7 @@ import { changelogRecords, type Restored, restore, withPosition } from "./change
 import type { TaskHealth } from "./health.js";
 import { checkInput } from "./input-positions.js";
 import { persist } from "./persist.js";
+import { RestoredKeys } from "./restored-keys.js";
 import { withoutWakeTime, withWakeTime } from "./wake-times.js";
 
 /** A deposed leader can report an old end of the changelog for a few seconds. */
@@ -68,6 +69,7 @@ export class OwnedTask {
   /** The claims date from the takeover, so a task that was lost in between cannot commit. */
   readonly #claims: ReadonlyMap<string, Claim>;
   readonly #store: StateStore;
+  readonly #restoredKeys: RestoredKeys;
   readonly #closing = new AbortSource();
   readonly #paused = new Set<string>();
   /** The ends of the tables at the takeover, until the task has reached them. */
@@ -97,6 +99,7 @@ export class OwnedTask {
       }
       this.#paused.add(topic);
     }
+    this.#restoredKeys = new RestoredKeys(parts.graph, deployment.layout, partition);
     const hasStores = parts.graph.nodes.some(({ store }) => store !== undefined);
     this.#waitsUntilMs = hasStores ? parts.client.runtime.clock.monotonicMs() + NEIGHBOURS_MS : 0;
     this.#store = config.store.open({ application: config.name, changelogId, partition });
@@ -153,6 +156,7 @@ export class OwnedTask {
       partition,
       store,
       firstOffsets,
+      misplacedTopics: this.#restoredKeys.misplacedTopics,
     });
     const { isInherited } = this.#restored;
     const check = { application: config.name, partition, isInherited, signal };
@@ -362,7 +366,8 @@ export class OwnedTask {
         store: this.#store,
         tombstoneMs: deployment.tombstoneMs,
         signal,
-        onProgress: (records, remainingOffsets) => {
+        onProgress: (records, remainingOffsets, changes) => {
+          this.#restoredKeys.check(changes);
           this.#restoredRecords += records;
           this.#remainingOffsets = remainingOffsets;
         },
