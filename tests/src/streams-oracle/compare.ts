@@ -43,6 +43,17 @@ function expectedOf({ operator }: Case, recorded: string): string[][] {
     });
 }
 
+/** Returns whether a pair's older record is the oldest that a record on time can have as a partner. */
+function isAtRetention(testCase: Case, index: number, pair: string): boolean {
+  const { graceMs, records, sizeMs } = testCase;
+  const newest = Math.max(...records.slice(0, index).map(({ timestamp }) => timestamp));
+  const letters = pair.slice(pair.indexOf("=") + 1, pair.indexOf("@"));
+  return records.some(
+    ({ timestamp, value }) =>
+      value !== null && letters.includes(value) && timestamp + 2 * sizeMs + graceMs === newest,
+  );
+}
+
 const isUnmatched = (result: string): boolean => result.includes("_@");
 const withoutUnmatched = (step: readonly string[]): string[] =>
   step.filter((result) => !isUnmatched(result));
@@ -53,9 +64,7 @@ const withoutUnmatched = (step: readonly string[]): string[] =>
  */
 function wronglyUnmatched(expected: readonly string[], actual: readonly string[]): string[] {
   const hasPartner = (result: string): boolean =>
-    withoutUnmatched(expected).some((pair) =>
-      pair.startsWith(result.slice(0, result.indexOf("_@"))),
-    );
+    withoutUnmatched(actual).some((pair) => pair.startsWith(result.slice(0, result.indexOf("_@"))));
   const [theirs, ours] = [expected.filter(isUnmatched), actual.filter(isUnmatched)];
   return [
     ...ours.filter((result, index) => !theirs.includes(result) || ours.indexOf(result) < index),
@@ -73,8 +82,11 @@ export function differenceIn(testCase: Case, recorded: string): string | undefin
   const timely = operator === "left-join" ? withoutUnmatched : (step: readonly string[]) => step;
   for (const [index, step] of steps.entries()) {
     const results = expected[index] ?? ["no recorded result"];
+    const isForgotten = (pair: string): boolean =>
+      isStreamJoin(testCase) && !results.includes(pair) && isAtRetention(testCase, index, pair);
     const isSame =
-      String(timely(step.results)) === String(timely(results)) &&
+      String(timely(step.results).filter((pair) => !isForgotten(pair))) ===
+        String(timely(results)) &&
       (!isStreamJoin(testCase) || step.isLate === isLate[index]) &&
       (!step.isDeadLetter || records[index]?.key === null);
     if (!isSame) {
