@@ -84,7 +84,7 @@ export class Broker {
       schemaRegistryFeature(context, registry),
       queuesFeature(context),
       schedulingFeature(context),
-      httpApiFeature(context, options.servesHttpApi ?? true),
+      httpApiFeature(context, registry.encoders, options.servesHttpApi ?? true),
       shardsFeature(context),
       auditFeature(context),
       storageFeature(context),

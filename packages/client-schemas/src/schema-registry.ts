@@ -173,6 +173,24 @@ export class SchemaRegistry {
     return { isCompatible: result.is_compatible, messages: result.messages ?? [] };
   }
 
+  /**
+   * Returns why a JSON text does not match a version, or undefined. The broker decides, because a
+   * page's content security policy forbids the validator's generated code.
+   * @internal
+   */
+  async problemWith(
+    { subject, version }: Pick<SchemaVersion, "subject" | "version">,
+    json: string,
+    options: RegistryCallOptions = {},
+  ): Promise<string | undefined> {
+    const path = `/subjects/${segment(subject)}/versions/${version}/validate`;
+    // A broker of an earlier release lacks the path.
+    const result = await this.#call<{ problem?: string }>("POST", path, options, { json }).catch(
+      unlessNotFound,
+    );
+    return result?.problem;
+  }
+
   /** Returns the level that applies to a subject; for null, the default level. */
   async compatibility(
     subject: string | null,

@@ -7,7 +7,7 @@ import type { ReferencedSchema, SchemaSource } from "./schema-serde.js";
 
 /** Fetches everything that a schema references, each version once. */
 export async function resolveSource(
-  registry: SchemaRegistry,
+  registry: Pick<SchemaRegistry, "get">,
   root: Schema,
   options: RegistryCallOptions = {},
 ): Promise<SchemaSource> {

@@ -68,6 +68,12 @@ export interface Compute {
     readonly hmac: (key: Uint8Array, message: Uint8Array) => Uint8Array | Promise<Uint8Array>;
     readonly pbkdf2: Compute["pbkdf2Sha256"];
   };
+  /**
+   * Runs synchronous work whose duration a user decides, such as a regular expression. Returns
+   * undefined if the work was stopped after `limitMs`. Without this method, work has no limit.
+   * @internal
+   */
+  runLimited?<Result>(limitMs: number, work: () => Result): { readonly result: Result } | undefined;
 }
 
 /** The additional functions that brokers need. */

@@ -36,20 +36,23 @@ export async function inspectSchemas(
   await look();
   await sendEncoded(page, look);
   await showDeadLetter(page, client, base);
+  await refuseMistypedJson(page, client, base);
+}
+
+async function sendValue(page: Page, value: string): Promise<void> {
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Value", { exact: true }).fill(value);
+  await dialog.getByRole("button", { name: "Send", exact: true }).click();
 }
 
 async function sendEncoded(page: Page, look: () => Promise<void>): Promise<void> {
   const dialog = page.getByRole("dialog");
-  const send = async (value: string): Promise<void> => {
-    await dialog.getByLabel("Value", { exact: true }).fill(value);
-    await dialog.getByRole("button", { name: "Send", exact: true }).click();
-  };
   await page.getByRole("button", { name: "Send again…" }).click();
   await dialog.getByText("version 2 of parcels-value").waitFor();
-  await send('{"id":"seven"}');
+  await sendValue(page, '{"id":"seven"}');
   await dialog.getByText("Value: it does not match").waitFor();
   await look();
-  await send('{"id":7,"carrier":"rail"}');
+  await sendValue(page, '{"id":7,"carrier":"rail"}');
   await page.getByText("at offset 2").waitFor();
 }
 
@@ -71,4 +74,18 @@ async function showDeadLetter(page: Page, client: Millrace, base: string): Promi
   await page.getByRole("link", { name: '{"id":7,"carrier":"rail"}' }).waitFor();
   await page.getByRole("button", { name: "Drop 1" }).click();
   await page.getByText("Nothing is waiting here").waitFor();
+}
+
+async function refuseMistypedJson(page: Page, client: Millrace, base: string): Promise<void> {
+  const schema = JSON.stringify({ type: "object", properties: { cents: { type: "integer" } } });
+  await client.admin().createTopic("refunds");
+  await client.schemas.register("refunds-value", { schemaType: "JSON", schema });
+  await page.goto(`${base}/#/topics/refunds`);
+  await page.getByRole("button", { name: "Send…" }).first().click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("version 1 of refunds-value").waitFor();
+  await sendValue(page, '{"cents":"12"}');
+  await dialog.getByText("$/cents must be integer").waitFor();
+  await sendValue(page, '{"cents":12}');
+  await page.getByText("at offset 0").waitFor();
 }

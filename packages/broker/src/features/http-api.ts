@@ -4,6 +4,7 @@ import { failure } from "../http/responses.js";
 import type { Route } from "../http/route.js";
 import { EventStreams } from "../http-api/event-streams.js";
 import { httpApiRoutes } from "../http-api/routes.js";
+import type { JsonEncoding } from "../http-api/schema-encoding.js";
 import { SharedReads } from "../http-api/shared-reads.js";
 import type { Feature, FeatureContext } from "./feature.js";
 
@@ -18,11 +19,15 @@ const refusals = (["GET", "POST"] as const).map(
   }),
 );
 
-export function httpApiFeature(broker: FeatureContext, isOn: boolean): Feature {
+export function httpApiFeature(
+  broker: FeatureContext,
+  encoding: JsonEncoding,
+  isOn: boolean,
+): Feature {
   const shared = new SharedReads(broker);
   const streams = new EventStreams(broker.runtime.clock, shared);
   return {
-    routes: isOn ? httpApiRoutes(broker, shared, streams) : refusals,
+    routes: isOn ? httpApiRoutes(broker, { encoding, shared, streams }) : refusals,
     timers: [
       { name: "batches of HTTP readers", intervalMs: TRIM_INTERVAL_MS, run: () => shared.trim() },
     ],

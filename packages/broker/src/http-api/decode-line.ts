@@ -7,7 +7,9 @@ import {
   InputError,
   parseRecordLine,
 } from "@millrace/client-core/internal";
-import type { Encoding } from "./encode-line.js";
+
+/** The parts of a record that are stored as JSON also when they are strings. */
+export type JsonParts = readonly ("key" | "value")[];
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -76,17 +78,16 @@ function headerList(headers: unknown): unknown {
 
 /**
  * Reads a line that `encodeLine` or `millrace consume --json` wrote. A key or value that is
- * other JSON becomes its source text; with the encoding `json` every value but null does.
+ * other JSON becomes its source text; in `asJson` everything but null does.
  * @throws InputError
  */
-export function decodeLine(line: string, encoding: Encoding): DecodedRecord {
+export function decodeLine(line: string, asJson: JsonParts): DecodedRecord {
   const fields = { ...parseRecordLine(line) };
   for (const [name, text] of memberTexts(line)) {
     const json = fields[name];
     const isBytes = isObject(json) && Object.keys(json).join() === "base64";
     const isPlain = typeof json === "string" || isBytes;
-    const isSource =
-      name === "value" ? encoding === "json" || !isPlain : name === "key" && !isPlain;
+    const isSource = (name === "key" || name === "value") && (asJson.includes(name) || !isPlain);
     if (isSource && json !== null) {
       fields[name] = text;
     }

@@ -123,9 +123,10 @@ const send = (): Json => ({
     query("headers", string, "HTTP headers to store as record headers, separated by commas."),
     query(
       "encoding",
-      { enum: ["text", "json"] },
-      "With json, a line's string value keeps its quotes.",
+      { enum: ["text", "json", "schema"] },
+      "With json, a line's string value keeps its quotes. With schema, the topic's latest schema validates and encodes the JSON.",
     ),
+    query("message", string, "The Protobuf message for encoding=schema. Default: the first."),
   ],
   requestBody: {
     description: "The value, byte for byte. In NDJSON each line is a record with at least a value.",

@@ -15,6 +15,7 @@ import type { BrokerServices } from "../broker-services.js";
 import { produceAt } from "../handlers/records/forward-produce.js";
 import type { Call } from "../requests/operation.js";
 import { invalid } from "./parameters.js";
+import { encodedRecords, type JsonEncoding } from "./schema-encoding.js";
 import type { SendRequest } from "./send-request.js";
 import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 
@@ -40,9 +41,11 @@ const RETRY_MS = 50;
 
 export class RecordSender {
   readonly #broker: BrokerServices;
+  readonly #encoding: JsonEncoding;
   #turn = 0;
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: BrokerServices, encoding: JsonEncoding) {
+    this.#encoding = encoding;
     this.#broker = broker;
   }
 
@@ -58,7 +61,7 @@ export class RecordSender {
     const batches = new Map<number, Batch>();
     const places: { readonly batch: Batch; readonly offsetDelta: number }[] = [];
     let totalBytes = 0;
-    for (const record of request.records) {
+    for await (const record of this.#recordsOf(request, call)) {
       const partition = choose(record);
       const batch = batches.get(partition) ?? {
         partition,
@@ -87,6 +90,16 @@ export class RecordSender {
         ? { partition, error: outcome }
         : { partition, offset: outcome.baseOffset + offsetDelta, warning: outcome.errorMessage },
     );
+  }
+
+  #recordsOf(
+    request: SendRequest,
+    { access, caller }: Call,
+  ): Iterable<DecodedRecord> | AsyncIterable<DecodedRecord> {
+    const mayRead = (subject: string): boolean => access.may("read", "subject", subject);
+    return request.encoding === "schema"
+      ? encodedRecords(this.#encoding, request, { caller, mayRead })
+      : request.records(request.encoding === "json" ? ["value"] : []);
   }
 
   /** A request's records without a key go to one partition, so that they keep their order. */

@@ -13,6 +13,7 @@ import { page } from "./pages.js";
 import { numberIn, refuseUnknown } from "./parameters.js";
 import { decodeRead, type ReadRequest } from "./read-request.js";
 import { RecordSender } from "./record-sender.js";
+import type { JsonEncoding } from "./schema-encoding.js";
 import { decodeSend, type SendRequest } from "./send-request.js";
 import type { SharedReads } from "./shared-reads.js";
 import { createLink, userOfLink } from "./signed-links.js";
@@ -22,6 +23,12 @@ import { TopicReader } from "./topic-reader.js";
 interface LinkRequest {
   readonly topic: string;
   readonly lifetimeMs: number;
+}
+
+interface Parts {
+  readonly encoding: JsonEncoding;
+  readonly shared: SharedReads;
+  readonly streams: EventStreams;
 }
 
 const TOPIC_PATH = "/v1/topics/:topic";
@@ -52,10 +59,9 @@ function maxBodyBytes({ partitions }: BrokerServices, request: RouteRequest): nu
 
 export function httpApiRoutes(
   broker: BrokerServices,
-  shared: SharedReads,
-  streams: EventStreams,
+  { encoding, shared, streams }: Parts,
 ): Route[] {
-  const sender = new RecordSender(broker);
+  const sender = new RecordSender(broker, encoding);
   return [
     operationRoute({
       ...common,

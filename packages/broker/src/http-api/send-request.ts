@@ -6,17 +6,24 @@ import type { RecordHeader } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../http/request-bodies.js";
 import type { RouteRequest } from "../http/route.js";
-import { decodeLine } from "./decode-line.js";
-import type { Encoding } from "./encode-line.js";
+import { decodeLine, type JsonParts } from "./decode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "./parameters.js";
+
+export interface SentRecord extends DecodedRecord {
+  /** The number of its line in NDJSON. */
+  readonly line?: number;
+}
 
 export interface SendRequest {
   readonly topic: string;
+  readonly encoding: "text" | "json" | "schema";
+  /** The Protobuf message for the encoding `schema`. */
+  readonly message: string | undefined;
   /**
    * Parses the body step by step.
    * @throws MillraceError `INVALID_REQUEST`, with the number of a malformed line
    */
-  readonly records: Iterable<DecodedRecord>;
+  readonly records: (asJson: JsonParts) => Iterable<SentRecord>;
 }
 
 const LINE_FEED = 0x0a;
@@ -25,7 +32,7 @@ const SECRET_HEADERS = ["authorization", "proxy-authorization", "cookie"];
 const decoder = createTextDecoder({ fatal: true });
 
 export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Array): SendRequest {
-  refuseUnknown(query, ["key", "partition", "headers", "encoding"]);
+  refuseUnknown(query, ["key", "partition", "headers", "encoding", "message"]);
   const { "content-encoding": compression = "identity", "content-type": type = "" } = http.headers;
   if (compression.toLowerCase() !== "identity" && !isGzip(http)) {
     throw invalid(
@@ -33,7 +40,11 @@ export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Arr
     );
   }
   const key = query.get("key");
-  const encoding = choiceIn(query, "encoding", ["text", "json"]) ?? "text";
+  const encoding = choiceIn(query, "encoding", ["text", "json", "schema"]) ?? "text";
+  const message = query.get("message");
+  if (message !== undefined && encoding !== "schema") {
+    throw invalid("the parameter message needs encoding=schema");
+  }
   const single: DecodedRecord = {
     partition: numberIn(query, "partition"),
     timestamp: undefined,
@@ -42,7 +53,9 @@ export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Arr
     headers: copiedHeaders(query.get("headers"), http.headers),
   };
   const topic = params["topic"] ?? "";
-  return { topic, records: NDJSON.test(type) ? linesOf(body, encoding, single) : [single] };
+  const records: SendRequest["records"] = (asJson) =>
+    NDJSON.test(type) ? linesOf(body, asJson, single) : [single];
+  return { topic, encoding, message, records };
 }
 
 /** Returns the named HTTP headers as record headers. An absent header is left out. */
@@ -67,18 +80,18 @@ function copiedHeaders(
 /** @param defaults the key, partition and headers from the query */
 function* linesOf(
   body: Uint8Array,
-  encoding: Encoding,
+  asJson: JsonParts,
   defaults: DecodedRecord,
-): Generator<DecodedRecord> {
+): Generator<SentRecord> {
   for (let start = 0, number = 1; start < body.length; number++) {
     const found = body.indexOf(LINE_FEED, start);
     const end = found < 0 ? body.length : found;
-    const record =
-      end === start ? undefined : recordOf(body.subarray(start, end), number, encoding);
+    const record = end === start ? undefined : recordOf(body.subarray(start, end), number, asJson);
     start = end + 1;
     if (record !== undefined) {
       yield {
         ...record,
+        line: number,
         key: record.key ?? defaults.key,
         partition: record.partition ?? defaults.partition,
         headers: [...defaults.headers, ...record.headers],
@@ -88,11 +101,7 @@ function* linesOf(
 }
 
 /** Returns undefined for a blank line. */
-function recordOf(
-  bytes: Uint8Array,
-  number: number,
-  encoding: Encoding,
-): DecodedRecord | undefined {
+function recordOf(bytes: Uint8Array, number: number, asJson: JsonParts): DecodedRecord | undefined {
   let line: string;
   try {
     // This also removes a byte-order mark and a carriage return.
@@ -103,7 +112,7 @@ function recordOf(
     );
   }
   try {
-    return line === "" ? undefined : decodeLine(line, encoding);
+    return line === "" ? undefined : decodeLine(line, asJson);
   } catch (error) {
     throw error instanceof InputError ? invalid(`line ${number}: ${error.message}`) : error;
   }

@@ -17,7 +17,9 @@ import {
   type RouteRequest,
 } from "../http/route.js";
 import { type Authorization, onCluster } from "../requests/authorization.js";
+import type { Caller } from "../requests/caller.js";
 import type { RegistryHost, SchemaRequest } from "./registry-host.js";
+import { validateJson } from "./validate-json.js";
 
 /** A schema of 1 MiB grows when JSON escapes it. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024;
@@ -141,8 +143,11 @@ export const encodeError = (error: MillraceError): HttpResponse =>
     ? json(error.status, { error_code: error.registryCode, message: error.reason })
     : errorResponse(error);
 
-export const registryAdapters = (host: RegistryHost): RegistryAdapter[] =>
-  table.map(([method, path, name, authorize]) => ({
+function adapterOf(
+  [method, path, name, authorize]: (typeof table)[number],
+  handle: (request: SchemaRequest, caller: Caller) => Promise<string>,
+): RegistryAdapter {
+  return {
     method,
     path,
     name: `schemas.${name}`,
@@ -151,12 +156,22 @@ export const registryAdapters = (host: RegistryHost): RegistryAdapter[] =>
       authorize,
       audit: isChange(name) ? changesOf : "none",
       quota: "time",
-      handle: (_, request, { caller }) => host.execute(request, caller),
+      handle: (_, request, { caller }) => handle(request, caller),
     },
     decode: (route, body) => decode(name, route, body),
     encode: (body) => text(200, body, headers),
     encodeError,
-  }));
+  };
+}
+
+const VALIDATE_PATH = "/subjects/:subject/versions/:version/validate";
+
+export const registryAdapters = (host: RegistryHost): RegistryAdapter[] => [
+  ...table.map((row) => adapterOf(row, (request, caller) => host.execute(request, caller))),
+  adapterOf(["POST", VALIDATE_PATH, "getVersion", onSubject("read")], (request, caller) =>
+    validateJson(host.encoders, request, caller),
+  ),
+];
 
 /** Labels a response with the JSON type that the request prefers, as Confluent's registry does. */
 function negotiating(route: OperationRoute): OperationRoute {

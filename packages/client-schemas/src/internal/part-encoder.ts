@@ -1,4 +1,4 @@
-// Encodes JSON text with a subject's latest schema, for the CLI and the dashboard.
+// Encodes JSON text with a subject's latest schema, for the CLI, the dashboard and HTTP.
 
 import { isMillraceError } from "@millrace/protocol";
 import type { SchemaVersion } from "../schema.js";
@@ -33,7 +33,7 @@ export function latestVersion(
 }
 
 export async function loadPartEncoder(
-  registry: SchemaRegistry,
+  registry: Pick<SchemaRegistry, "get">,
   version: SchemaVersion,
   options: {
     readonly part: RecordPart;

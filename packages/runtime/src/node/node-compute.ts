@@ -12,6 +12,7 @@ import { nativeZstd } from "./compression/native-zstd.js";
 import { PortableZstd } from "./compression/portable-zstd.js";
 import { fastestCrc32c } from "./native-crc32c.js";
 import { plain } from "./plain-bytes.js";
+import { runLimited } from "./run-limited.js";
 
 const derive = promisify(pbkdf2);
 
@@ -28,6 +29,7 @@ const none: Codec = {
 class NodeCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
   readonly crc32c = fastestCrc32c();
+  readonly runLimited = runLimited;
   readonly sha512 = {
     digest: (bytes: Uint8Array): Uint8Array => plain(createHash("sha512").update(bytes).digest()),
     hmac: (key: Uint8Array, message: Uint8Array): Uint8Array =>

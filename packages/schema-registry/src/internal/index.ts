@@ -3,6 +3,8 @@
  * @packageDocumentation
  */
 
+export { compilePattern } from "../formats/json-schema/compile-pattern.js";
+export { loadJsonValidation } from "../formats/json-schema/load-validation.js";
 export { SchemaMerge } from "../schema-merge.js";
 export { contentOf } from "../state/fields.js";
 export type { Fields, Version } from "../state/records.js";

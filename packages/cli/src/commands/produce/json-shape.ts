@@ -7,7 +7,7 @@ import {
   type ValueKind,
   type ValueShape,
 } from "@millrace/client-schemas/internal";
-import { compilePattern } from "./json-validation.js";
+import { compilePattern } from "@millrace/schema-registry/internal";
 
 type Keywords = Readonly<Record<string, unknown>>;
 

@@ -8,6 +8,7 @@ import {
   latestVersion,
   loadPartEncoder,
   type RecordPart,
+  referencesInOrder,
   SchemaLease,
   type ValueShape,
 } from "@millrace/client-schemas/internal";
@@ -94,8 +95,9 @@ async function partEncoder(
   }).catch(unusable);
   const validate =
     source.schemaType === "JSON"
-      ? await import("./json-validation.js")
-          .then(({ jsonValidation }) => jsonValidation(source))
+      ? await import("@millrace/schema-registry/internal")
+          .then(({ loadJsonValidation }) => loadJsonValidation())
+          .then((compile) => compile(source.schema, referencesInOrder(source)))
           .catch(unusable)
       : undefined;
   const shape = known ?? (await import("./json-shape.js")).jsonShape(source);
@@ -105,7 +107,10 @@ async function partEncoder(
       if (!isUtf8(bytes)) {
         throw new DataError("it is not UTF-8");
       }
-      validate?.(text);
+      const problem = validate?.(text);
+      if (problem !== undefined) {
+        throw new DataError(problem);
+      }
       return fromJson(text);
     } catch (cause) {
       if (cause instanceof SyntaxError) {

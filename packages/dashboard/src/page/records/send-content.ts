@@ -96,25 +96,38 @@ function bytesOf({ encoding, text }: Typed, part: RecordPart): string | Uint8Arr
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
-function encoded(text: string, part: RecordPart, { fromJson, version }: PartEncoder): Uint8Array {
+async function encoded(
+  text: string,
+  part: RecordPart,
+  { fromJson, source, version }: PartEncoder,
+): Promise<Uint8Array> {
+  let bytes: Uint8Array;
   try {
     JSON.parse(text);
-    return fromJson(text);
+    bytes = fromJson(text);
   } catch (cause) {
     const problem = cause instanceof DataError ? cause.describe() : (cause as Error).message;
     const schema = `version ${version.version} of ${version.subject}`;
     throw new Error(`${labels[part]}: it does not match ${schema}: ${problem}`, { cause });
   }
+  const problem =
+    source.schemaType === "JSON"
+      ? await registry().problemWith(version, text, callOptions)
+      : undefined;
+  if (problem !== undefined) {
+    throw new Error(`${labels[part]}: ${problem}`);
+  }
+  return bytes;
 }
 
 type Content = { -readonly [Name in "key" | "value" | "headers"]: ProducerRecord[Name] };
 
 /** Returns what the form sends. The unchanged fields of an `original` keep their bytes. */
-export function contentOf(
+export async function contentOf(
   form: Readonly<Record<RecordPart, Typed>> & { readonly headers: string },
   original: ConsumerRecord | undefined,
   encoders: Encoders,
-): Content {
+): Promise<Content> {
   const headers =
     form.headers === headerText(original) ? shownHeaders(original) : headersOf(form.headers);
   const content: Content = { key: null, value: null, headers };
@@ -127,7 +140,7 @@ export function contentOf(
       content[part] = original[part];
       content.headers = [...(content.headers ?? []), ...ids];
     } else if (encoder !== undefined && encodingOf(typed, encoder) === "schema") {
-      content[part] = encoded(typed.text, part, encoder);
+      content[part] = await encoded(typed.text, part, encoder);
       encoder.stamp.apply(content);
     } else {
       content[part] = bytesOf(typed, part);

@@ -42,7 +42,7 @@ export function SendDialog({
   const send = async (): Promise<void> => {
     const sent = await sharedProducer().send({
       topic,
-      ...contentOf({ key, value, headers }, record, encoders ?? {}),
+      ...(await contentOf({ key, value, headers }, record, encoders ?? {})),
       ...(partition === "" ? {} : { partition: Number(partition) }),
     });
     onClose();
@@ -126,7 +126,6 @@ function BytesField({
       {encoding === "schema" && encoder !== undefined ? (
         <small>
           JSON, sent with version {encoder.version.version} of {encoder.version.subject}.
-          {encoder.source.schemaType === "JSON" ? " Only its syntax is checked here." : ""}
         </small>
       ) : null}
     </div>

@@ -1,23 +1,15 @@
-// Validates JSON text against a JSON Schema from the registry.
+// Validates JSON text against a JSON Schema from the registry, for the CLI, the dashboard and HTTP.
 
-import { DataError, referencesInOrder, type SchemaSource } from "@millrace/client-schemas/internal";
 import { Ajv, type ErrorObject } from "ajv";
 import { Ajv2019 } from "ajv/dist/2019.js";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import Ajv04 from "ajv-draft-04";
-
-/** Many patterns have escapes, such as `\-`, that JavaScript refuses in its Unicode mode. */
-export function compilePattern(pattern: string): RegExp {
-  try {
-    return new RegExp(pattern, "u");
-  } catch {
-    return new RegExp(pattern);
-  }
-}
+import { compilePattern } from "./compile-pattern.js";
 
 /** The registry has checked the schemas themselves. `format` is an annotation. */
 const OPTIONS = {
   strict: false,
+  logger: false,
   validateSchema: false,
   validateFormats: false,
   code: { regExp: Object.assign(compilePattern, { code: "compilePattern" }) },
@@ -44,21 +36,31 @@ function describe({ instancePath, message, params, propertyName }: ErrorObject):
   return `$${instancePath} ${message}${shown}`;
 }
 
-/** The returned function throws a `DataError` or a `SyntaxError`. */
-export function jsonValidation(source: SchemaSource): (text: string) => void {
-  const schema = JSON.parse(source.schema);
+/** `$async` is Ajv's own keyword. It would make the verdict a promise. */
+const parseSchema = (text: string): { readonly $schema?: string } =>
+  JSON.parse(text, (name, value: unknown) =>
+    name === "$async" && value === true ? undefined : value,
+  );
+
+/**
+ * Returns the function that describes why a JSON text is invalid, or returns undefined. That function
+ * throws a `SyntaxError` for other text.
+ * @param references each one behind those that it references
+ */
+export function jsonValidation(
+  text: string,
+  references: readonly { readonly name: string; readonly schema: string }[],
+): (json: string) => string | undefined {
+  const schema = parseSchema(text);
   const ajv = validatorFor(String(schema.$schema));
   if (!String(schema.$schema).includes("draft-04")) {
     // Ajv refuses this keyword of draft 4, which later drafts ignore.
     ajv.removeKeyword("id");
   }
-  for (const reference of referencesInOrder(source)) {
-    ajv.addSchema(JSON.parse(reference.schema), reference.name);
+  for (const reference of references) {
+    ajv.addSchema(parseSchema(reference.schema), reference.name);
   }
   const validate = ajv.compile(schema);
-  return (text) => {
-    if (!validate(JSON.parse(text))) {
-      throw new DataError((validate.errors ?? []).map(describe).join(", "));
-    }
-  };
+  return (json) =>
+    validate(JSON.parse(json)) ? undefined : (validate.errors ?? []).map(describe).join(", ");
 }
