@@ -27,7 +27,7 @@ import {
   rule,
   textOf,
 } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import {
   type CloseOptions,
   closeOptions,
@@ -293,6 +293,7 @@ export abstract class Client implements AsyncDisposable {
     topic: string,
     options: { readonly signal?: AbortSignalLike | undefined } = {},
   ): Promise<DeadLetterTopic> {
+    warnOfUnknown(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
     return readDeadLetters(this.#open, topic, options.signal);
   }
 
@@ -305,6 +306,7 @@ export abstract class Client implements AsyncDisposable {
     places: readonly RecordPlace[],
     options: { readonly signal: AbortSignalLike },
   ): Promise<ReadonlyMap<string, number>> {
+    warnOfUnknown(options, ["signal"], warnerOf(this.#cluster.runtime.logger));
     return recordTimes(this.#open, places, options.signal);
   }
 

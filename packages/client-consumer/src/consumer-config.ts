@@ -31,6 +31,7 @@ import {
 import type { StartPosition } from "./partitions/start-lookup.js";
 import type { DeadLetterProducer } from "./processing/dead-letters.js";
 import type { AroundAttempt } from "./processing/record-handler.js";
+import { habitsOfRun } from "./processing/run-options.js";
 
 /** One partition, with a start of its own if it names one. */
 export interface AssignedPartition {
@@ -170,10 +171,9 @@ export const consumerOptions = {
   retryBackoffMaxMs: withDefault(delay, 1_000),
 } satisfies OptionTable<ConsumerOptions & ConsumerSurroundings>;
 
-const ofRun = "that is for run(handler, { ... })";
-
 /** Options of kafkajs and of Kafka's other clients. */
 const consumerHabits: OptionHints = {
+  ...habitsOfRun,
   groupId: 'write group: "..."',
   "group.id": 'write group: "..."',
   "group.instance.id": 'write instanceId: "..."',
@@ -197,8 +197,6 @@ const consumerHabits: OptionHints = {
   eachBatch: "write for await (const batch of consumer.batches())",
   partitionsConsumedConcurrently: "write run(handler, { concurrency })",
   mode: 'the only mode is "queue", for consumer() of a Millrace or for new QueueConsumer()',
-  concurrency: ofRun,
-  orderBy: ofRun,
   signal: "that is for records(), batches() and run()",
 };
 

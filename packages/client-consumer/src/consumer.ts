@@ -1,5 +1,6 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
+import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ConsumerBatch } from "./consumer-batch.js";
 import { type ConsumerConstructorOptions, startPosition } from "./consumer-config.js";
@@ -224,6 +225,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Idempotent.
    */
   close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    warnOfUnknown(options, ["timeoutMs"], warnerOf(this.#core.client.runtime.logger));
     return this.#core.close(options.timeoutMs);
   }
 

@@ -8,6 +8,7 @@ import {
   throwIfAborted,
   underSignal,
 } from "@millrace/client-core";
+import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { Offset } from "@millrace/protocol";
 import { type AbortSignalLike, createTextDecoder, type Timer } from "@millrace/runtime";
 import { Consumer } from "./consumer.js";
@@ -49,6 +50,7 @@ export function originalOf(
   topic: string,
   options?: { readonly group?: string | undefined },
 ): Omit<DeadLetter, "timestamp"> {
+  warnOfUnknown(options ?? {}, ["group"], warnerOf());
   const target = options?.group === undefined ? [] : [replayTargetHeader(topic, options.group)];
   const headers = [...originalHeaders(record), ...target];
   return { topic, key: record.key, value: record.value, headers };

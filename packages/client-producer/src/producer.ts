@@ -5,6 +5,7 @@ import {
   AbortSource,
   abortSignal,
   numberFrom,
+  type OptionHints,
   type OptionTable,
   onAbort,
   optional,
@@ -29,6 +30,7 @@ import { BufferSpace } from "./intake/buffer-space.js";
 import { DelayedSends } from "./intake/delayed-sends.js";
 import { Envelopes } from "./intake/envelopes.js";
 import { createPartitioner, type Partitioner } from "./intake/partitioner.js";
+import { jobHabits, optionalFields } from "./intake/record-fields.js";
 import { RecordIntake } from "./intake/record-intake.js";
 import {
   DelayedCall,
@@ -279,13 +281,13 @@ export class Producer implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const nowMs = this.#client.runtime.clock.nowMs();
       if (!isList(input)) {
-        const record = takeRecord(input, nowMs);
+        const record = takeRecord(input, nowMs, this.#warn);
         const Call = record.schedule === undefined ? SingleCall : DelayedCall;
         submit(new Call(record, resolve, reject));
         return;
       }
       const bulk = new BulkSend(input.length);
-      for (const call of listCalls(input, nowMs, bulk)) {
+      for (const call of listCalls(input, nowMs, bulk, this.#warn)) {
         submit(call);
       }
       resolve(bulk.promise);
@@ -391,9 +393,21 @@ export const closeOptions = {
 
 const sendOptions = { signal: optional(abortSignal) } satisfies OptionTable<SendOptions>;
 
+const ofRecord = (field: string): string =>
+  `that is a field of the record: send({ topic, value, ${field} })`;
+
+const sendHabits: OptionHints = {
+  ...jobHabits,
+  ...Object.fromEntries(optionalFields.map((field) => [field, ofRecord(field)])),
+  delay: ofRecord("delayMs"),
+  ttl: ofRecord("ttlMs"),
+  acks: "that is for producer({ ... })",
+  compression: "that is for producer({ ... })",
+};
+
 function signalOf(options: SendOptions, warn: Warn): AbortSignalLike | undefined {
   try {
-    return readOptions(options, sendOptions, {}, warn).signal;
+    return readOptions(options, sendOptions, sendHabits, warn).signal;
   } catch (error) {
     throw argumentError(reasonOf(error), error);
   }

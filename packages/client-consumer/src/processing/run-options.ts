@@ -98,7 +98,10 @@ export const runOptions = {
   concurrency: withDefault(integerFrom(1, 1_000), 1),
   orderBy: withDefault(oneOf("key", "partition"), "partition"),
   retry: optional(
-    objectOf<RetryOptions>(retryTable, { retries: "write attempts: one more than retries" }),
+    objectOf<RetryOptions>(retryTable, {
+      retries: "write attempts: one more than retries",
+      delay: "write backoffMs",
+    }),
   ),
   deadLetter: optional(
     rule<string>("a topic's name", (value) => typeof value === "string" && value !== ""),
@@ -109,7 +112,29 @@ export const runOptions = {
   signal: signalOption,
 } satisfies OptionTable<RunOptions>;
 
+/** Options of BullMQ's workers. */
+const workerHabits: OptionHints = {
+  limiter: "there is no rate limit; concurrency limits each worker",
+  lockDuration:
+    "the worker renews its locks; the broker's group.share.record.lock.duration.ms sets their length",
+  attempts: "write run(handler, { retry: { attempts } })",
+  backoff: "write run(handler, { retry: { attempts, backoffMs } })",
+};
+
+/** Hints for options of a run, or of a worker of BullMQ, that are passed to its consumer. */
+export const habitsOfRun: OptionHints = {
+  ...workerHabits,
+  ...Object.fromEntries(
+    Object.keys(runOptions).map((name) => [name, "that is for run(handler, { ... })"]),
+  ),
+};
+
 const runHabits: OptionHints = {
+  ...workerHabits,
+  backoffMs: "write retry: { attempts, backoffMs }",
+  from: "that is for consumer({ ... })",
+  group: "that is for consumer({ ... })",
+  mode: "that is for consumer({ ... })",
   partitionsConsumedConcurrently: "write concurrency",
   timeout: "write timeoutMs",
 };

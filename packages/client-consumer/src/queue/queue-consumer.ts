@@ -1,5 +1,6 @@
 // The public API of a consumer in queue mode.
 
+import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { ConsumerEvents } from "../consumer-events.js";
 import type { ConsumerHealth } from "../partitions/consumer-health.js";
 import type { IterationOptions } from "../reading/delivery.js";
@@ -78,6 +79,8 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * and releases what is left. Idempotent.
    */
   close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    const { logger } = this.#worker.context.link.client.runtime;
+    warnOfUnknown(options, ["timeoutMs"], warnerOf(logger));
     return this.#worker.close(options.timeoutMs);
   }
 

@@ -18,7 +18,7 @@ import {
   startPosition,
 } from "../consumer-config.js";
 import { isPattern } from "../group-options.js";
-import type { RunOptions } from "../processing/run-options.js";
+import { habitsOfRun, type RunOptions } from "../processing/run-options.js";
 
 /** Options of a consumer in queue mode. */
 export interface QueueConsumerOptions
@@ -84,7 +84,7 @@ const queueHints: OptionHints = {
       .filter((name) => !(name in queueOptions))
       .map((name) => [name, 'mode: "queue" has no such option']),
   ),
-  concurrency: "that is for run(handler, { ... })",
+  ...habitsOfRun,
 };
 
 export interface QueueConfig extends Omit<ConfigOf<typeof queueOptions>, "group" | "topics"> {

@@ -3,7 +3,14 @@
  * @packageDocumentation
  */
 export { describeCauses, describeError } from "../error-text.js";
-export { checkUnknown, nearMissOf, type Warn, warnerOf } from "../options/unknown-options.js";
+export {
+  checkUnknown,
+  nearMissOf,
+  type Warn,
+  warnerOf,
+  warnOfUnknown,
+} from "../options/unknown-options.js";
+export { printableName } from "../options/wording.js";
 export { LASTING_MS, logRetry, type RetriedWork } from "../retry-log.js";
 export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";

@@ -76,6 +76,18 @@ export function checkUnknown(given: object, known: KnownNames): string[] {
   return warnings;
 }
 
+/** As `checkUnknown`, for a call that takes any object: a near miss is a warning too. */
+export function warnOfUnknown(given: object, names: readonly string[], warn: Warn): void {
+  for (const [name, value] of Object.entries(given ?? {})) {
+    if (!names.includes(name) && value !== undefined) {
+      const meant = nearMissOf(name, names);
+      const advice =
+        meant === undefined ? `there are ${names.join(", ")}` : `did you mean ${meant}?`;
+      warn(`${printableName(name)}: unknown option; ${advice}`);
+    }
+  }
+}
+
 /** Returns the candidate that `name` misspells, or abbreviates by at most half. */
 export function nearMissOf(name: string, candidates: readonly string[]): string | undefined {
   if (name.length > NAME_LENGTH_MAX) {

@@ -2,6 +2,7 @@
 // names several topics makes one call for each: order counts within a topic only, and topics do not
 // wait for each other.
 
+import type { Warn } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { ProducerBatch } from "../batches/producer-batch.js";
 import type { ProducerRecord, RecordMetadata } from "../producer-record.js";
@@ -141,12 +142,13 @@ export function listCalls(
   records: readonly ProducerRecord[],
   nowMs: number,
   bulk: BulkSend,
+  warn: Warn,
 ): readonly SendCall[] {
   const parts = new Map<string, ListPart>();
   const delayed: DelayedCall[] = [];
   for (const [index, input] of records.entries()) {
     try {
-      const record = takeRecord(input, nowMs, index);
+      const record = takeRecord(input, nowMs, warn, index);
       if (record.schedule !== undefined) {
         const resolve = (metadata: RecordMetadata): void => bulk.acknowledge(index, metadata);
         delayed.push(new DelayedCall(record, resolve, (error) => bulk.refuse(1, error)));

@@ -2,12 +2,13 @@
 // reach. Everything behind this file relies on the types.
 
 import { isBytes, kindOf } from "@millrace/client-core";
-import { nearMissOf } from "@millrace/client-core/internal";
+import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
 import { EXPIRY_HEADER } from "@millrace/protocol/internal";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
+import { checkFields } from "./record-fields.js";
 import { type Schedule, timesOf } from "./record-times.js";
 
 /**
@@ -23,13 +24,21 @@ export interface TakenRecord extends RecordInput {
 
 type Header = NonNullable<ProducerRecord["headers"]>[number];
 
+const warnOnConsole = warnerOf();
+
 const CONTENT = "a string, bytes or null";
 
 /**
  * `nowMs` is the timestamp of a record without one; `index` is the record's place in its list.
+ * `warn` reports fields that are ignored, by default on the console.
  * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or cannot be read
  */
-export function takeRecord(input: ProducerRecord, nowMs: number, index?: number): TakenRecord {
+export function takeRecord(
+  input: ProducerRecord,
+  nowMs: number,
+  warn: Warn = warnOnConsole,
+  index?: number,
+): TakenRecord {
   try {
     if (typeof input !== "object" || input === null) {
       throw mismatch("", "{ topic, value }", input);
@@ -51,7 +60,7 @@ export function takeRecord(input: ProducerRecord, nowMs: number, index?: number)
       const got = typeof timestamp === "number" ? timestamp : kindOf(timestamp);
       throw new Misfit("timestamp", `expected whole milliseconds since 1970, got ${got}`);
     }
-    checkNames(input);
+    checkFields(input, warn);
     const taken = headers === undefined ? undefined : takeHeaders(headers);
     const record = { topic, key, value, partition, headers: taken, timestamp };
     const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
@@ -65,43 +74,6 @@ function withTimes(record: TakenRecord, input: ProducerRecord, nowMs: number): T
   const { expiresAtMs, schedule } = timesOf(input, nowMs);
   const expiry = expiresAtMs === undefined ? [] : [{ key: EXPIRY_HEADER, value: `${expiresAtMs}` }];
   return { ...record, headers: [...(record.headers ?? []), ...expiry], schedule };
-}
-
-/** A misspelling of these optional fields would otherwise go unnoticed. */
-const optionalFields = [
-  "key",
-  "partition",
-  "headers",
-  "timestamp",
-  "deliverAt",
-  "delayMs",
-  "ttlMs",
-] as const;
-
-/**
- * More than its fields is fine: a record that was read has an offset, too. But a misspelt key would
- * be lost in silence.
- */
-function checkNames(input: ProducerRecord): void {
-  for (const name in input) {
-    switch (name) {
-      case "topic":
-      case "key":
-      case "value":
-      case "partition":
-      case "headers":
-      case "timestamp":
-      case "deliverAt":
-      case "delayMs":
-      case "ttlMs":
-        continue;
-    }
-    const missing = optionalFields.filter((field) => input[field] === undefined);
-    const meant = nearMissOf(name, missing);
-    if (meant !== undefined) {
-      throw new Misfit(name, `unknown field; did you mean ${meant}?`);
-    }
-  }
 }
 
 function isContent(value: unknown): value is Uint8Array | string | null {

@@ -44,7 +44,7 @@ export class GroupResults {
    *   partition, too large
    */
   async collect(work: (send: HeldRecords["send"]) => unknown): Promise<HeldRecords> {
-    const held = new HeldRecords(this.#client.runtime.clock);
+    const held = new HeldRecords(this.#client.runtime);
     try {
       await work(held.send);
     } finally {

@@ -1,7 +1,8 @@
 // Buffers the records that a transaction's callback or a handler sends, until it returns.
 
+import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
-import { type Clock, createTextEncoder } from "@millrace/runtime";
+import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import { type TakenRecord, takeRecord } from "../intake/taken-record.js";
 import type { ProducerRecord } from "../producer-record.js";
@@ -21,11 +22,13 @@ const encoded = <Content>(content: Content): Exclude<Content, string> | Uint8Arr
 export class HeldRecords {
   readonly records: TakenRecord[] = [];
   readonly #clock: Pick<Clock, "nowMs">;
+  readonly #warn: Warn;
   #bytes = 0;
   #isOver = false;
 
-  constructor(clock: Pick<Clock, "nowMs">) {
+  constructor({ clock, logger }: Pick<ClientRuntime, "clock" | "logger">) {
     this.#clock = clock;
+    this.#warn = warnerOf(logger);
   }
 
   /** By estimate. */
@@ -40,7 +43,7 @@ export class HeldRecords {
         "send was called after its callback had ended: await all work inside the callback",
       );
     }
-    const taken = takeRecord(input, this.#clock.nowMs());
+    const taken = takeRecord(input, this.#clock.nowMs(), this.#warn);
     const headers = taken.headers?.map(({ key, value }) => ({ key, value: encoded(value) }));
     const record = { ...taken, key: encoded(taken.key), value: encoded(taken.value), headers };
     this.#bytes += RecordBatchBuilder.estimateBytes(record);

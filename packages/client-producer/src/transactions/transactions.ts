@@ -94,7 +94,7 @@ export class Transactions {
     if (signal?.aborted) {
       throw nothingCommitted(abortedError(signal));
     }
-    const held = new HeldRecords(this.#client.runtime.clock);
+    const held = new HeldRecords(this.#client.runtime);
     try {
       const result = await callback({ send: held.send });
       held.end();

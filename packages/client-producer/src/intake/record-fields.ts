@@ -1,0 +1,68 @@
+// The rule for names that a record does not have. A near miss of a field throws, and any other name
+// is ignored with one warning.
+
+import { nearMissOf, printableName, type Warn } from "@millrace/client-core/internal";
+import type { ProducerRecord } from "../producer-record.js";
+import { Misfit } from "./misfit.js";
+
+/** A misspelling of these optional fields would otherwise go unnoticed. */
+export const optionalFields = [
+  "key",
+  "partition",
+  "headers",
+  "timestamp",
+  "deliverAt",
+  "delayMs",
+  "ttlMs",
+] as const;
+
+/** A record that was read can be sent as it is. */
+const fieldsOfReadRecords: ReadonlySet<string> = new Set(["attempt", "offset", "untyped"]);
+
+const ofWorker = "the worker sets that: run(handler, { retry: { attempts, backoffMs } })";
+const ofRetention = "a record stays for its topic's retention.ms";
+const noDeduplication = "records are not deduplicated by an id; make the handler idempotent";
+const noPriorities = "there are no priorities; use one topic for each";
+
+/** The job options of BullMQ, each with the advice what to do instead. */
+export const jobHabits: Readonly<Record<string, string>> = {
+  jobId: noDeduplication,
+  deduplication: noDeduplication,
+  attempts: ofWorker,
+  backoff: ofWorker,
+  priority: noPriorities,
+  lifo: noPriorities,
+  removeOnComplete: ofRetention,
+  removeOnFail: ofRetention,
+  repeat: "there are no repeated jobs; let the handler send its next run with deliverAt",
+};
+
+/** @throws Misfit for a near miss of a field that is not given */
+export function checkFields(input: ProducerRecord, warn: Warn): void {
+  for (const name in input) {
+    switch (name) {
+      case "topic":
+      case "key":
+      case "value":
+      case "partition":
+      case "headers":
+      case "timestamp":
+      case "deliverAt":
+      case "delayMs":
+      case "ttlMs":
+        continue;
+    }
+    const missing = optionalFields.filter((field) => input[field] === undefined);
+    const meant = nearMissOf(name, missing);
+    if (meant !== undefined) {
+      throw new Misfit(name, `unknown field; did you mean ${meant}?`);
+    }
+    const isData = !["undefined", "function"].includes(typeof input[name as "key"]);
+    if (isData && !fieldsOfReadRecords.has(name)) {
+      const advice = Object.hasOwn(jobHabits, name)
+        ? jobHabits[name]
+        : `put data into value or headers; there are topic, value, ${optionalFields.join(", ")}`;
+      warn(`${printableName(name)}: unknown field of a record; ${advice}`);
+    }
+  }
+}
