@@ -84,7 +84,7 @@ export function repartitionedTable(
         const known = state.get(id);
         if (known === undefined || replaces(row, parse(known))) {
           const checked = checkRow(table, id, row.packed, task.hasSchemaIds);
-          noteRow(task, `${name}/${id}`, checked);
+          noteRow(task, name, id, checked);
           const dueAt = row.packed === null ? row.timestamp + TOMBSTONE_MS : undefined;
           state.set(id, record.value, dueAt);
           emit(withValue(record, checked.value), id);

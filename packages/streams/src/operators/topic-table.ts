@@ -25,7 +25,7 @@ export interface TableTopic extends Pick<Input, "key" | "topic" | "value"> {
 /** A decoded value: null for a tombstone, and for an invalid value, which has a `problem`. */
 interface CheckedRow {
   readonly value: unknown;
-  readonly problem?: MillraceError;
+  readonly problem?: MillraceError | undefined;
 }
 
 /** The value of a record that `tableInput` has decoded. */
@@ -77,7 +77,16 @@ export function checkRow(
 }
 
 /** Keeps a warning for as long as a key's latest value is invalid. */
-export function noteRow({ warnings }: TaskContext, subject: string, { problem }: CheckedRow): void {
+export function noteRow(
+  { warnings }: TaskContext,
+  topic: string,
+  id: string,
+  { problem }: CheckedRow,
+): void {
+  if (problem === undefined && warnings.isEmpty) {
+    return;
+  }
+  const subject = `${topic}/${id}`;
   warnings.delete(subject);
   if (problem !== undefined) {
     warnings.add(subject, problem.message);
@@ -104,7 +113,13 @@ export function tableInput(table: TableTopic): Input {
     if (row.problem !== undefined && table.isStrict()) {
       throw undecodable(source, "value", row.problem);
     }
-    const change: TableChange = { ...row, packed, partition, keyBytes };
+    const change: TableChange = {
+      value: row.value,
+      problem: row.problem,
+      packed,
+      partition,
+      keyBytes,
+    };
     return { record: withValue(record, change), id };
   };
   return { ...input, decode };
@@ -124,7 +139,7 @@ export function topicTable(table: TableTopic): TableSource {
       const push: Push = (record, optionalId) => {
         const id = requireKey(optionalId, name);
         const { packed, value }: TableChange = record.value;
-        noteRow(task, `${name}/${id}`, record.value);
+        noteRow(task, name, id, record.value);
         task.checkKey(name, id);
         if (packed === null) {
           state.delete(id);

@@ -15,6 +15,10 @@ export class Warnings {
     this.#logger = logger;
   }
 
+  get isEmpty(): boolean {
+    return this.#texts.size === 0;
+  }
+
   get texts(): string[] {
     return [...this.#texts.values()];
   }

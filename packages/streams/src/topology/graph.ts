@@ -48,7 +48,11 @@ export interface TaskContext {
    * @throws FatalError if another task holds that state
    */
   checkKey(store: string, id: string, probe?: StateProbe): void;
-  readonly warnings: { add(subject: string, text: string): void; delete(subject: string): void };
+  readonly warnings: {
+    readonly isEmpty: boolean;
+    add(subject: string, text: string): void;
+    delete(subject: string): void;
+  };
 }
 
 export interface Operator {
