@@ -67,16 +67,16 @@ function checked<T>(data: T, expected: string, fits: boolean): T {
 
 /** UTF-8 text. */
 export const text = (): Serde<string> => ({
-  encoding: "text",
   serialize: (data) => checked(data, "a string", typeof data === "string"),
   deserialize: (bytes) => decode(present(bytes)),
+  encoding: "text",
 });
 
 /** Bytes as they are; what is read is a view. */
 export const bytes = (): Serde<Uint8Array> => ({
-  encoding: "bytes",
   serialize: (data) => checked(data, "bytes", isBytes(data)),
   deserialize: present,
+  encoding: "bytes",
 });
 
 /**
@@ -84,9 +84,9 @@ export const bytes = (): Serde<Uint8Array> => ({
  * Values whose content JSON would lose (`Map`, `Set`, `NaN`, `Infinity`) are refused.
  */
 export const json = <T>(): Serde<T> => ({
-  encoding: "json",
   serialize: writeJson,
   deserialize: (content) => readJson(present(content)) as T,
+  encoding: "json",
 });
 
 /** Also takes null: a record without a key, or a tombstone. */
