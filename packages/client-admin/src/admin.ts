@@ -209,7 +209,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Changes the named settings of a topic, a broker or the cluster, and keeps the others.
+   * Changes the named settings of a topic, and keeps the others. A broker's and the cluster's are refused.
    * @throws MillraceError `INVALID_CONFIG`, ...
    */
   async alterConfig(

@@ -1,4 +1,4 @@
-// What a seed is made of: the sizes of the clusters, and the operator's steps.
+// The plan of one seed: the sizes of the clusters, and the operator's steps.
 
 import type { Simulation } from "@millrace/simulation";
 

@@ -1,4 +1,4 @@
-// What an operator does to one topic of the active cluster.
+// An operator's steps on one topic of the active cluster.
 
 import type { Site } from "../mirrors/site.js";
 import { checkReplicas } from "./cluster-checks.js";
