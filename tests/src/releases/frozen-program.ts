@@ -16,7 +16,7 @@ export async function runFrozenProgram(release: string, root: string): Promise<s
   const directory = mkdtempSync(join(tmpdir(), "millrace-program-"));
   const cli = join(root, "packages/cli/dist/main.cjs");
   const env = { PATH: process.env["PATH"], TZ: "UTC", XDG_CONFIG_HOME: directory };
-  const config = join(recordsFolder, release, "config.json");
+  const config = join(recordsFolder, release, "config.jsonc");
   const start = [cli, "start", "--port", "0", "--json", "--log-level", "error"];
   const broker = spawn(process.execPath, existsSync(config) ? [...start, "-c", config] : start, {
     cwd: directory,
