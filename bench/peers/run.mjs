@@ -46,7 +46,7 @@ if (process.argv.includes("--newest-node")) {
 }
 /** Comparisons with a program of their own. */
 const own = [
-  "replicated",
+  "sustained",
   "consume-produce",
   "streams",
   "codecs",

@@ -100,7 +100,7 @@ public final class Driver {
 
   private JsonNode run() throws Exception {
     Map<String, String> config = JSON.convertValue(job.get("topicConfig"), new TypeReference<>() {});
-    admin.createTopics(List.of(new NewTopic(topic, partitions, (short) job.get("replicas").asInt()).configs(config))).all().get();
+    admin.createTopics(List.of(new NewTopic(topic, partitions, (short) 1).configs(config))).all().get();
     // Answers once every partition has its log: making a thousand of them takes a while that is not producing.
     storedRecords();
     switch (workload.get("kind").asText()) {

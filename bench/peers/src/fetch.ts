@@ -113,6 +113,7 @@ export function fetchKafka(say: Say): void {
     "-cp",
     join(lib, "*"),
     join(here, "java", "Driver.java"),
+    join(here, "java", "Load.java"),
     join(here, "java", "Service.java"),
     join(here, "java", "WindowedCount.java"),
   ]);

@@ -18,8 +18,6 @@ export interface Job {
   readonly scratchDirectory: string;
   /** Configuration of the topic, where durability is the topic's affair. */
   readonly topicConfig: Readonly<Record<string, string>>;
-  /** Of each partition, on brokers of their own. Where there are no brokers to choose from it is 1. */
-  readonly replicas: number;
   readonly workload: Workload;
   readonly warmUpSeconds: number;
   readonly seconds: number;

@@ -14,8 +14,9 @@ import { listText, minutes, planText } from "./overview.js";
 import { here, withoutPaths } from "./places.js";
 import { plan, type Session } from "./plan.js";
 import { Progress } from "./progress.js";
-import { kafkaClientsText, writeFigures } from "./report/kafka-clients.js";
+import { kafkaClientsText } from "./report/kafka-clients.js";
 import { writeReport } from "./report/write.js";
+import { writeFigures } from "./report/write-figures.js";
 import {
   emptyResults,
   isDone,
@@ -160,7 +161,7 @@ async function measure(options: Options): Promise<void> {
     say(`there was no time for ${skipped} measurements; the same command goes on with them`);
   }
   if (options.isKafkaClients) {
-    writeFigures("--kafka-clients", kafkaClientsText(results));
+    console.log(kafkaClientsText(results));
   }
   if (failed > 0) {
     say(`${failed} measurements failed; the same command tries them again`);

@@ -22,7 +22,7 @@ export const profiles = {
 } as const satisfies Record<string, Profile>;
 
 export interface Options {
-  /** Kafka's clients with both brokers behind them: their table goes to docs/kafka-benchmarks.md. */
+  /** Kafka's clients with both brokers behind them: their table is printed. */
   readonly isKafkaClients: boolean;
   readonly clients: readonly Client[];
   readonly workloads: readonly Workload[];
@@ -52,7 +52,7 @@ Measures Millrace and its peers with the same workloads, each server in a proces
 
   --all                every client: ${clients.map(({ name }) => name).join(", ")}
   --peer NAMES         some of them, comma-separated
-  --kafka-clients      Kafka's clients, once with Kafka and once with Millrace behind them; the table goes to docs/kafka-benchmarks.md
+  --kafka-clients      Kafka's clients, once with Kafka and once with Millrace behind them
   --workload NAMES     some workloads, or the groups core and wide; default: all
   --durability NAMES   of sync, os (Millrace), default, strict (the others); default: all
   --runs N             rounds of the core in which all take turns; default 3, with --quick 1

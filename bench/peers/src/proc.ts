@@ -29,6 +29,14 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / TICKS_PER_SECOND;
 }
 
+/** The bytes that these processes have dirtied for the disk so far. A page counts again after each write-back. */
+export const writtenBytes = (pids: readonly number[]): number =>
+  pids.reduce(
+    (sum, pid) =>
+      sum + Number(/^write_bytes: (\d+)/m.exec(readOrEmpty(`/proc/${pid}/io`))?.[1] ?? 0),
+    0,
+  );
+
 function statusBytes(pid: number, name: "VmRSS" | "VmHWM"): number {
   const match = new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(readOrEmpty(`/proc/${pid}/status`));
   return Number(match?.[1] ?? 0) * 1024;

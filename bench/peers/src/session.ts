@@ -65,14 +65,12 @@ export interface JobContext {
   /** For what the client needs of the disk. */
   readonly directory: string;
   readonly durability: string;
-  /** As in `Job`. Default 1. */
-  readonly replicas?: number;
 }
 
 export function jobFor(
   { client, workload }: Step,
   server: RunningServer,
-  { profile, directory, durability, replicas = 1 }: JobContext,
+  { profile, directory, durability }: JobContext,
 ): Job {
   const payloadFile = join(directory, `payload-${workload.content}-${workload.recordBytes}`);
   if (!existsSync(payloadFile)) {
@@ -90,7 +88,6 @@ export function jobFor(
     durability,
     scratchDirectory: directory,
     topicConfig: server.topicConfig,
-    replicas,
     workload,
     warmUpSeconds: warmUpSecondsOf(workload, profile),
     seconds: secondsOf(workload, profile),

@@ -23,8 +23,7 @@ export async function createDriver(job: Job): Promise<Driver> {
   return {
     createTopic: async () => {
       const { partitions } = workload;
-      const { replicas: replicationFactor, topicConfig: config } = job;
-      await admin.createTopic(topic, { partitions, replicationFactor, config });
+      await admin.createTopic(topic, { partitions, config: job.topicConfig });
     },
     deleteTopic: async () => {
       await admin.deleteTopic(topic);

@@ -110,11 +110,13 @@ function introduction(results: Results, resultFile: string): string {
 npm run bench:peers -- --all --newest-node         # everything, three rounds
 npm run bench:peers -- --peer millrace --json bench/peers/results/older-node.json
 npm run bench:peers -- --all --plan                # how long that takes
-npm run bench:peers -- --peer kafkajs --quick      # one peer
+npm run bench:peers -- --peer redis --quick        # one peer
 npm run bench:peers -- --report                    # this page from ${resultFile}
 \`\`\`
 
 ${roundsText(results)}
+
+These stretches are too short to warm a JVM up. [Performance](performance.md#sustained-load) has the comparison with Apache Kafka.
 `;
 }
 

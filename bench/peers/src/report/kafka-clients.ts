@@ -1,9 +1,6 @@
-// Kafka's clients with both brokers behind them, as tables in docs/kafka-benchmarks.md.
+// Kafka's clients with both brokers behind them, as tables for the terminal.
 
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { type Client, durabilities, kafkaClients } from "../clients.js";
-import { checkout } from "../places.js";
 import type { Results } from "../results.js";
 import { produceColumns, readColumns } from "./columns.js";
 import { figureOf } from "./figures.js";
@@ -45,17 +42,4 @@ export function kafkaClientsText(results: Results): string {
       ...kafkaClients.flatMap((clients) => pair(results, clients, synced)),
     ].join("\n");
   return `${table(true)}\n\n${table(false)}`;
-}
-
-/** Puts figures where docs/kafka-benchmarks.md names the command that measures them. */
-export function writeFigures(option: string, text: string): void {
-  const file = join(checkout, "docs", "kafka-benchmarks.md");
-  const before = `<!-- npm run bench:peers -- ${option} -->\n`;
-  const document = readFileSync(file, "utf8");
-  const from = document.indexOf(before) + before.length;
-  const to = document.indexOf("<!-- end -->", from);
-  if (from < before.length || to < 0) {
-    throw new Error(`docs/kafka-benchmarks.md has no place for ${option}`);
-  }
-  writeFileSync(file, `${document.slice(0, from)}\n${text}\n\n${document.slice(to)}`);
 }

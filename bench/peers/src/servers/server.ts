@@ -13,7 +13,7 @@ const LOG_TAIL_LINES = 15;
 export interface ServerRequest {
   readonly kind: ServerKind;
   readonly durability: string;
-  /** Default 1. Millrace and Kafka alone take more: a cluster, whose topics have a replica on three of them. */
+  /** Default 1. Millrace, Kafka and NATS take more: a cluster, whose topics have a replica on three of them. */
   readonly brokers?: number;
   /** Empty, and removed by the caller. */
   readonly directory: string;

@@ -1,0 +1,158 @@
+// npm run bench:peers -- --sustained [--rounds 1] [--seconds 30] [--brokers 1,3] [--only millrace,kafka] [--json]
+//
+// The shape of a service: keyed records of 1 KiB over 48 partitions, acks=all, with a producer and a group member at once.
+// Each server is warmed up until its rate stops rising, and then runs saturated, and paced at two rates.
+
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { clients, type ServerKind } from "./clients.js";
+import { kafkaClassPath, prepare } from "./fetch.js";
+import { Medians } from "./medians.js";
+import { builtDirectory } from "./places.js";
+import { cpuSeconds, peakBytes, writtenBytes } from "./proc.js";
+import { clientJvm } from "./run-process.js";
+import { startServer } from "./servers/start.js";
+import { type LoadProcess, startLoad } from "./sustained/load-process.js";
+import { isWarm, WINDOW_SECONDS } from "./sustained/warm-up.js";
+
+interface Contender {
+  readonly name: string;
+  readonly server: ServerKind;
+  readonly durability: string;
+  /** The client that makes the load. */
+  readonly load: "millrace" | "java" | "nats";
+}
+
+const contenders: readonly Contender[] = [
+  { name: "millrace", server: "millrace", durability: "sync", load: "millrace" },
+  { name: "kafka", server: "kafka", durability: "default", load: "java" },
+  { name: "kafka-synced", server: "kafka", durability: "strict", load: "java" },
+  { name: "millrace-java", server: "millrace", durability: "sync", load: "java" },
+  { name: "millrace-os", server: "millrace", durability: "os", load: "millrace" },
+  { name: "nats", server: "nats", durability: "default", load: "nats" },
+];
+
+const shape = { topic: "orders", partitions: 48, recordBytes: 1024, keys: 100_000, window: 20_000 };
+/** 0 stands for saturation. */
+const RATES = [0, 5_000, 500];
+/** A JVM's rate can rest on a plateau while its compiler is busy. */
+const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
+const PACED_WARM_UP_SECONDS = 5;
+
+const { values } = parseArgs({
+  options: {
+    sustained: { type: "boolean" },
+    rounds: { type: "string", default: "1" },
+    seconds: { type: "string", default: "30" },
+    brokers: { type: "string", default: "1,3" },
+    only: { type: "string", default: contenders.map(({ name }) => name).join() },
+    /** Skips the warm-up, to see whether the benchmark works here. */
+    quick: { type: "boolean", default: false },
+    "data-dir": { type: "string", default: tmpdir() },
+    json: { type: "boolean", default: false },
+  },
+});
+
+const say = (message: string): void => void process.stderr.write(`${message}\n`);
+
+const chosen = values.only.split(",").map((wanted) => {
+  const contender = contenders.find(({ name }) => name === wanted);
+  if (contender === undefined) {
+    say(`--only takes ${contenders.map(({ name }) => name).join(", ")}, not ${wanted}`);
+    process.exit(64);
+  }
+  return contender;
+});
+
+async function warmUp(load: LoadProcess, leastSeconds: number): Promise<void> {
+  const rates: number[] = [];
+  do {
+    const { records, seconds } = await load.run({
+      rate: 0,
+      seconds: values.quick ? 1 : WINDOW_SECONDS,
+    });
+    rates.push(Math.round(records / seconds));
+  } while (!values.quick && !isWarm(rates, leastSeconds));
+  say(`  warm-up, records/s in each ${WINDOW_SECONDS} s: ${rates.join(" ")}`);
+}
+
+async function measureStretch(
+  load: LoadProcess,
+  pids: readonly number[],
+  rate: number,
+): Promise<Record<string, number>> {
+  if (rate > 0) {
+    // The unsynced bytes of the stretch before must not be charged to this one.
+    spawnSync("sync");
+    await load.run({ rate, seconds: values.quick ? 1 : PACED_WARM_UP_SECONDS });
+  }
+  const before = {
+    cpu: cpuSeconds(pids),
+    client: cpuSeconds([load.pid]),
+    disk: writtenBytes(pids),
+  };
+  const { p50, p99, records, seconds } = await load.run({ rate, seconds: Number(values.seconds) });
+  const replicatedBytes = records * shape.recordBytes * pids.length;
+  return {
+    "records/s": Math.round(records / seconds),
+    ...(p50 !== undefined && p99 !== undefined && { "p50 ms": p50, "p99 ms": p99 }),
+    "brokers' CPU µs/record": ((cpuSeconds(pids) - before.cpu) * 1e6) / records,
+    "client's CPU µs/record": ((cpuSeconds([load.pid]) - before.client) * 1e6) / records,
+    "disk bytes/byte": (writtenBytes(pids) - before.disk) / replicatedBytes,
+    "peak MB": Math.round(Math.max(...pids.map((pid) => peakBytes([pid]))) / 1e6),
+  };
+}
+
+async function measure(contender: Contender, brokers: number, medians: Medians): Promise<void> {
+  const { durability, name, server: kind } = contender;
+  const directory = mkdtempSync(join(values["data-dir"], "millrace-sustained-"));
+  const logFile = join(directory, "server.log");
+  const server = await startServer({ kind, durability, brokers, directory, logFile });
+  const isJava = contender.load === "java";
+  const load = startLoad(
+    isJava
+      ? ["java", ...clientJvm, "-cp", kafkaClassPath(), "Load"]
+      : [process.execPath, join(builtDirectory, "sustained", `${contender.load}.js`)],
+    {
+      ...shape,
+      address: isJava ? server.address.replace("ws://", "") : server.address,
+      replicas: brokers,
+      topicConfig: server.topicConfig,
+    },
+  );
+  try {
+    await warmUp(load, LEAST_WARM_UP_SECONDS[isJava ? "java" : "other"]);
+    for (const rate of RATES) {
+      const title = `${name} ×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
+      const figures = await measureStretch(load, server.pids, rate);
+      say(`  ${title}: ${JSON.stringify(figures)}`);
+      medians.add(title, figures);
+    }
+  } finally {
+    await load.stop();
+    await server.stop();
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+    spawnSync("sync");
+  }
+}
+
+const needed = new Set<string>(chosen.map(({ load }) => (load === "java" ? "kafka-java" : load)));
+for (const client of clients.filter(({ name }) => needed.has(name))) {
+  prepare(client, say);
+}
+const medians = new Medians();
+for (let round = 1; round <= Number(values.rounds); round++) {
+  for (const brokers of values.brokers.split(",").map(Number)) {
+    for (const contender of chosen) {
+      say(`round ${round}: ${contender.name} ×${brokers}`);
+      await measure(contender, brokers, medians).catch((error: unknown) => {
+        say(`  it failed: ${error instanceof Error ? error.message : String(error)}`);
+        process.exitCode = 1;
+      });
+    }
+  }
+}
+medians.print(values);

@@ -1,0 +1,106 @@
+// The load of one application: a producer and a group member in one process. `java/Load.java` is
+// the same for Kafka's Java client. Each line of input is a `Stretch`, and gets a line of `Outcome`.
+
+import { createInterface } from "node:readline";
+import { createKeys, createPayloads, markPayload, readMark } from "../payload.js";
+import { summarise } from "../statistics.js";
+
+export interface LoadTask {
+  readonly address: string;
+  readonly topic: string;
+  readonly partitions: number;
+  readonly replicas: number;
+  readonly topicConfig: Readonly<Record<string, string>>;
+  readonly recordBytes: number;
+  readonly keys: number;
+  /** A saturating producer waits while this many records have not reached the consumer. */
+  readonly window: number;
+}
+
+export interface Stretch {
+  /** Records per second. 0: as many as possible. */
+  readonly rate: number;
+  readonly seconds: number;
+}
+
+export interface Outcome {
+  readonly records: number;
+  /** The time until the consumer had the last record. */
+  readonly seconds: number;
+  /** Milliseconds from when a record was due until the consumer had it. Only a paced stretch has them. */
+  readonly p50?: number | undefined;
+  readonly p99?: number | undefined;
+}
+
+export interface KeyedValue {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Creates the topic and starts its consumer. Returns the function that sends with acknowledgements. */
+export type Connect = (
+  task: LoadTask,
+  onValue: (value: Uint8Array) => void,
+) => Promise<(records: readonly KeyedValue[]) => Promise<unknown>>;
+
+const RECORDS_PER_CALL = 500;
+
+const tick = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1));
+
+/** A failed send ends the process, as an unhandled rejection. */
+export async function serveLoad(connect: Connect): Promise<void> {
+  const task = JSON.parse(process.argv[2] ?? "") as LoadTask;
+  const payloads = createPayloads("random", task.recordBytes);
+  const nextKey = createKeys(task.keys);
+  let [sent, received] = [0, 0];
+  let latencies: number[] | undefined;
+  const send = await connect(task, (value) => {
+    received++;
+    latencies?.push(performance.now() - readMark(value));
+  });
+  const next = (dueMs?: number): KeyedValue => {
+    const value = payloads[sent++ % payloads.length] as Uint8Array;
+    return {
+      key: nextKey() as Uint8Array,
+      value: dueMs === undefined ? value : markPayload(value, dueMs),
+    };
+  };
+
+  async function saturate(untilMs: number): Promise<void> {
+    while (performance.now() < untilMs) {
+      while (sent - received + RECORDS_PER_CALL <= task.window) {
+        void send(Array.from({ length: RECORDS_PER_CALL }, () => next()));
+      }
+      await tick();
+    }
+  }
+
+  async function pace(startedMs: number, { rate, seconds }: Stretch): Promise<void> {
+    const dueMs = (index: number): number => startedMs + (index * 1000) / rate;
+    for (let index = 0; index < rate * seconds; await tick()) {
+      const records: KeyedValue[] = [];
+      for (const nowMs = performance.now(); index < rate * seconds && dueMs(index) <= nowMs; ) {
+        records.push(next(dueMs(index++)));
+      }
+      if (records.length > 0) {
+        void send(records);
+      }
+    }
+  }
+
+  for await (const line of createInterface(process.stdin)) {
+    const stretch = JSON.parse(line) as Stretch;
+    const [before, startedMs] = [sent, performance.now()];
+    latencies = stretch.rate === 0 ? undefined : [];
+    await (stretch.rate === 0
+      ? saturate(startedMs + stretch.seconds * 1000)
+      : pace(startedMs, stretch));
+    while (received < sent) {
+      await tick();
+    }
+    const seconds = (performance.now() - startedMs) / 1000;
+    const { p50, p99 } = summarise(latencies ?? []) ?? {};
+    console.log(JSON.stringify({ records: sent - before, seconds, p50, p99 } satisfies Outcome));
+  }
+  process.exit(0);
+}

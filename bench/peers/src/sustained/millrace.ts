@@ -1,0 +1,23 @@
+// The load with Millrace's SDK at its defaults.
+
+import { Millrace } from "millrace";
+import { serveLoad } from "./load.js";
+
+await serveLoad(async ({ address, partitions, replicas, topic, topicConfig }, onValue) => {
+  const client = new Millrace(address);
+  const admin = client.admin();
+  while ((await admin.describeCluster()).brokers.length < replicas) {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
+  await admin.createTopic(topic, { partitions, replicationFactor: replicas, config: topicConfig });
+  const consumer = client.consumer({ group: "service", topics: topic, from: "earliest" });
+  void (async () => {
+    for await (const batch of consumer.batches()) {
+      for (const { value } of batch) {
+        onValue(value as Uint8Array);
+      }
+    }
+  })();
+  const producer = client.producer();
+  return (records) => producer.send(records.map(({ key, value }) => ({ topic, key, value })));
+});
