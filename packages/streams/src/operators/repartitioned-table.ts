@@ -9,7 +9,7 @@
 
 import { partitionForKey } from "@millrace/protocol";
 import { text } from "millrace";
-import { unpack } from "../state/packed.js";
+import { unpack, unpackBytes } from "../state/packed.js";
 import { type Node, outputOf, type Push } from "../topology/graph.js";
 import { withValue } from "./stateless.js";
 import type { TableSource } from "./tables.js";
@@ -83,7 +83,8 @@ export function repartitionedTable(
         const row = parse(record.value);
         const known = state.get(id);
         if (known === undefined || replaces(row, parse(known))) {
-          const checked = checkRow(table, id, row.packed, task.hasSchemaIds);
+          const bytes = row.packed === null ? null : unpackBytes(row.packed);
+          const checked = checkRow(table, id, bytes, task.hasSchemaIds);
           noteRow(task, name, id, checked);
           const dueAt = row.packed === null ? row.timestamp + TOMBSTONE_MS : undefined;
           state.set(id, record.value, dueAt);
@@ -101,7 +102,7 @@ export function repartitionedTable(
     name,
     read(state, id, hasSchemaIds) {
       const packed = packedIn(state.get(id));
-      return packed === null ? undefined : readRow(table, id, packed, hasSchemaIds);
+      return packed === null ? undefined : readRow(table, id, unpackBytes(packed), hasSchemaIds);
     },
     isMissed: (_, other, id) => packedIn(other.get(id)) !== null,
   };

@@ -38,12 +38,17 @@ export interface TableChange extends CheckedRow {
 }
 
 /** @throws MillraceError `INVALID_RECORD`; SchemaNeeded */
-export function readRow(table: TableTopic, id: string, packed: string, hasIds: boolean): unknown {
+export function readRow(
+  table: TableTopic,
+  id: string,
+  bytes: Uint8Array,
+  hasIds: boolean,
+): unknown {
   const { topic, value: serde } = table;
   try {
     return hasIds && serde.readWithId
-      ? serde.readWithId(unpackBytes(packed), NO_HEADERS)
-      : serde.deserialize(unpackBytes(packed));
+      ? serde.readWithId(bytes, NO_HEADERS)
+      : serde.deserialize(bytes);
   } catch (cause) {
     if (cause instanceof SchemaNeeded) {
       throw cause;
@@ -63,11 +68,11 @@ export function readRow(table: TableTopic, id: string, packed: string, hasIds: b
 export function checkRow(
   table: TableTopic,
   id: string,
-  packed: string | null,
+  bytes: Uint8Array | null,
   hasIds: boolean,
 ): CheckedRow {
   try {
-    return { value: packed === null ? null : (readRow(table, id, packed, hasIds) ?? null) };
+    return { value: bytes === null ? null : (readRow(table, id, bytes, hasIds) ?? null) };
   } catch (error) {
     if (error instanceof SchemaNeeded) {
       throw error;
@@ -108,8 +113,9 @@ export function tableInput(table: TableTopic): Input {
     const { record, id } = input.decode(source, hasSchemaIds);
     const { headers, key: keyBytes, partition, value } = source;
     const hasId = hasSchemaIds && serde.readWithId !== undefined;
-    const packed = value && pack(hasId ? withPrefix("value", value, headers) : value);
-    const row = checkRow(table, requireKey(id, topic), packed, hasSchemaIds);
+    const bytes = value && hasId ? withPrefix("value", value, headers) : value;
+    const packed = bytes && pack(bytes);
+    const row = checkRow(table, requireKey(id, topic), bytes, hasSchemaIds);
     if (row.problem !== undefined && table.isStrict()) {
       throw undecodable(source, "value", row.problem);
     }
@@ -157,7 +163,9 @@ export function topicTable(table: TableTopic): TableSource {
     name,
     read(state, id, hasSchemaIds) {
       const packed = state.get(id);
-      return packed === undefined ? undefined : readRow(table, id, packed, hasSchemaIds);
+      return packed === undefined
+        ? undefined
+        : readRow(table, id, unpackBytes(packed), hasSchemaIds);
     },
     // After partitions were added, a deleted key can still have an outdated row in its old one.
     isMissed: (own, other, id) =>
