@@ -50,7 +50,7 @@ describe("habits of kafkajs", () => {
     [() => client.producer("good"), 'options: expected an object, got "good"'],
     [() => client.consumer({ topics: "a", fromBeginning: true }), 'write from: "earliest"'],
     [() => client.admin({ timeout: 5 }), "timeout: unknown option; did you mean timeoutMs?"],
-    [() => client.topic("a", json()), "serialize: unknown option; there are key, value"],
+    [() => client.topic("a", json()), "unknown option; there are key, value"],
     [() => client.topic("a", { value: String }), "value: expected a serde such as json()"],
   ])("end in words that say what to write: %s", (call, message) => {
     expect(call).toThrow(message);

@@ -178,10 +178,11 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "topic keys",
     behaviour:
-      "`flush` is an additional key. The default of `retention.ms` has the synonym `log.retention.ms`, not `log.retention.hours`.",
-    reason: "Millrace syncs before it acknowledges, and has one broker key for each topic key.",
+      "`flush` and the two `confluent.*.schema.validation` keys are additional. The default of `retention.ms` has the synonym `log.retention.ms`, not `log.retention.hours`.",
+    reason:
+      "Millrace syncs before it acknowledges, can enforce schemas, and has one broker key for each topic key.",
     covers: either(
-      at(/^describeConfigs: empty list of keys: \/flush$/),
+      at(/^describeConfigs: empty list of keys: \/(flush|confluent\.\w+\.schema\.validation)$/),
       at(/^describeConfigs: .*\/retention\.ms\/synonyms$/),
     ),
   },
