@@ -14,12 +14,12 @@ export interface ClientAccess {
   readonly auth: Auth | undefined;
 }
 
-/** Commands report their own failures, so only the warnings of a broker are printed. */
-function brokerWarnings(terminal: CommandContext["terminal"]): Logger {
+/** Commands report their own failures, so only warnings about the user's records are printed. */
+function recordWarnings(terminal: CommandContext["terminal"]): Logger {
   const logger: Logger = {
     ...silentLogger,
     warn({ source }, message) {
-      if (source === "broker") {
+      if (source === "broker" || source === "schema") {
         terminal.note(`warning: ${printable(message, WARNING_LENGTH_MAX)}`);
       }
     },
@@ -34,7 +34,7 @@ export function clientAccess({
   terminal,
 }: Pick<CommandContext, "defaults" | "terminal">): ClientAccess {
   try {
-    const runtime = createNodeRuntime({ logger: brokerWarnings(terminal), tls: defaults.tls });
+    const runtime = createNodeRuntime({ logger: recordWarnings(terminal), tls: defaults.tls });
     return { runtime, auth: defaults.auth };
   } catch (error) {
     throw usageError(

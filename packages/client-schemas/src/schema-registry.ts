@@ -191,6 +191,15 @@ export class SchemaRegistry {
     return result?.problem;
   }
 
+  /**
+   * Returns the function that logs a warning about the records of one schema.
+   * @internal
+   */
+  warnerFor(id: number | string): (warning: string) => void {
+    const { logger } = this.#client.runtime;
+    return (warning) => logger.warn({ source: "schema" }, `schema ${id}: ${warning}`);
+  }
+
   /** Returns the level that applies to a subject; for null, the default level. */
   async compatibility(
     subject: string | null,

@@ -29,13 +29,16 @@ export interface SchemaSource {
 /** Decodes a payload. `indexes` is the path of a Protobuf message in its file. */
 export type PayloadReader<Out> = (payload: Uint8Array, indexes: readonly number[]) => Out;
 
+/** Hears of a record that may be misread. */
+export type Warn = (warning: string) => void;
+
 /** Encodes with one schema, and decodes what other schemas wrote. Methods throw `DataError`. */
 export interface SchemaCodec<In, Out> {
   readonly source: SchemaSource;
   /** The path of a Protobuf message in its file. */
   readonly indexes?: readonly number[];
   write(value: In): Uint8Array;
-  readerOf(writer: SchemaSource): PayloadReader<Out>;
+  readerOf(writer: SchemaSource, warn?: Warn): PayloadReader<Out>;
 }
 
 /** The result of `avro()` and `protobuf()`: a topic's codec whose schema is in the registry. */

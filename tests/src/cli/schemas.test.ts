@@ -113,5 +113,10 @@ it("reads a nested message whose writer counts a map's entry type", async () => 
     value: Uint8Array.of(0, 0, 0, 0, each, 4, 0, 2, 8, 5),
   }));
   await client.producer().send(records);
-  expect(await consume("nested")).toBe('{"a":5}\n{"b":5}\n');
+  expect(await run("consume nested --from earliest --until-end")).toMatchObject({
+    stdout: '{"a":5}\n{"b":5}\n',
+    stderr: expect.stringMatching(
+      `^warning: schema ${asText.id}: a record is read as M.B, [^\n]*\n$`,
+    ),
+  });
 });

@@ -79,7 +79,7 @@ function codecSerde<In, Out>(codec: SchemaCodec<In, Out>, part: RecordPart): Par
     if (writer.schemaType !== schemaType) {
       throw invalid(`its schema ${id} is ${writer.schemaType}, not ${schemaType}`);
     }
-    return converting(() => codec.readerOf(writer));
+    return converting(() => codec.readerOf(writer, registry.warnerFor(id)));
   };
   const load = async (registry: SchemaRegistry, id: number | string): Promise<void> => {
     try {

@@ -4,7 +4,7 @@
 import { ByteReader } from "../encoding/byte-reader.js";
 import { exactJson, parseExactJson } from "../encoding/exact-json.js";
 import { utf8Of } from "../encoding/scalars.js";
-import type { PayloadReader, SchemaSource } from "../schema-serde.js";
+import type { PayloadReader, SchemaSource, Warn } from "../schema-serde.js";
 import type { ValueShape } from "../value-shape.js";
 
 export interface JsonCodec {
@@ -18,7 +18,11 @@ export interface JsonCodec {
 }
 
 /** `message` names the Protobuf message that `fromJson` writes. */
-export async function loadJsonCodec(source: SchemaSource, message?: string): Promise<JsonCodec> {
+export async function loadJsonCodec(
+  source: SchemaSource,
+  message?: string,
+  warn?: Warn,
+): Promise<JsonCodec> {
   if (source.schemaType === "AVRO") {
     const { avroCodec, avroShape } = await import("../avro/avro-codec.js");
     const codec = avroCodec(source, "json");
@@ -34,7 +38,7 @@ export async function loadJsonCodec(source: SchemaSource, message?: string): Pro
       "../protobuf/protobuf-codec.js"
     );
     const codec = protobufCodec(source, message, "json");
-    const read = anyMessageReader(source);
+    const read = anyMessageReader(source, warn);
     return {
       indexes: codec.indexes,
       shape: protoShape(codec.message),

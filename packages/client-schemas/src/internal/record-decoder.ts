@@ -112,7 +112,8 @@ export class RecordDecoder {
 
   async #load(id: number | string): Promise<void> {
     const source = await fetchSource(this.#registry, id, this.#options);
-    this.#schemas.set(id, { schemaType: source.schemaType, codec: await loadJsonCodec(source) });
+    const codec = await loadJsonCodec(source, undefined, this.#registry.warnerFor(id));
+    this.#schemas.set(id, { schemaType: source.schemaType, codec });
   }
 
   async #attempt(key: number | string, work: () => Promise<void>): Promise<void> {

@@ -103,6 +103,22 @@ export class ProtoTypes {
     return indexes;
   }
 
+  /**
+   * Returns whether the path means another message if its writer counted the entry types of maps,
+   * which this schema's text does not declare.
+   */
+  isAmbiguous(indexes: readonly number[]): boolean {
+    return indexes.some((index, depth) => {
+      const parent = depth > 0 && index > 0 && this.messageAt(indexes.slice(0, depth)).declaration;
+      return (
+        parent !== false &&
+        "messages" in parent &&
+        !parent.messages.some(isMapEntry) &&
+        parent.fields.some(({ keyType }) => keyType !== undefined)
+      );
+    });
+  }
+
   messageAt(indexes: readonly number[]): Definition {
     const { own, qualified } = this.#main;
     let parent: Container = qualified;

@@ -2,7 +2,7 @@
 
 import { DataError } from "../encoding/data-error.js";
 import type { Origin } from "../encoding/scalars.js";
-import type { PayloadReader, SchemaCodec, SchemaSource } from "../schema-serde.js";
+import type { PayloadReader, SchemaCodec, SchemaSource, Warn } from "../schema-serde.js";
 import { type ProtoMessage, ProtoMessages } from "./proto-messages.js";
 import { ProtoTypes } from "./proto-types.js";
 import { readProtobuf } from "./read-protobuf.js";
@@ -24,14 +24,16 @@ export function protobufCodec<In, Out>(
     indexes,
     message,
     write: (value) => writeProtobuf(message, value, { origin, depth: 0 }),
-    readerOf(writer) {
+    readerOf(writer, warn) {
       const writerTypes = new ProtoTypes(writer);
+      const checkPath = pathCheck(writerTypes, warn);
       return (payload, path) => {
         // Field numbers alone would let one message pass for another.
         const written = writerTypes.messageAt(path).declaration.name;
         if (written !== message.name) {
           throw new DataError(`the record holds the message ${written}, not ${message.name}`);
         }
+        checkPath(path);
         return readProtobuf(message, payload) as Out;
       };
     },
@@ -39,7 +41,26 @@ export function protobufCodec<In, Out>(
 }
 
 /** Returns a reader for every message of a file. */
-export function anyMessageReader(source: SchemaSource): PayloadReader<unknown> {
-  const messages = new ProtoMessages(new ProtoTypes(source), "json");
-  return (payload, path) => readProtobuf(messages.at(path), payload);
+export function anyMessageReader(source: SchemaSource, warn?: Warn): PayloadReader<unknown> {
+  const types = new ProtoTypes(source);
+  const messages = new ProtoMessages(types, "json");
+  const checkPath = pathCheck(types, warn);
+  return (payload, path) => {
+    const message = messages.at(path);
+    checkPath(path);
+    return readProtobuf(message, payload);
+  };
+}
+
+/** Returns the function that warns of the first ambiguous path. The record cannot tell its writer. */
+function pathCheck(types: ProtoTypes, warn: Warn | undefined): (path: readonly number[]) => void {
+  let hasWarned = false;
+  return (path) => {
+    if (!hasWarned && path.length > 1 && types.isAmbiguous(path)) {
+      hasWarned = true;
+      warn?.(
+        `a record is read as ${types.messageAt(path).fullName}, which is nested beside a map. That is wrong if Confluent's Python or Java serializer wrote it, because they count the map as a message: let such a producer register its own schema`,
+      );
+    }
+  };
 }
