@@ -54,6 +54,11 @@ export class Queues {
     this.#services = services;
   }
 
+  /** Returns the member's holder on this connection, if it has one. */
+  findHolder(connection: MemberConnection, name: MemberName): QueueHolder | undefined {
+    return this.#holders.get(connection)?.get(keyOf(name));
+  }
+
   /**
    * Returns the member's holder on this connection. Its locks end when the connection closes.
    * @param former a connection whose holder of that name moves here, with its locks
@@ -61,7 +66,7 @@ export class Queues {
    */
   holder(connection: MemberConnection, name: MemberName, former?: MemberConnection): QueueHolder {
     const key = keyOf(name);
-    const known = this.#holders.get(connection)?.get(key);
+    const known = this.findHolder(connection, name);
     if (known !== undefined) {
       return known;
     }
@@ -83,9 +88,8 @@ export class Queues {
 
   /** Releases the member's locks. */
   leave(connection: MemberConnection, name: MemberName): void {
-    const holders = this.#holders.get(connection);
-    holders?.get(keyOf(name))?.close();
-    holders?.delete(keyOf(name));
+    this.findHolder(connection, name)?.close();
+    this.#holders.get(connection)?.delete(keyOf(name));
   }
 
   /**
