@@ -14,12 +14,14 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -90,6 +92,16 @@ public final class Load {
       }
       admin.createTopics(List.of(new NewTopic(topic, task.get("partitions").asInt(), replicas).configs(config))).all().get();
     }
+    // A leader that starts between two batches takes the second first, and the producer never recovers.
+    List<TopicPartition> partitions =
+        IntStream.range(0, task.get("partitions").asInt()).mapToObj(index -> new TopicPartition(topic, index)).toList();
+    try (KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of())) {
+      consumer.endOffsets(partitions);
+    }
+  }
+
+  private KafkaConsumer<byte[], byte[]> consumer(Map<String, Object> own) {
+    return new KafkaConsumer<>(settings(own), new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
   private KafkaProducer<byte[], byte[]> producer(int lingerMs) {
@@ -99,8 +111,7 @@ public final class Load {
 
   private void consume() {
     Map<String, Object> own = Map.of("group.id", "service", "auto.offset.reset", "earliest", "max.poll.records", 5_000);
-    try (KafkaConsumer<byte[], byte[]> consumer =
-        new KafkaConsumer<>(settings(own), new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+    try (KafkaConsumer<byte[], byte[]> consumer = consumer(own)) {
       consumer.subscribe(List.of(topic));
       while (true) {
         for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {

@@ -6,7 +6,13 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { kafkaClassPath } from "../fetch.js";
-import { freePort, type RunningServer, ServerProcess, type ServerRequest } from "./server.js";
+import {
+  freePort,
+  type RunningServer,
+  ServerProcess,
+  type ServerRequest,
+  whenAllUp,
+} from "./server.js";
 
 /** bin/kafka-run-class.sh and bin/kafka-server-start.sh. */
 const jvm = [
@@ -93,15 +99,7 @@ export async function startKafka(request: ServerRequest): Promise<RunningServer>
     const place = { clusterId, directory: own, logFile: index === 0 ? logFile : `${own}.log` };
     return spawnNode(place, [...properties(own, nodes, index), ...strict]);
   });
-  const stop = async (): Promise<void> => {
-    await Promise.all(servers.map((server) => server.stop()));
-  };
-  try {
-    await Promise.all(servers.map((server) => server.logged(/Kafka Server started/)));
-  } catch (error) {
-    await stop();
-    throw error;
-  }
+  const stop = await whenAllUp(servers, (server) => server.logged(/Kafka Server started/));
   return {
     address: `127.0.0.1:${nodes[0]?.clients}`,
     pids: servers.map(({ pid }) => pid),

@@ -3,7 +3,13 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { checkout } from "../places.js";
-import { freePort, type RunningServer, ServerProcess, type ServerRequest } from "./server.js";
+import {
+  freePort,
+  type RunningServer,
+  ServerProcess,
+  type ServerRequest,
+  whenAllUp,
+} from "./server.js";
 
 const main = join(checkout, "apps", "broker", "dist", "main.cjs");
 
@@ -21,15 +27,7 @@ export async function startMillrace(request: ServerRequest): Promise<RunningServ
       ...(brokers === 1 ? {} : { env: secret }),
     });
   });
-  const stop = async (): Promise<void> => {
-    await Promise.all(servers.map((server) => server.stop()));
-  };
-  try {
-    await Promise.all(servers.map((server, index) => server.listening(ports[index] ?? 0)));
-  } catch (error) {
-    await stop();
-    throw error;
-  }
+  const stop = await whenAllUp(servers, (server, index) => server.listening(ports[index] ?? 0));
   const flush = durability === "os" ? { flush: "os" } : {};
   return {
     address: urls[0] ?? "",

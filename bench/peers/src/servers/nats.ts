@@ -4,7 +4,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findProgram } from "../places.js";
-import { freePort, type RunningServer, ServerProcess, type ServerRequest } from "./server.js";
+import {
+  freePort,
+  type RunningServer,
+  ServerProcess,
+  type ServerRequest,
+  whenAllUp,
+} from "./server.js";
 
 function clusterBlock(routePorts: readonly number[], index: number): string {
   const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`).join(", ");
@@ -25,15 +31,7 @@ export async function startNats(request: ServerRequest): Promise<RunningServer> 
     const program = findProgram("nats-server") ?? "nats-server";
     return ServerProcess.spawn([program, "-c", config], { logFile });
   });
-  const stop = async (): Promise<void> => {
-    await Promise.all(servers.map((server) => server.stop()));
-  };
-  try {
-    await Promise.all(servers.map((server, index) => server.listening(ports[index] ?? 0)));
-  } catch (error) {
-    await stop();
-    throw error;
-  }
+  const stop = await whenAllUp(servers, (server, index) => server.listening(ports[index] ?? 0));
   return {
     address: `127.0.0.1:${ports[0]}`,
     pids: servers.map(({ pid }) => pid),

@@ -163,3 +163,20 @@ export class ServerProcess {
     }
   }
 }
+
+/** Waits until all servers of a cluster are up, or else stops them all. Returns the stop function. */
+export async function whenAllUp(
+  servers: readonly ServerProcess[],
+  whenUp: (server: ServerProcess, index: number) => Promise<unknown>,
+): Promise<() => Promise<void>> {
+  const stop = async (): Promise<void> => {
+    await Promise.all(servers.map((server) => server.stop()));
+  };
+  try {
+    await Promise.all(servers.map(whenUp));
+  } catch (error) {
+    await stop();
+    throw error;
+  }
+  return stop;
+}
