@@ -82,6 +82,7 @@ const withType = <T extends Schema>(stored: T): T => ({
 interface RegistryInternals {
   readonly runtime: ClientRuntime;
   readonly get: <T>(path: string, options: RegistryCallOptions) => Promise<T>;
+  readonly post: <T>(path: string, options: RegistryCallOptions, body: object) => Promise<T>;
 }
 
 /** Gives this package's other modules the requests that applications do not need. */
@@ -99,6 +100,7 @@ export class SchemaRegistry {
     internalsOf = (registry) => ({
       runtime: registry.#client.runtime,
       get: (path, options) => registry.#call("GET", path, options),
+      post: (path, options, body) => registry.#call("POST", path, options, body),
     });
   }
 
@@ -171,33 +173,6 @@ export class SchemaRegistry {
       bodyOf(schema),
     );
     return { isCompatible: result.is_compatible, messages: result.messages ?? [] };
-  }
-
-  /**
-   * Returns why a JSON text does not match a version, or undefined. The broker decides, because a
-   * page's content security policy forbids the validator's generated code.
-   * @internal
-   */
-  async problemWith(
-    { subject, version }: Pick<SchemaVersion, "subject" | "version">,
-    json: string,
-    options: RegistryCallOptions = {},
-  ): Promise<string | undefined> {
-    const path = `/subjects/${segment(subject)}/versions/${version}/validate`;
-    // A broker of an earlier release lacks the path.
-    const result = await this.#call<{ problem?: string }>("POST", path, options, { json }).catch(
-      unlessNotFound,
-    );
-    return result?.problem;
-  }
-
-  /**
-   * Returns the function that logs a warning about the records of one schema.
-   * @internal
-   */
-  warnerFor(id: number | string): (warning: string) => void {
-    const { logger } = this.#client.runtime;
-    return (warning) => logger.warn({ source: "schema" }, `schema ${id}: ${warning}`);
   }
 
   /** Returns the level that applies to a subject; for null, the default level. */

@@ -2,8 +2,8 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { Schema, SchemaReference, SchemaVersion } from "./schema.js";
-import type { RegistryCallOptions, SchemaRegistry } from "./schema-registry.js";
-import type { ReferencedSchema, SchemaSource } from "./schema-serde.js";
+import { internalsOf, type RegistryCallOptions, type SchemaRegistry } from "./schema-registry.js";
+import type { ReferencedSchema, SchemaSource, Warn } from "./schema-serde.js";
 
 /** Fetches everything that a schema references, each version once. */
 export async function resolveSource(
@@ -33,6 +33,12 @@ export async function fetchSource(
   options: RegistryCallOptions = {},
 ): Promise<SchemaSource> {
   return resolveSource(registry, await registry.getById(id, options), options);
+}
+
+/** Returns the function that logs a warning about the records of one schema. */
+export function schemaWarner(registry: SchemaRegistry, id: number | string): Warn {
+  const { logger } = internalsOf(registry).runtime;
+  return (warning) => logger.warn({ source: "schema" }, `schema ${id}: ${warning}`);
 }
 
 /**

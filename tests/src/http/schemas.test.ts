@@ -1,3 +1,4 @@
+import { jsonProblem } from "@millrace/client-schemas/internal";
 import { createTestBroker } from "@millrace/testing";
 import { avro } from "millrace/avro";
 import { protobuf } from "millrace/protobuf";
@@ -104,6 +105,6 @@ describe("a POST with encoding=schema", () => {
 it("validates a text for the dashboard's form", async () => {
   const version = { subject: `${await topicWith("JSON", closed)}-value`, version: 1 };
   const { schemas } = broker.client();
-  expect(await schemas.problemWith(version, '{"id":1}')).toBeUndefined();
-  expect(await schemas.problemWith(version, '{"id":"12"}')).toContain("$/id must be integer");
+  expect(await jsonProblem(schemas, version, '{"id":1}')).toBeUndefined();
+  expect(await jsonProblem(schemas, version, '{"id":"12"}')).toContain("$/id must be integer");
 });

@@ -12,6 +12,7 @@ import {
   readSchemaId,
   type SchemaCodec,
   type SchemaSource,
+  schemaWarner,
   withoutPrefix,
 } from "@millrace/client-schemas/internal";
 import { reasonOf } from "@millrace/protocol";
@@ -79,7 +80,7 @@ function codecSerde<In, Out>(codec: SchemaCodec<In, Out>, part: RecordPart): Par
     if (writer.schemaType !== schemaType) {
       throw invalid(`its schema ${id} is ${writer.schemaType}, not ${schemaType}`);
     }
-    return converting(() => codec.readerOf(writer, registry.warnerFor(id)));
+    return converting(() => codec.readerOf(writer, schemaWarner(registry, id)));
   };
   const load = async (registry: SchemaRegistry, id: number | string): Promise<void> => {
     try {

@@ -21,8 +21,9 @@ export {
   type SchemaCodec,
   type SchemaSource,
 } from "../schema-serde.js";
-export { fetchSource, findVersion } from "../schema-sources.js";
+export { fetchSource, findVersion, schemaWarner } from "../schema-sources.js";
 export type { ValueForm, ValueKind, ValueShape } from "../value-shape.js";
+export { jsonProblem } from "./json-problem.js";
 export { latestVersion, loadPartEncoder, type PartEncoder } from "./part-encoder.js";
 export { type DecodedPart, RecordDecoder } from "./record-decoder.js";
 export { schemaText } from "./schema-text.js";

@@ -6,7 +6,7 @@ import { DataError } from "../encoding/data-error.js";
 import type { SchemaType } from "../schema.js";
 import { type RecordPart, readSchemaId, type SchemaId } from "../schema-id.js";
 import type { RegistryCallOptions, SchemaRegistry } from "../schema-registry.js";
-import { fetchSource } from "../schema-sources.js";
+import { fetchSource, schemaWarner } from "../schema-sources.js";
 import { type JsonCodec, loadJsonCodec } from "./json-codec.js";
 
 interface StoredRecord {
@@ -112,7 +112,7 @@ export class RecordDecoder {
 
   async #load(id: number | string): Promise<void> {
     const source = await fetchSource(this.#registry, id, this.#options);
-    const codec = await loadJsonCodec(source, undefined, this.#registry.warnerFor(id));
+    const codec = await loadJsonCodec(source, undefined, schemaWarner(this.#registry, id));
     this.#schemas.set(id, { schemaType: source.schemaType, codec });
   }
 

@@ -3,6 +3,7 @@
 import {
   DataError,
   idHeaderName,
+  jsonProblem,
   latestVersion,
   loadPartEncoder,
   type PartEncoder,
@@ -112,7 +113,7 @@ async function encoded(
   }
   const problem =
     source.schemaType === "JSON"
-      ? await registry().problemWith(version, text, callOptions)
+      ? await jsonProblem(registry(), version, text, callOptions)
       : undefined;
   if (problem !== undefined) {
     throw new Error(`${labels[part]}: ${problem}`);
