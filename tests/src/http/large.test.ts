@@ -93,6 +93,22 @@ describe("a body with gzip", () => {
     expect([status, body.message]).toEqual([413, expect.stringContaining("100000 bytes")]);
   });
 
+  it("may have several members and padding, but no data behind the padding", async () => {
+    const topic = await newTopic(1_000);
+    const [a, b, empty, zeros] = [gzipSync("a"), gzipSync("b"), gzipSync(""), new Uint8Array(3)];
+    const post = (...parts: Uint8Array[]) =>
+      call(broker, topic, { ...gzipped(""), body: Buffer.concat(parts) });
+    for (const tail of [b, gzipSync("longer"), Buffer.from("x")]) {
+      const { body, status } = await post(a, zeros, tail);
+      expect([status, body.message]).toEqual([400, expect.stringContaining("behind the end")]);
+    }
+    for (const parts of [[a, b], [a, zeros], [a, b, empty, zeros], [empty]]) {
+      await post(...parts);
+    }
+    const { records } = (await call(broker, topic)).body;
+    expect(records.map(({ value }) => value)).toEqual(["ab", "a", "ab", ""]);
+  });
+
   it("is refused when it is cut off", async () => {
     const topic = await newTopic(1_000);
     const whole = gzipped("a".repeat(100));

@@ -4,6 +4,7 @@
 import { type Compute, ComputeError, HttpBodyError, type HttpRequest } from "@millrace/runtime";
 
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
+const GZIP_HEADER_BYTES = 10;
 const noBody = new Uint8Array(0);
 
 export const isGzip = ({ headers }: Pick<HttpRequest, "headers">): boolean =>
@@ -49,6 +50,12 @@ export class RequestBodies {
     }
     try {
       const body = await compute.decompress("gzip", sent, maxBytes);
+      if (!isOneMember(sent, body) && (await hasIgnoredTail(sent, compute, maxBytes))) {
+        throw new HttpBodyError(
+          400,
+          "the body has data behind the end of its gzip stream: remove that data, or the zero bytes before it",
+        );
+      }
       this.#heldBytes += body.length;
       return body;
     } catch (error) {
@@ -57,9 +64,38 @@ export class RequestBodies {
       }
       throw error.code === "TOO_LARGE"
         ? new HttpBodyError(413, `the decompressed body exceeds the limit of ${maxBytes} bytes`)
-        : new HttpBodyError(400, `the Content-Encoding is gzip, but the body is ${error.message}`);
+        : new HttpBodyError(
+            400,
+            `the Content-Encoding is gzip, but decompression failed: ${error.message}`,
+          );
     }
   }
+}
+
+/** A member ends with its decompressed size, in four bytes. */
+function isOneMember(sent: Uint8Array, { length }: Uint8Array): boolean {
+  const view = new DataView(sent.buffer, sent.byteOffset, sent.length);
+  const last = sent.length - 4;
+  let at = GZIP_HEADER_BYTES;
+  while (at >= 0 && at <= last && view.getUint32(at, true) !== length) {
+    at = sent.indexOf(length & 0xff, at + 1);
+  }
+  return at === last;
+}
+
+/**
+ * zlib takes a zero byte behind a member for padding, and ignores the rest. Such a body stays valid
+ * when it is cut before its last byte that is not zero.
+ */
+function hasIgnoredTail(sent: Uint8Array, compute: Compute, maxBytes: number): Promise<boolean> {
+  const cut = sent.subarray(
+    0,
+    sent.findLastIndex((byte) => byte !== 0),
+  );
+  return compute.decompress("gzip", cut, maxBytes).then(
+    () => true,
+    () => false,
+  );
 }
 
 const ignore = (): void => {};
