@@ -32,6 +32,28 @@ describe("the HTTP API", () => {
     }
   });
 
+  it("demands the right on a referenced subject, also after another caller has used it", async () => {
+    const server = await startWithAlice();
+    const client = clientOf(server, { auth: alice });
+    await client.schemas.register("id", { schemaType: "JSON", schema: '{"type":"integer"}' });
+    await client.schemas.register("orders-value", {
+      schemaType: "JSON",
+      schema: '{"$ref":"id.json"}',
+      references: [{ name: "id.json", subject: "id", version: 1 }],
+    });
+    const { token } = await client.admin().tokens.create({
+      rights: [
+        { ...onOrders, operation: "write" },
+        { ...onOrders, resourceType: "subject", name: "orders-value", operation: "read" },
+      ],
+    });
+    const statuses = [];
+    for (const headers of [bearer(token), basic, bearer(token), basic]) {
+      statuses.push((await call(server, "orders?encoding=schema", { headers, body: "1" })).status);
+    }
+    expect(statuses).toEqual([403, 200, 403, 200]);
+  });
+
   it("lets a signed link read its topic only, until it expires or its token is revoked", async () => {
     const server = await startWithAlice();
     const admin = clientOf(server, { auth: alice }).admin();

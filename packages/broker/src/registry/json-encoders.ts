@@ -17,15 +17,21 @@ const LIMIT_MS = 1_000;
 /** After work that took this long, the next work waits for the same time. */
 const SLOW_MS = 20;
 const KEPT_MAX = 100;
+const BYTE_ORDER_MARK = /^\uFEFF/;
 
 const decoder = createTextDecoder({ fatal: true });
 const loadCodecs = () => import("@millrace/client-schemas/internal");
 
 const nameOf = ({ subject, version }: SchemaVersion): string => `version ${version} of ${subject}`;
 
+interface KeptEncoder extends JsonEncoder {
+  /** The versions that the schema references, directly or not. */
+  readonly references: readonly SchemaVersion[];
+}
+
 export class JsonEncoders implements JsonEncoding {
   readonly #broker: BrokerServices;
-  readonly #kept = new Map<string, JsonEncoder>();
+  readonly #kept = new Map<string, KeptEncoder>();
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(broker: BrokerServices) {
@@ -44,8 +50,13 @@ export class JsonEncoders implements JsonEncoding {
       choice.part,
       choice.message,
     ]);
+    const kept = this.#kept.get(key);
+    // Another caller may have built the encoder, so this one's rights on the references are checked.
+    for (const reference of kept?.references ?? []) {
+      await this.#version(reference.subject, reference.version, caller);
+    }
     const value =
-      this.#kept.get(key) ??
+      kept ??
       (await this.#build(version, choice, caller).catch((error: unknown) => {
         const reason = `${nameOf(version)} cannot encode JSON: ${reasonOf(error)}`;
         throw isMillraceError(error) ? error : new MillraceError("INVALID_REQUEST", reason);
@@ -98,11 +109,17 @@ export class JsonEncoders implements JsonEncoding {
     version: SchemaVersion,
     { message, part }: EncoderChoice,
     caller: Caller,
-  ): Promise<JsonEncoder> {
+  ): Promise<KeptEncoder> {
     const { DataError, loadPartEncoder, referencesInOrder } = await loadCodecs();
-    const get = async (subject: string, number: number | "latest" = "latest") =>
-      (await this.#version(subject, number, caller)) ??
-      Promise.reject(new Error(`its reference ${subject} was deleted`));
+    const references: SchemaVersion[] = [];
+    const get = async (subject: string, number: number | "latest" = "latest") => {
+      const reference = await this.#version(subject, number, caller);
+      if (reference === undefined) {
+        throw new Error(`its reference ${subject} was deleted`);
+      }
+      references.push(reference);
+      return reference;
+    };
     const codec = await loadPartEncoder({ get }, version, { part, message });
     const { schema, schemaType } = codec.source;
     const compile = schemaType === "JSON" ? await loadJsonValidation() : undefined;
@@ -110,7 +127,7 @@ export class JsonEncoders implements JsonEncoding {
       compile && (await this.run(() => compile(schema, referencesInOrder(codec.source))));
     const fromJson = (bytes: Uint8Array): Uint8Array => {
       try {
-        const json = decoder.decode(bytes);
+        const json = decoder.decode(bytes).replace(BYTE_ORDER_MARK, "");
         const problem = validate?.(json);
         if (problem !== undefined) {
           throw new DataError(problem);
@@ -122,7 +139,10 @@ export class JsonEncoders implements JsonEncoding {
         throw new MillraceError("INVALID_RECORD", reason);
       }
     };
-    return { encode: (record) => stamped(record, { part, fromJson, stamp: codec.stamp }) };
+    return {
+      references,
+      encode: (record) => stamped(record, { part, fromJson, stamp: codec.stamp }),
+    };
   }
 }
 
