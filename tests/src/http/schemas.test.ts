@@ -88,6 +88,51 @@ describe("a POST with encoding=schema", () => {
     },
   );
 
+  const cents = { multipleOf: 0.01 };
+  const draft4 = { $schema: "http://json-schema.org/draft-04/schema#" };
+  const list = {
+    type: "record",
+    name: "List",
+    fields: [{ name: "next", type: ["null", "List"] }],
+  };
+  const nested = (depth: number) => `${'{"next":'.repeat(depth)}null${"}".repeat(depth)}`;
+
+  it.each([
+    ["JSON", { items: cents }, "[19.99, 0.07, -4.35, 0, 1e21]"],
+    ["JSON", { ...draft4, ...cents }, "19.99"],
+    ["JSON", { multipleOf: 0.1 }, "0.7000000000000001"],
+    ["JSON", { properties: { constructor: { type: "string" } } }, "{}"],
+    ["JSON", closed, '\uFEFF{"id":1}'],
+    ["AVRO", '"float"', "3.4028235e38"],
+    ["AVRO", '"float"', '"-Infinity"'],
+  ])("takes valid JSON for a %s schema (%#)", async (type, schema, body) => {
+    const topic = await topicWith(type, schema);
+    expect((await call(broker, `${topic}?encoding=schema`, { body })).status).toBe(200);
+  });
+
+  it.each([
+    ["JSON", cents, "19.991", "must be multiple of 0.01"],
+    ["JSON", { multipleOf: 3 }, "1e22", "must be multiple of 3"],
+    ["JSON", cents, "1e400", "must be multiple of 0.01"],
+    ["JSON", { required: ["toString"] }, "{}", "required property 'toString'"],
+    ["JSON", { properties: { next: { $ref: "#" } } }, nested(50_000), "nested too deeply"],
+    ["AVRO", list, nested(600), "next...next"],
+    ["AVRO", '"float"', "1e39", "32-bit float"],
+    ["PROTOBUF", 'syntax = "proto3"; message M { float f = 1; }', '{"f":-1e39}', "32-bit float"],
+  ])("names the fault of JSON for a %s schema (%#)", async (type, schema, body, cause) => {
+    const topic = await topicWith(type, schema);
+    const response = await call(broker, `${topic}?encoding=schema`, { body });
+    expect([response.status, response.body.message]).toEqual([400, expect.stringContaining(cause)]);
+  });
+
+  it("keeps the digits of a whole number with a decimal point", async () => {
+    const topic = await topicWith("AVRO", order);
+    const body = '{"id": 9007199254740993.0}';
+    expect((await call(broker, `${topic}?encoding=schema`, { body })).status).toBe(200);
+    const { value } = await firstOf(topic, { value: avro(order) });
+    expect(value).toEqual({ id: 9_007_199_254_740_993n });
+  });
+
   it("stops a pattern that would run for hours", async () => {
     const topic = await topicWith("JSON", { type: "string", pattern: "^(a+)+$" });
     const post = (text: string) => call(broker, `${topic}?encoding=schema`, { body: `"${text}"` });

@@ -39,7 +39,7 @@ class AvroWriter {
         out.zigzag64(scalars.integerOf(value, type.kind === "int" ? INT : LONG, origin));
         break;
       case "float":
-        out.fixed(4, (view) => view.setFloat32(0, scalars.floatOf(value, origin), true));
+        out.fixed(4, (view) => view.setFloat32(0, scalars.float32Of(value, origin), true));
         break;
       case "double":
         out.fixed(8, (view) => view.setFloat64(0, scalars.floatOf(value, origin), true));

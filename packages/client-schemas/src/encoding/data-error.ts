@@ -3,6 +3,9 @@
 import { kindOf } from "@millrace/client-core";
 import { SchemaError } from "@millrace/schema-formats/internal";
 
+/** A longer path is shown without its middle. */
+const SHOWN_STEPS_MAX = 20;
+
 export class DataError extends Error {
   override readonly name = "DataError";
   /** The field names and indexes from the record to the faulty value. */
@@ -10,7 +13,11 @@ export class DataError extends Error {
 
   /** Returns the message behind the path. */
   describe(): string {
-    return this.path.length === 0 ? this.message : `${this.path.join(".")}: ${this.message}`;
+    const { message, path } = this;
+    const half = SHOWN_STEPS_MAX / 2;
+    const parts = path.length > SHOWN_STEPS_MAX ? [path.slice(0, half), path.slice(-half)] : [path];
+    const shown = parts.map((steps) => steps.join(".")).join("...");
+    return path.length === 0 ? message : `${shown}: ${message}`;
   }
 }
 

@@ -13,11 +13,12 @@ export function parseExactJson(text: string): unknown {
   if (!/\d{16}/.test(text)) {
     return plain;
   }
-  const marked = text.replace(stringsAndNumbers, (token) =>
-    /^-?\d{16,20}$/.test(token) && !Number.isSafeInteger(Number(token))
-      ? JSON.stringify({ [BIGINT_KEY]: token })
-      : token,
-  );
+  const marked = text.replace(stringsAndNumbers, (token) => {
+    const digits = /^(-?\d{16,20})(?:\.0+)?$/.exec(token)?.[1];
+    return digits === undefined || Number.isSafeInteger(Number(digits))
+      ? token
+      : JSON.stringify({ [BIGINT_KEY]: digits });
+  });
   return JSON.parse(marked, (_, value) =>
     typeof value?.[BIGINT_KEY] === "string" ? BigInt(value[BIGINT_KEY]) : value,
   );

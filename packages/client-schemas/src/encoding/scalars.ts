@@ -21,7 +21,8 @@ export function integerOf(
       return integer;
     }
   }
-  const advice = bits === 64 ? " (a bigint above 2^53)" : "";
+  const form = origin === "json" ? "without an exponent" : "a bigint";
+  const advice = bits === 64 ? ` (${form} above 2^53)` : "";
   throw mismatch(`${isSigned ? "a" : "an unsigned"} ${bits}-bit integer${advice}`, value);
 }
 
@@ -34,6 +35,15 @@ export function floatOf(value: unknown, origin: Origin): number {
     return Number(value);
   }
   throw mismatch("a number", value);
+}
+
+/** Refuses a number in JSON that 32 bits would turn into an infinity. */
+export function float32Of(value: unknown, origin: Origin): number {
+  const number = floatOf(value, origin);
+  if (origin === "json" && Number.isFinite(number) && !Number.isFinite(Math.fround(number))) {
+    throw mismatch("a 32-bit float, which ends at 3.4e38", number);
+  }
+  return number;
 }
 
 export function booleanOf(value: unknown): boolean {

@@ -6,6 +6,7 @@ import { mismatch } from "../encoding/data-error.js";
 import {
   booleanOf,
   bytesOf,
+  float32Of,
   floatOf,
   integerOf,
   type Origin,
@@ -82,7 +83,7 @@ export const scalarTypes: ReadonlyMap<string, Scalar> = new Map(
       kinds: ["number"],
       read: (input) => input.fixed(4).getFloat32(0, true),
       write: (out, value, origin) =>
-        out.fixed(4, (view) => view.setFloat32(0, floatOf(value, origin), true)),
+        out.fixed(4, (view) => view.setFloat32(0, float32Of(value, origin), true)),
     },
     double: {
       wireType: wireTypes.FIXED64,

@@ -5,17 +5,22 @@ import { Ajv2019 } from "ajv/dist/2019.js";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import Ajv04 from "ajv-draft-04";
 import { compilePattern } from "./compile-pattern.js";
+import { multipleOf } from "./multiple-of.js";
 
 /** The registry has checked the schemas themselves. `format` is an annotation. */
 const OPTIONS = {
   strict: false,
   logger: false,
+  // Otherwise every object has the properties `constructor` and `toString`.
+  ownProperties: true,
   validateSchema: false,
   validateFormats: false,
   code: { regExp: Object.assign(compilePattern, { code: "compilePattern" }) },
 } as const;
 
-function validatorFor(draft: string): Pick<Ajv, "addSchema" | "compile" | "removeKeyword"> {
+function validatorFor(
+  draft: string,
+): Pick<Ajv, "addKeyword" | "addSchema" | "compile" | "removeKeyword"> {
   if (draft.includes("draft-04")) {
     return new Ajv04.default(OPTIONS);
   }
@@ -57,10 +62,21 @@ export function jsonValidation(
     // Ajv refuses this keyword of draft 4, which later drafts ignore.
     ajv.removeKeyword("id");
   }
+  ajv.removeKeyword("multipleOf");
+  ajv.addKeyword(multipleOf);
   for (const reference of references) {
     ajv.addSchema(parseSchema(reference.schema), reference.name);
   }
   const validate = ajv.compile(schema);
-  return (json) =>
-    validate(JSON.parse(json)) ? undefined : (validate.errors ?? []).map(describe).join(", ");
+  return (json) => {
+    const value: unknown = JSON.parse(json);
+    try {
+      return validate(value) ? undefined : (validate.errors ?? []).map(describe).join(", ");
+    } catch (error) {
+      if (error instanceof RangeError) {
+        return "$ is nested too deeply to be validated";
+      }
+      throw error;
+    }
+  };
 }
