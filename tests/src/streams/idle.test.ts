@@ -47,6 +47,21 @@ it.each([1, 3, 5])(
     }),
 );
 
+it.each([
+  { idleMs: 500, commitIntervalMs: 100 },
+  { idleMs: 30_000, commitIntervalMs: 12_000 },
+])("closes the last window when commits are rarer than the ticks of idle time: %j", (times) =>
+  SimulatedApps.run({ in: 3 }, async (apps) => {
+    await apps.site.write("in", ["a=1"]);
+    const { stop } = apps.start(twoKeyBys(500), times);
+    await apps.simulation.sleep(5 * times.idleMs + 20 * times.commitIntervalMs);
+    expect(await apps.output()).toEqual([1]);
+    await stop();
+    await apps.simulation.sleep(1_000);
+    expect((await apps.site.admin.groupLag("app")).filter(({ lag }) => lag > 0)).toEqual([]);
+  }),
+);
+
 it("stops without lag at any moment after its output", () =>
   SimulatedApps.run({ in: 3 }, async (apps) => {
     for (let round = 1; round <= 6; round++) {

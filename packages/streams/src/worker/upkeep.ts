@@ -17,11 +17,13 @@ type Tasks = ReadonlyMap<number, OwnedTask>;
 /**
  * Moves the event time of quiet partitions. An outage, a backlog, or records behind an open
  * transaction do not count as quiet.
+ * @param runTasks runs the tasks. A commit takes a task's new time only after the task has run.
  */
 export async function followClock(
   { client, config, consumer }: WorkerParts,
   tasks: Tasks,
   signal: AbortSignalLike,
+  runTasks: () => void,
 ): Promise<void> {
   const { clock } = client.runtime;
   while (Number.isFinite(config.idleMs)) {
@@ -37,6 +39,7 @@ export async function followClock(
       for (const task of isReachable ? tasks.values() : []) {
         task.followClock((topic, partition) => ends?.get(`${topic}-${partition}`));
       }
+      runTasks();
     }
     for (const task of isReachable ? [] : tasks.values()) {
       task.restartSilence();

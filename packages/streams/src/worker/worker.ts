@@ -127,7 +127,9 @@ export class Worker {
     const { clock, logger } = this.#parts.client.runtime;
     const stopListening = onAbort(signal, () => this.#windDown());
     this.#inBackground(this.#commitPeriodically());
-    this.#inBackground(followClock(this.#parts, this.#tasks, this.#stopping.signal));
+    this.#inBackground(
+      followClock(this.#parts, this.#tasks, this.#stopping.signal, () => this.#processAll()),
+    );
     this.#inBackground(purgeKeyByTopics(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(renewStamps(this.#parts, this.#tasks, this.#stopping.signal));
     this.#inBackground(watchWakeTimes(this.#parts, this.#stopping.signal));
