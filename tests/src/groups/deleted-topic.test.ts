@@ -41,3 +41,16 @@ it.each([{}, { mode: "queue" }])("stalls, logs and recovers with %o", (mode) =>
     await prod.until(() => seen.includes("again") && Math.max(...stalls()) === 0);
   }),
 );
+
+it("reports the deletion as soon as a member has given up the topic's partitions", () =>
+  World.run(async ({ prod, simulation }) => {
+    const runtime = simulation.node("worker").runtime();
+    const client = new Millrace({ runtime, bootstrap: prod.host.urls });
+    await prod.admin.createTopic("jobs");
+    const member = client.consumer({ group: "packers", topics: "jobs", from: "earliest" });
+    void member.run(() => {});
+    await simulation.sleep(12_000);
+    await prod.admin.deleteTopic("jobs");
+    await simulation.sleep(3_000);
+    expect(member.health().partitions).toMatchObject([{ topic: "jobs", state: "stalled" }]);
+  }));

@@ -111,6 +111,11 @@ export class Group implements PartitionSource {
       rebalanceTimeoutMs: group.rebalanceTimeoutMs,
       news: this.#news,
       release: (owned) => this.membership.release(owned),
+      onChanged: () => {
+        options.onChanged();
+        // The next heartbeat may wait for seconds before it is answered.
+        this.#checkTopics();
+      },
     });
     this.membership = new Membership({
       client,
@@ -228,10 +233,14 @@ export class Group implements PartitionSource {
     await this.membership.close(instanceId !== null);
   }
 
-  #answered(): void {
-    if (this.#hasAssignment) {
+  #checkTopics(): void {
+    if (this.#hasAssignment && !this.#isClosed) {
       this.#missing.update(this.#member.settings.topics, this.#taken.topics);
     }
+  }
+
+  #answered(): void {
+    this.#checkTopics();
     if (this.#member.partitions.length > 0 || this.#member.hasWaited) {
       this.#assignmentIsKnown();
     } else if (!this.#hasAssignment && !this.#isWatchingAssignment) {
