@@ -18,6 +18,7 @@ import type { ProducerConfig } from "../producer-config.js";
 import type { MetricsRecorder } from "../producer-metrics.js";
 import type { BatchAcknowledgement } from "../producer-record.js";
 import { compress, needsCompression } from "./batch-compression.js";
+import { BrokerWarnings } from "./broker-warnings.js";
 
 export type BatchOutcome =
   | { readonly batch: ProducerBatch; readonly acknowledgement: BatchAcknowledgement }
@@ -45,14 +46,12 @@ const NOTHING_PROMISED: BatchAcknowledgement = {
   fsynced: false,
 };
 
-const WARNINGS_MAX = 1_000;
-
 export class ProduceRequester {
   readonly #options: RequesterOptions;
   readonly #inFlight = new Map<number, number>();
   /** Requests to a node that wait for a batch being compressed. */
   readonly #preparing = new Map<number, Promise<void>>();
-  readonly #warnings = new Set<string>();
+  readonly #warnings = new BrokerWarnings();
   #totalInFlight = 0;
 
   constructor(options: RequesterOptions) {
@@ -107,17 +106,6 @@ export class ProduceRequester {
         .filter((batch) => this.#needsCompression(batch))
         .map((batch) => compress(batch, config, { compute, maxBytes: this.#limitOf(batch) })),
     ]);
-  }
-
-  /** Logs each warning of the brokers once. */
-  #logWarnings(entries: readonly ProduceEntry[]): void {
-    for (const { errorCode, errorMessage: warning } of entries) {
-      const isNew = errorCode === 0 && warning !== null && !this.#warnings.has(warning);
-      if (isNew && this.#warnings.size < WARNINGS_MAX) {
-        this.#warnings.add(warning);
-        this.#options.client.runtime.logger.warn({ source: "broker" }, warning);
-      }
-    }
   }
 
   #needsCompression(batch: ProducerBatch): boolean {
@@ -197,7 +185,7 @@ export class ProduceRequester {
     answer.then(
       ({ body }) => {
         this.#learnLeaders(body.partitions);
-        this.#logWarnings(body.partitions);
+        this.#warnings.log(this.#options.client.runtime.logger, body.partitions);
         this.#finish(nodeId, readAnswer(batches, partitions, body.partitions));
       },
       (error: unknown) => this.#finish(nodeId, failAll(batches, "UNKNOWN_SERVER_ERROR", error)),

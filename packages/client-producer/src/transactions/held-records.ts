@@ -37,10 +37,16 @@ export class HeldRecords {
   }
 
   /** A function of its own, so that users may take it out of its object. */
-  readonly send = (input: ProducerRecord): void => {
+  readonly send = (input: ProducerRecord, options?: unknown): void => {
     if (this.#isOver) {
       throw argumentError(
         "send was called after its callback had ended: await all work inside the callback",
+      );
+    }
+    // `records.forEach(send)` passes an index here.
+    for (const name of typeof options === "object" ? Object.keys(options ?? {}) : []) {
+      this.#warn(
+        `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`,
       );
     }
     const taken = takeRecord(input, this.#clock.nowMs(), this.#warn);

@@ -15,6 +15,7 @@ import { Envelopes } from "../intake/envelopes.js";
 import { type Partitioner, StickyPartitioner } from "../intake/partitioner.js";
 import { exceedsMetadata } from "../intake/stale-metadata.js";
 import type { TakenRecord } from "../intake/taken-record.js";
+import { BrokerWarnings } from "../sending/broker-warnings.js";
 import { batchesOf, encodeBatches, type PartitionBatches } from "./transaction-batches.js";
 
 /** The time limit for retrying the end of a transaction, after which its outcome is unknown. */
@@ -65,6 +66,7 @@ export class TransactionStore {
   readonly #client: ClusterPort;
   readonly #partitioner: Partitioner;
   readonly #envelopes: Envelopes;
+  readonly #warnings = new BrokerWarnings();
   /** The group whose offsets the transactions commit; null for none. */
   readonly #groupId: string | null;
   /**
@@ -301,6 +303,7 @@ export class TransactionStore {
         ? new MillraceError(code, reasonOf(error), { retriable: true, details })
         : error;
     }
+    this.#warnings.log(this.#client.runtime.logger, [entry]);
     return entry.baseOffset;
   }
 
