@@ -32,6 +32,11 @@ describe("numbers", () => {
       "1.50 s",
       "1 min 5 s",
     ]);
+    expect([3_599_600, 7_500_000, 180_000_000].map(formatMs)).toEqual([
+      "1 h 0 min",
+      "2 h 5 min",
+      "2 d 2 h",
+    ]);
   });
 
   it("shows no date where there is none", () => {

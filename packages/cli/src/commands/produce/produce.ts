@@ -275,7 +275,7 @@ export function produceCommand(context: CommandContext): Command {
     .description("send a record for each line of standard input, a file, or what you type")
     .addArgument(new Argument("<topic>", "an existing topic"))
     .addOption(
-      new Option("--acks <acks>", "wait for none, the leader, or every in-sync replica")
+      new Option("--acks <acks>", "0: no wait, 1: the leader, all: every in-sync replica")
         .argParser(parseAcks)
         .default("all" as Acks, "all"),
     )

@@ -16,7 +16,7 @@ export interface ProduceResult {
 export function printSummary(
   context: CommandContext,
   result: ProduceResult,
-  options: TimeOptions & { readonly json?: boolean },
+  options: TimeOptions & { readonly json?: boolean; readonly acks?: number | string },
 ): void {
   const { terminal } = context;
   const { acknowledged, failed = 0, perPartition, seconds, topic } = result;
@@ -33,8 +33,9 @@ export function printSummary(
   const rate = formatCount(acknowledged / Math.max(seconds, 0.001));
   const where = perPartition.size === 0 ? "" : `, in ${counted(perPartition.size, "partition")}`;
   const losses = failed === 0 ? "" : `; ${formatCount(failed)} failed`;
+  const outcome = options.acks === 0 ? "sent without acknowledgement" : "acknowledged";
   terminal.note(
-    `${counted(acknowledged, "record")} acknowledged in ${formatMs(seconds * 1000)} (${rate}/s)${where}${losses}`,
+    `${counted(acknowledged, "record")} ${outcome} in ${formatMs(seconds * 1000)} (${rate}/s)${where}${losses}`,
   );
   if (acknowledged > 0 && (options.delay ?? options.deliverAt) !== undefined) {
     terminal.note(`Delivery is delayed. For the times and ids: millrace scheduled list ${topic}`);
