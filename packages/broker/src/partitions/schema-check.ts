@@ -85,7 +85,7 @@ export class SchemaCheck {
     const rule = `confluent.${part}.schema.validation demands a schema of the subject ${this.#topic}-${part}`;
     return new ProtocolError(
       "INVALID_RECORD",
-      `the ${part} of record ${index} in the batch ${problem}, and ${rule}: send it with a registered schema`,
+      `the ${part} of record ${index} in the batch ${problem}, and ${rule}: send it with a registered schema (SDK: register: true; HTTP: encoding=schema)`,
     );
   }
 }
