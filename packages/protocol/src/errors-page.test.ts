@@ -28,7 +28,7 @@ The SDK throws \`MillraceError\`. \`isMillraceError(error)\` also recognises err
 | \`fatal\` | The loop or client that threw the error cannot continue. |
 | \`details\`, \`cause\` | the topic, partition or offset concerned, and the underlying error |
 
-For a failed send, [\`isDefinite\`](producing.md#handle-failures) tells whether the record can have been stored.
+For a failed send, [\`isDefinite\`](producing.md#handle-failures) is true when the record was certainly not stored.
 
 ## Client errors
 
