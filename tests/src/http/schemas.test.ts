@@ -118,6 +118,7 @@ describe("a POST with encoding=schema", () => {
     ["JSON", { properties: { next: { $ref: "#" } } }, nested(50_000), "nested too deeply"],
     ["AVRO", list, nested(600), "next...next"],
     ["AVRO", '"float"', "1e39", "32-bit float"],
+    ["AVRO", '"double"', "1e400", "exceeds 1.8e308"],
     ["PROTOBUF", 'syntax = "proto3"; message M { float f = 1; }', '{"f":-1e39}', "32-bit float"],
   ])("names the fault of JSON for a %s schema (%#)", async (type, schema, body, cause) => {
     const topic = await topicWith(type, schema);

@@ -27,6 +27,9 @@ export function integerOf(
 }
 
 export function floatOf(value: unknown, origin: Origin): number {
+  if (origin === "json" && typeof value === "number" && !Number.isFinite(value)) {
+    throw new DataError('the number exceeds 1.8e308; write "Infinity" for an infinite one');
+  }
   const isSpelled = typeof value === "string" && /^(NaN|-?Infinity)$/.test(value);
   if (
     typeof value === "number" ||
