@@ -87,6 +87,12 @@ describe("a body with gzip", () => {
     expect(records.map(({ value }) => value)).toEqual(["a", "b", "c"]);
   });
 
+  it("is named when its header is missing", async () => {
+    const request = { ...lines(), body: gzipSync('{"value":"a"}') };
+    const { body } = await call(broker, await newTopic(1_000), request);
+    expect(body.message).toContain("Content-Encoding: gzip");
+  });
+
   it("has the same limit after decompression", async () => {
     const topic = await newTopic(100_000);
     const { body, status } = await call(broker, topic, gzipped(new Uint8Array(50_000_000)));

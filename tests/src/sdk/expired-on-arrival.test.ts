@@ -44,7 +44,10 @@ it("warns the sender and the log of records that are older than the retention", 
   await producer.send({ topic: "orders", ...inSeconds });
   await producer.send({ topic: "orders", ...inSeconds });
   expect(inClient.warnings).toEqual([warning]);
-  expect((await call(broker, "orders", lines(inSeconds))).body.warning).toEqual(warning);
+  expect(
+    (await call(broker, "orders", lines({ value: "new" }, inSeconds, { value: "new" }))).body
+      .warning,
+  ).toEqual(warning);
   expect(inBroker.warnings.filter((line) => line.includes("expired"))).toEqual([warning]);
 });
 

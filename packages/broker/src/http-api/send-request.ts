@@ -39,6 +39,9 @@ export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Arr
       `the Content-Encoding ${quoteInput(compression)} is not supported: use gzip, or send the body uncompressed`,
     );
   }
+  if (NDJSON.test(type) && body[0] === 0x1f && body[1] === 0x8b) {
+    throw invalid("the body is compressed: add the header Content-Encoding: gzip");
+  }
   const key = query.get("key");
   const encoding = choiceIn(query, "encoding", ["text", "json", "schema"]) ?? "text";
   const message = query.get("message");

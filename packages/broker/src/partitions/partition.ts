@@ -103,6 +103,11 @@ export interface BatchChecks {
 /** The outcome of an append, with a warning for the sender of a stored batch. */
 export type Appended = AppendOutcome & { readonly warning?: string };
 
+interface Validated {
+  readonly header: BatchHeader;
+  readonly limits: ProducedBatchLimits;
+}
+
 type Refusal = Extract<AppendOutcome, { ok: false }>;
 
 const refuse = (error: WireErrorName, message: string): Refusal => ({ ok: false, error, message });
@@ -374,14 +379,14 @@ export class Partition {
       if (schemas !== undefined) {
         await schemas.confirm(this.#checks.schemas?.subjects);
       }
-      return this.#appendNow({ ...request, batch: stored }, header);
+      return this.#appendNow({ ...request, batch: stored }, { header, limits });
     } catch (error) {
       return refusalOf(error);
     }
   }
 
-  /** @param validated the header of a batch that needs no further validation */
-  #appendNow(request: AppendRequest, validated?: BatchHeader): Appended {
+  /** @param validated the result for a batch that needs no further validation */
+  #appendNow(request: AppendRequest, validated?: Validated): Appended {
     // Another broker may lead by now: the request waited for a coordinator, or to be unpacked.
     if (!this.isLeading) {
       return refuse("NOT_LEADER_OR_FOLLOWER", "another broker leads the partition by now");
@@ -396,7 +401,8 @@ export class Partition {
       return refuse("NOT_ENOUGH_REPLICAS", message);
     }
     try {
-      const header = validated ?? validateProducedBatch(request.batch, 0, this.#limits(request));
+      const limits = validated?.limits ?? this.#limits(request);
+      const header = validated?.header ?? validateProducedBatch(request.batch, 0, limits);
       if (header.sizeBytes !== request.batch.length) {
         return refuse("INVALID_RECORD", "a request carries exactly one batch per partition");
       }
@@ -416,7 +422,7 @@ export class Partition {
         this.traffic.appended(records, request.batch.length, request.nowMs);
       }
       const warning = outcome.ok
-        ? this.#checks.expired?.warningFor(this.log, header.maxTimestamp, request.nowMs)
+        ? this.#checks.expired?.warningFor(this.log, limits.oldest?.timestamp, request.nowMs)
         : undefined;
       return warning === undefined ? outcome : { ...outcome, warning };
     } catch (error) {
@@ -438,6 +444,7 @@ export class Partition {
       mayBeTransactional: hasJoined,
       keyPrefixes,
       requireKeys: isCompacted(config),
+      oldest: isStamped ? undefined : { timestamp: nowMs },
       logAppendTimeMs: isStamped ? nowMs : undefined,
       minTimestampMs: isStamped
         ? undefined
