@@ -207,3 +207,18 @@ it("rewinds a group that has finished lost records beyond its offset", () =>
     expect(body.partitions).toMatchObject([{ offset: 1 }]);
     expect(decodeOffsetProgress(body.partitions[0].progress).done).toEqual([{ open: 1, done: 1 }]);
   }));
+
+it.each([1, 3])("keeps a trim that comes just before a planned promotion, on %i brokers", (nodes) =>
+  withSites(
+    async ({ eu, us }) => {
+      await eu.write("orders", numbered(5));
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      await us.mirror(({ cutTimeMs }) => cutTimeMs !== undefined);
+      await us.caughtUp();
+      await eu.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 3 }]);
+      await us.admin.mirrors.promote("orders");
+      expect((await us.records("orders")).map(({ value }) => value)).toEqual(["v3", "v4"]);
+    },
+    { us: { nodes } },
+  ),
+);

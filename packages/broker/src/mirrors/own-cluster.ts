@@ -27,6 +27,7 @@ const READ_BYTES = 1024 * 1024;
 
 type OwnApi =
   | "deleteGroups"
+  | "deleteRecords"
   | "fetch"
   | "followSchedule"
   | "listGroups"

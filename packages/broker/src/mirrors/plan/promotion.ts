@@ -6,8 +6,10 @@ import { assertDrained } from "../copy/end-rules.js";
 import { forgetCut } from "../cuts/apply-cut.js";
 import { isKafka } from "../remote/settings.js";
 import type { Source, SourceView } from "../remote/source.js";
+import type { OwnTopic } from "../topics.js";
 import { promotionKind } from "./follow-history.js";
 import { allPartitions } from "./follow-topics.js";
+import { trimToStarts, withSourceStarts } from "./last-trim.js";
 import type { Round } from "./round.js";
 
 /** A source that cannot be blocked counts as idle when its ends have not moved for this long. */
@@ -138,7 +140,8 @@ export async function stopCopying(
   // The block does not stop the source's registry, which may go on issuing ids.
   const leavesSchemaGap = !isOnce && !isKafka(round.mirror.address);
   const state = isOnce ? "deleting" : "promoting";
-  await round.store({ state, delayedRecords, notes }, { leavesSchemaGap });
+  const topics = isOnce ? [] : withSourceStarts(round, view);
+  await round.store({ state, delayedRecords, notes }, { leavesSchemaGap, topics });
 }
 
 /** Makes the topics of a stopped mirror writable, and ends the mirror when all are. */
@@ -165,7 +168,11 @@ export async function finishPromotion(round: Round): Promise<void> {
       divergence: null,
     });
   });
-  if (round.topics("copying", "sealing").length === 0) {
+  if (round.topics("copying", "sealing").length > 0) {
+    return;
+  }
+  const trim = (own: OwnTopic): Promise<void> => trimToStarts(round, own);
+  if (round.mirror.isOnce || (await round.forEachTopic("writable", trim))) {
     await forgetCut(round);
     await (round.mirror.state === "deleting"
       ? removeMirror(round, round.mirror)
