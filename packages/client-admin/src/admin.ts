@@ -3,42 +3,42 @@
 
 import { readArgument, readOptionsAndClient } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
-import { AclAdmin } from "./acls.js";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
 import * as takes from "./arguments.js";
-import { BackupAdmin } from "./backups.js";
-import { readCallOptions, warnIn } from "./call-options.js";
-import { type ClusterDescription, describeCluster } from "./cluster.js";
-import type { ClusterPort } from "./cluster-port.js";
-import * as configs from "./configs.js";
-import * as progress from "./group-progress.js";
-import * as groups from "./groups.js";
+import { readCallOptions, warnIn } from "./calls/call-options.js";
 import {
   type AdminContext,
   type CallOptions,
   type ItemResult,
   requireValue,
   resultOf,
-} from "./item-outcomes.js";
-import { MirrorAdmin } from "./mirrors.js";
-import * as partitionOffsets from "./partition-offsets.js";
-import { describeQueue, type QueuePartition } from "./queues.js";
-import { Quorum } from "./quorum.js";
-import { QuotaAdmin } from "./quotas.js";
-import * as replicas from "./replicas.js";
+} from "./calls/item-outcomes.js";
+import { type ClusterDescription, describeCluster } from "./cluster/cluster.js";
+import { Quorum } from "./cluster/quorum.js";
+import { describeStats, type NodeStats, type NodeStatsOptions } from "./cluster/stats.js";
+import { TransactionAdmin } from "./cluster/transactions.js";
+import type { ClusterPort } from "./cluster-port.js";
+import { BackupAdmin } from "./features/backups.js";
+import { MirrorAdmin } from "./features/mirrors.js";
 import {
   type RestoredTopic,
   type RestoreTopicOptions,
   restoreOptions,
   restoreTopic,
-} from "./restore-topic.js";
-import { ScheduledAdmin } from "./scheduled.js";
-import { describeStats, type NodeStats, type NodeStatsOptions } from "./stats.js";
-import { TokenAdmin } from "./tokens.js";
-import { describeTopics } from "./topic-descriptions.js";
-import * as topicCalls from "./topics.js";
-import { TransactionAdmin } from "./transactions.js";
-import { UserAdmin } from "./users.js";
+} from "./features/restore-topic.js";
+import { ScheduledAdmin } from "./features/scheduled.js";
+import * as progress from "./groups/group-progress.js";
+import * as groups from "./groups/groups.js";
+import { describeQueue, type QueuePartition } from "./groups/queues.js";
+import { AclAdmin } from "./security/acls.js";
+import { QuotaAdmin } from "./security/quotas.js";
+import { TokenAdmin } from "./security/tokens.js";
+import { UserAdmin } from "./security/users.js";
+import * as configs from "./topics/configs.js";
+import * as partitionOffsets from "./topics/partition-offsets.js";
+import * as replicas from "./topics/replicas.js";
+import { describeTopics } from "./topics/topic-descriptions.js";
+import * as topicCalls from "./topics/topics.js";
 
 /**
  * Manages a cluster's topics, groups, brokers and security. Each call retries until its timeout.

@@ -19,14 +19,14 @@ import {
   trueOrFalse,
 } from "@millrace/client-core";
 import { aclOperations, type TokenRight } from "@millrace/protocol";
-import type { ConfigChange, ConfigResource, ResourceChange } from "./configs.js";
-import type { GroupTarget } from "./group-progress.js";
-import type { GroupMemberName, GroupOffsetChange } from "./groups.js";
-import type { CallOptions } from "./item-outcomes.js";
-import type { OffsetSpec, RecordDeletion } from "./partition-offsets.js";
-import type { ElectLeadersOptions, PartitionReassignment } from "./replicas.js";
-import type { NodeStatsOptions } from "./stats.js";
-import type { ConfigValue, CreateTopicsOptions, NewTopic, TopicSettings } from "./topics.js";
+import type { CallOptions } from "./calls/item-outcomes.js";
+import type { NodeStatsOptions } from "./cluster/stats.js";
+import type { GroupTarget } from "./groups/group-progress.js";
+import type { GroupMemberName, GroupOffsetChange } from "./groups/groups.js";
+import type { ConfigChange, ConfigResource, ResourceChange } from "./topics/configs.js";
+import type { OffsetSpec, RecordDeletion } from "./topics/partition-offsets.js";
+import type { ElectLeadersOptions, PartitionReassignment } from "./topics/replicas.js";
+import type { ConfigValue, CreateTopicsOptions, NewTopic, TopicSettings } from "./topics/topics.js";
 
 const INT32_MAX = 0x7fffffff;
 const partition = integerFrom(0, INT32_MAX);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import type { NodeStats, TopicStats } from "./cluster/stats.js";
 import { ClusterWatch } from "./cluster-watch.js";
-import type { NodeStats, TopicStats } from "./stats.js";
 
 const topic = (rest: Partial<TopicStats>): TopicStats =>
   ({ topicId: "t", name: "orders", state: "online", cleanupPolicy: "", ...rest }) as TopicStats;

@@ -3,8 +3,8 @@
 
 import type { NodeId } from "@millrace/protocol";
 import type { Admin } from "./admin.js";
-import type { BrokerDescription, ClusterDescription } from "./cluster.js";
-import type { GroupStats, NodeStats, NodeStatsOptions, TopicStats } from "./stats.js";
+import type { BrokerDescription, ClusterDescription } from "./cluster/cluster.js";
+import type { GroupStats, NodeStats, NodeStatsOptions, TopicStats } from "./cluster/stats.js";
 
 /** A topic over all nodes. */
 export interface TopicTraffic extends TopicStats {

@@ -3,47 +3,33 @@
  * @packageDocumentation
  */
 
-// ACLs
-export {
-  type AccessQuestion,
-  type AccessVerdict,
-  AclAdmin,
-  type AclListing,
-} from "./acls.js";
 export { Admin } from "./admin.js";
 export type { AdminConstructorOptions, AdminOptions } from "./admin-options.js";
-// Backups
-export { BackupAdmin, type BackupStatus, type CreateBackupOptions } from "./backups.js";
+// Calls
+export type { CallOptions, ItemResult } from "./calls/item-outcomes.js";
 // Cluster
-export type { BrokerDescription, ClusterDescription, ClusterProblem } from "./cluster.js";
+export type { BrokerDescription, ClusterDescription, ClusterProblem } from "./cluster/cluster.js";
+// The metadata quorum
+export type { ClusterUpgrade, Quorum, QuorumDescription, Voter } from "./cluster/quorum.js";
+// Statistics
+export type {
+  ClientStats,
+  GroupStats,
+  NodeStats,
+  NodeStatsOptions,
+  TopicStats,
+} from "./cluster/stats.js";
+// Transactions
+export {
+  type ListTransactionsOptions,
+  TransactionAdmin,
+  type TransactionListing,
+  type TransactionName,
+} from "./cluster/transactions.js";
 export type { ClusterPort } from "./cluster-port.js";
 export { type ClusterTraffic, ClusterWatch, type TopicTraffic } from "./cluster-watch.js";
-// Configurations
-export type {
-  ConfigChange,
-  ConfigDescription,
-  ConfigEntry,
-  ConfigResource,
-  ResourceChange,
-} from "./configs.js";
-// Consumer groups
-export type {
-  GroupLag,
-  GroupLagOptions,
-  GroupMove,
-  GroupMoveOptions,
-  GroupTarget,
-} from "./group-progress.js";
-export type {
-  GroupDescription,
-  GroupListing,
-  GroupMember,
-  GroupMemberName,
-  GroupOffset,
-  GroupOffsetChange,
-} from "./groups.js";
-// Calls
-export type { CallOptions, ItemResult } from "./item-outcomes.js";
+// Backups
+export { BackupAdmin, type BackupStatus, type CreateBackupOptions } from "./features/backups.js";
 // Mirrors
 export type {
   AlterMirrorOptions,
@@ -53,44 +39,81 @@ export type {
   MirrorPromotion,
   MirrorWaitOptions,
   ReverseMirrorOptions,
-} from "./mirror-types.js";
-export { MirrorAdmin } from "./mirrors.js";
-// Offsets
+} from "./features/mirror-types.js";
+export { MirrorAdmin } from "./features/mirrors.js";
 export type {
-  DeletedRecords,
-  OffsetSpec,
-  PartitionOffset,
-  RecordDeletion,
-} from "./partition-offsets.js";
-export type { QueuePartition } from "./queues.js";
-// The metadata quorum
-export type { ClusterUpgrade, Quorum, QuorumDescription, Voter } from "./quorum.js";
+  RestoredTopic,
+  RestoreProgress,
+  RestoreTopicOptions,
+} from "./features/restore-topic.js";
+export type {
+  ListScheduledOptions,
+  ScheduledAdmin,
+  ScheduledRecord,
+  ScheduledRecords,
+} from "./features/scheduled.js";
+// Consumer groups
+export type {
+  GroupLag,
+  GroupLagOptions,
+  GroupMove,
+  GroupMoveOptions,
+  GroupTarget,
+} from "./groups/group-progress.js";
+export type {
+  GroupDescription,
+  GroupListing,
+  GroupMember,
+  GroupMemberName,
+  GroupOffset,
+  GroupOffsetChange,
+} from "./groups/groups.js";
+export type { QueuePartition } from "./groups/queues.js";
+// ACLs
+export {
+  type AccessQuestion,
+  type AccessVerdict,
+  AclAdmin,
+  type AclListing,
+} from "./security/acls.js";
 // Quotas
 export {
   QuotaAdmin,
   type QuotaDescription,
   type QuotaLimits,
   type QuotaTarget,
-} from "./quotas.js";
+} from "./security/quotas.js";
+// Users and their tokens
+export {
+  type CreatedToken,
+  TokenAdmin,
+  type TokenListing,
+  type TokenOptions,
+} from "./security/tokens.js";
+export { UserAdmin, type UserListing } from "./security/users.js";
+// Configurations
+export type {
+  ConfigChange,
+  ConfigDescription,
+  ConfigEntry,
+  ConfigResource,
+  ResourceChange,
+} from "./topics/configs.js";
+// Offsets
+export type {
+  DeletedRecords,
+  OffsetSpec,
+  PartitionOffset,
+  RecordDeletion,
+} from "./topics/partition-offsets.js";
 // Replicas
 export type {
   ElectedLeader,
   ElectLeadersOptions,
   PartitionName,
   PartitionReassignment,
-} from "./replicas.js";
-export type { RestoredTopic, RestoreProgress, RestoreTopicOptions } from "./restore-topic.js";
-export type {
-  ListScheduledOptions,
-  ScheduledAdmin,
-  ScheduledRecord,
-  ScheduledRecords,
-} from "./scheduled.js";
-// Statistics
-export type { ClientStats, GroupStats, NodeStats, NodeStatsOptions, TopicStats } from "./stats.js";
-// Users and their tokens
-export { type CreatedToken, TokenAdmin, type TokenListing, type TokenOptions } from "./tokens.js";
-export type { TopicPartitions } from "./topic-names.js";
+} from "./topics/replicas.js";
+export type { TopicPartitions } from "./topics/topic-names.js";
 // Topics
 export type {
   ConfigValue,
@@ -104,12 +127,4 @@ export type {
   TopicDescription,
   TopicListing,
   TopicSettings,
-} from "./topics.js";
-// Transactions
-export {
-  type ListTransactionsOptions,
-  TransactionAdmin,
-  type TransactionListing,
-  type TransactionName,
-} from "./transactions.js";
-export { UserAdmin, type UserListing } from "./users.js";
+} from "./topics/topics.js";

@@ -1,8 +1,8 @@
 // The headline figures and problems of a cluster, as `millrace top` and the dashboard show them.
 
-import type { ClusterProblem } from "../cluster.js";
+import type { ClusterProblem } from "../cluster/cluster.js";
+import type { GroupStats, TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
-import type { GroupStats, TopicStats } from "../stats.js";
 import { connectedClients } from "./connected-clients.js";
 import { MARKS_GROUP_PREFIX } from "./work-sources.js";
 

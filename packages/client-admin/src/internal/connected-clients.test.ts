@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { NodeStats } from "../stats.js";
+import type { NodeStats } from "../cluster/stats.js";
 import { connectedClients } from "./connected-clients.js";
 
 const node = (...clients: readonly (readonly [string | null, string, number])[]) =>

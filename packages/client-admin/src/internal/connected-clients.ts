@@ -1,6 +1,6 @@
 // The connected clients. A program has one or more connections to each node, and is listed once.
 
-import type { ClientStats, NodeStats } from "../stats.js";
+import type { ClientStats, NodeStats } from "../cluster/stats.js";
 
 /** The connections of one client from one machine, over all nodes. */
 export interface ConnectedClient

@@ -2,8 +2,8 @@
 
 import { isMillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import type { TopicStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
-import type { TopicStats } from "../stats.js";
 import {
   MARKS_GROUP_PREFIX,
   mapBounded,

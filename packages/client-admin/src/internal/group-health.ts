@@ -2,8 +2,8 @@
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { GroupLag } from "../group-progress.js";
-import type { GroupDescription, GroupListing } from "../groups.js";
+import type { GroupLag } from "../groups/group-progress.js";
+import type { GroupDescription, GroupListing } from "../groups/groups.js";
 import type { RecordFacts, WorkSources } from "./work-sources.js";
 
 export interface PartitionLag extends GroupLag {

@@ -4,8 +4,8 @@
 import { AbortSource, onAbort } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import type { GroupStats } from "../cluster/stats.js";
 import type { ClusterTraffic } from "../cluster-watch.js";
-import type { GroupStats } from "../stats.js";
 import { cachingProbe } from "./caching-probe.js";
 import { userGroups } from "./cluster-figures.js";
 import { type DeadLetterCount, DeadLetterCounter } from "./dead-letter-counts.js";

@@ -2,9 +2,9 @@
 // partitions.
 
 import type { Offset } from "@millrace/protocol";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { listOffsets, type OffsetSpec } from "../topics/partition-offsets.js";
 import { describeGroup, type GroupOffset, listGroupOffsets } from "./groups.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
-import { listOffsets, type OffsetSpec } from "./partition-offsets.js";
 import { describeQueue, type QueuePartition } from "./queues.js";
 
 /** How far a group is behind in one partition. */

@@ -3,8 +3,8 @@
 import { integerFrom, type OptionTable, optional, rule } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
-import { callOptions, topicName } from "./arguments.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions, topicName } from "../arguments.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** The state of a running restore. */
 export interface RestoreProgress {

@@ -1,7 +1,7 @@
 // The cluster as a whole.
 
 import type { NodeId } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** One broker, as the cluster knows it. */
 export interface BrokerDescription {

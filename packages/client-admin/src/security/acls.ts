@@ -10,9 +10,9 @@ import {
   trueOrFalse,
 } from "@millrace/client-core";
 import type { AclOperation, AclResourceType, AclRule, RequestOf } from "@millrace/protocol";
-import { callOptions, right } from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions, right } from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** The ACLs of a cluster. */
 export interface AclListing {

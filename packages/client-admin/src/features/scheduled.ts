@@ -17,9 +17,9 @@ import {
   SCHEDULED_TOPIC,
   scheduleIdOf,
 } from "@millrace/protocol/internal";
-import { callOptions } from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { type AdminContext, type Attempt, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions } from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** A delayed record that waits for its time. */
 export interface ScheduledRecord {

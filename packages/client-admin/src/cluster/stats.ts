@@ -1,7 +1,7 @@
 // A node's statistics: current and past traffic, clients, groups and topics.
 
 import type { NodeId, ResponseOf } from "@millrace/protocol";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 type Answer = ResponseOf<"describeStats">;
 

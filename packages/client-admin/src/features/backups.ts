@@ -2,9 +2,9 @@
 
 import { optional, trueOrFalse } from "@millrace/client-core";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
-import { callOptions } from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions } from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** The state of a cluster's backups. */
 export interface BackupStatus {

@@ -23,7 +23,7 @@ import {
   outcomeOf,
   requireValue,
   unanswered,
-} from "./item-outcomes.js";
+} from "../calls/item-outcomes.js";
 
 /**
  * `"earliest"`: the log start; `"latest"`: the end as consumers see it; `"maxTimestamp"`: the

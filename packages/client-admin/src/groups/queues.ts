@@ -2,8 +2,8 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { Offset, TimestampMs } from "@millrace/protocol";
+import type { AdminContext, CallOptions } from "../calls/item-outcomes.js";
 import { atCoordinator } from "./groups.js";
-import type { AdminContext, CallOptions } from "./item-outcomes.js";
 
 /** The unfinished records of a queue in one partition. */
 export interface QueuePartition {

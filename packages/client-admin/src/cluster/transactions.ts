@@ -10,11 +10,11 @@ import {
   textOf,
 } from "@millrace/client-core";
 import type { ProducerEpoch, ProducerId, TimestampMs } from "@millrace/protocol";
-import { callOptions } from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { askCoordinators } from "./coordinators.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
-import { named, type TopicPartitions, topicNames } from "./topic-names.js";
+import { callOptions } from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { askCoordinators } from "../calls/coordinators.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { named, type TopicPartitions, topicNames } from "../topics/topic-names.js";
 
 /** The unique name of a transaction. */
 export interface TransactionName {

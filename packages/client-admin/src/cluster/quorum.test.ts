@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ScriptedCluster } from "./test-support/scripted-cluster.js";
+import { ScriptedCluster } from "../test-support/scripted-cluster.js";
 
 describe("who decides", () => {
   const voter = (nodeId: number, flushedOffset: number) => ({ nodeId, flushedOffset, silentMs: 0 });

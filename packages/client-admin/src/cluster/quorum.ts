@@ -2,9 +2,9 @@
 
 import { type RequestOptions, readArgument } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
-import * as takes from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import * as takes from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 const CONTROLLER_TIMEOUT_MS = 2_000;
 

@@ -10,7 +10,7 @@ import {
   type Outcome,
   outcomeOf,
   unanswered,
-} from "./item-outcomes.js";
+} from "../calls/item-outcomes.js";
 import type { ConfigValue } from "./topics.js";
 
 /** A topic by name, a broker by its node id, or the cluster. */

@@ -11,9 +11,9 @@ import {
 } from "@millrace/client-core";
 import { passwordKeys } from "@millrace/client-core/internal";
 import { isMillraceError, type RequestOf } from "@millrace/protocol";
-import { callOptions } from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions } from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** One of the cluster's users. */
 export interface UserListing {

@@ -3,9 +3,9 @@
 
 import { errorFromItem } from "@millrace/client-core";
 import type { NodeId, Offset, TimestampMs } from "@millrace/protocol";
-import { askCoordinators } from "./coordinators.js";
-import { type AdminContext, type Attempt, type CallOptions, call } from "./item-outcomes.js";
-import { named, type TopicPartitions, topicNames } from "./topic-names.js";
+import { askCoordinators } from "../calls/coordinators.js";
+import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/item-outcomes.js";
+import { named, type TopicPartitions, topicNames } from "../topics/topic-names.js";
 
 /** One of the cluster's groups. */
 export interface GroupListing {

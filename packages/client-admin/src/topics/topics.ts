@@ -22,7 +22,7 @@ import {
   type Outcome,
   outcomeOf,
   unanswered,
-} from "./item-outcomes.js";
+} from "../calls/item-outcomes.js";
 
 /** Travels as text: `604_800_000` and `"604800000"` are the same. */
 export type ConfigValue = string | number | boolean;

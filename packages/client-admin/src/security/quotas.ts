@@ -10,9 +10,9 @@ import {
   textOf,
 } from "@millrace/client-core";
 import { type QuotaKey, quotaKeys } from "@millrace/protocol";
-import { callOptions } from "./arguments.js";
-import { readCallOptions, refuseUnknown, warnIn } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions } from "../arguments.js";
+import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /**
  * The entity of a quota: a user, a client id, or a user's clients with that id. `"*"`: each that

@@ -9,7 +9,7 @@ import {
   type ItemResult,
   outcomeOf,
   resultOf,
-} from "./item-outcomes.js";
+} from "../calls/item-outcomes.js";
 
 /** A partition that an election or a reassignment is about. */
 export interface PartitionName {

@@ -14,9 +14,9 @@ import {
   withDefault,
 } from "@millrace/client-core";
 import { isMillraceError, TOKEN_BYTES, type TokenRight, tokenFrom } from "@millrace/protocol";
-import { callOptions, tokenRight } from "./arguments.js";
-import { readCallOptions, refuseUnknown, warnIn } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions, tokenRight } from "../arguments.js";
+import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 /** A token is random: more rounds (RFC 7677, section 4) would make it no harder to guess. */
 const ITERATIONS = 4_096;

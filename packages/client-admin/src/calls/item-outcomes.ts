@@ -5,7 +5,7 @@
 import { errorFromItem, unknownTopicError } from "@millrace/client-core";
 import { isMillraceError, MillraceError, NAMES_MAX } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { ClusterPort } from "./cluster-port.js";
+import type { ClusterPort } from "../cluster-port.js";
 
 /** The options of every call. */
 export interface CallOptions {

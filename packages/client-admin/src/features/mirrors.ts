@@ -18,9 +18,9 @@ import {
   type RequestOf,
   type ResponseOf,
 } from "@millrace/protocol";
-import { callOptions } from "./arguments.js";
-import { readCallOptions } from "./call-options.js";
-import { type AdminContext, type CallOptions, call } from "./item-outcomes.js";
+import { callOptions } from "../arguments.js";
+import { readCallOptions } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import type {
   AlterMirrorOptions,
   ChangeMirrorOptions,

@@ -1,6 +1,6 @@
 // The options and the results of the calls on mirrors. Types only.
 
-import type { CallOptions } from "./item-outcomes.js";
+import type { CallOptions } from "../calls/item-outcomes.js";
 
 /** The settings of a mirror's connection. */
 export interface AlterMirrorOptions extends CallOptions {

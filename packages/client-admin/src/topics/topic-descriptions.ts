@@ -9,7 +9,7 @@ import {
   type Outcome,
   outcomeOf,
   unanswered,
-} from "./item-outcomes.js";
+} from "../calls/item-outcomes.js";
 import type { TopicDescription } from "./topics.js";
 
 type Topic = ResponseOf<"describeTopics">["topics"][number];
