@@ -24,6 +24,9 @@ export function folderProblem(layout, from, to) {
   if (layout === undefined || isEntry || TEST_FOLDERS.has(source)) {
     return undefined;
   }
+  if (layout.importFeatures?.includes(from) && target === "features") {
+    return undefined;
+  }
   const place = layout.order.indexOf(source);
   if (place < 0) {
     return `the folder ${source}/ has no place in scripts/dependency-rules.json`;

@@ -4,7 +4,7 @@ import type { ClusterMetadata, ControllerLink } from "@millrace/controller";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
-import type { BrokerConfig } from "./broker-config.js";
+import type { BrokerConfig } from "./config/broker-config.js";
 import type { BrokerMetrics, ProcessFigures } from "./monitoring/broker-metrics.js";
 import type { Health } from "./monitoring/health.js";
 import type { BrokerListener } from "./network/listener.js";

@@ -3,6 +3,7 @@
  * @packageDocumentation
  */
 export { Broker } from "./broker.js";
+export type { BrokerOptions } from "./broker-options.js";
 export {
   type BrokerConfig,
   type BrokerConfigKey,
@@ -12,8 +13,8 @@ export {
   developmentConfig,
   isBrokerConfigKey,
   parseBrokerConfig,
-} from "./broker-config.js";
-export type { BrokerOptions } from "./broker-options.js";
+} from "./config/broker-config.js";
+export { topicDefaultKeys, topicDefaultMeaning } from "./config/topic-default-keys.js";
 export { BrokerFigures, Lobby } from "./deprecated-names.js";
 export { BrokerMetrics, type ProcessFigures } from "./monitoring/broker-metrics.js";
 export type { BrokerStatus, Health } from "./monitoring/health.js";
@@ -53,4 +54,3 @@ export {
   type OriginPolicy,
   originProblem,
 } from "./security/origin.js";
-export { topicDefaultKeys, topicDefaultMeaning } from "./topic-default-keys.js";

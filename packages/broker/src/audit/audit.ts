@@ -17,7 +17,7 @@ import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import { hostOf } from "../security/host.js";
 import type { User } from "../security/login.js";
 import type { LoginWatch } from "../security/logins.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import { DailyLogins, MinuteLimit } from "./audited-logins.js";
 import { byOutcome, type Outcome, outcomesIn } from "./outcomes.js";
 

@@ -2,7 +2,7 @@
 // unauthenticated clients keep trying. Pure.
 
 import type { User } from "../security/login.js";
-import { setNewest } from "../set-newest.js";
+import { setNewest } from "../util/set-newest.js";
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;

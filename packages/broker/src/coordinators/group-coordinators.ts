@@ -6,7 +6,7 @@ import type { Shard } from "@millrace/coordinator";
 import { GroupCoordinator, groupPartition } from "@millrace/groups";
 import type { LeaderEpoch, NodeId, ProducerId } from "@millrace/protocol";
 import { TransactionCoordinator } from "@millrace/transactions";
-import type { BrokerConfig } from "../broker-config.js";
+import type { BrokerConfig } from "../config/broker-config.js";
 import type { InternalTopicServices } from "../partitions/internal-topic.js";
 import type { ShardHosts } from "./shard-hosts.js";
 import { TopicsView } from "./topics-view.js";

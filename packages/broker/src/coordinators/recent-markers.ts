@@ -4,7 +4,7 @@
 
 import type { TopicId } from "@millrace/protocol";
 import type { Marker } from "@millrace/transactions";
-import { setNewest } from "../set-newest.js";
+import { setNewest } from "../util/set-newest.js";
 
 export interface Place {
   readonly topicId: TopicId;

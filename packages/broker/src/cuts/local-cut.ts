@@ -3,9 +3,9 @@
 
 import type { ResponseOf } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
+import type { Scheduler } from "../features/scheduling/scheduler.js";
 import type { LogHold } from "../partitions/log-holds.js";
 import type { Partition } from "../partitions/partition.js";
-import type { Scheduler } from "../scheduling/scheduler.js";
 import { type UnfinishedWork, unfinishedWork } from "./unfinished-work.js";
 
 export type Mark = ResponseOf<"takeCut">["marks"][number];

@@ -2,8 +2,8 @@
 
 import type { RequestOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
+import type { Schedulers } from "../features/scheduling/schedulers.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
-import type { Schedulers } from "../scheduling/schedulers.js";
 import { LocalCut, type Mark } from "./local-cut.js";
 
 /** Cuts that are never released must not pile up. */

@@ -3,8 +3,8 @@
 
 import type { Offset, ResponseOf } from "@millrace/protocol";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import type { Scheduler } from "../features/scheduling/scheduler.js";
 import type { Partition } from "../partitions/partition.js";
-import type { Scheduler } from "../scheduling/scheduler.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
 type DeliveryName = Reading["delivered"][number];

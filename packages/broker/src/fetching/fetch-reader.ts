@@ -9,7 +9,7 @@ import type { Isolation, Partition } from "../partitions/partition.js";
 import { damageEndOf } from "../partitions/whole-log.js";
 import { divergence } from "../replication/follower-step.js";
 import type { Access } from "../security/access.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import type { FetchedPartition, FetchPartition } from "./fetch-session.js";
 import { Misfits } from "./full-response.js";
 

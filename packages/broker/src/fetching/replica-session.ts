@@ -16,7 +16,7 @@ import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import type { FollowerSession } from "../replication/leadership.js";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import { Misfits } from "./full-response.js";
 
 type Request = RequestOf<"fetch">;

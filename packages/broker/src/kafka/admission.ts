@@ -2,7 +2,7 @@
 // request that is not: the connection is closed, and the log has the reason.
 
 import { type ApiName, type RequestHeader, readRequestHeader } from "@millrace/kafka-protocol";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import { apiOfKey, needsNoLogin, servedApi } from "./dispatch.js";
 import { unservedReason } from "./unserved.js";
 

@@ -14,7 +14,7 @@ import {
 } from "@millrace/runtime";
 import { BaseConnection, type ConnectionOptions } from "../network/base-connection.js";
 import type { Held } from "../network/outstanding.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import { type Admitted, admit } from "./admission.js";
 import { type Answered, serve } from "./dispatch.js";
 import { loginStep } from "./security/sasl.js";

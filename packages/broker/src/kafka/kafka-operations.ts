@@ -1,6 +1,13 @@
 // The operations of Kafka's protocol. ApiVersions advertises exactly these.
 
 import type { ApiName } from "@millrace/kafka-protocol";
+import { shareAcknowledge, shareFetch } from "../features/queues/kafka/share-fetch.js";
+import { shareGroupDescribe, shareGroupHeartbeat } from "../features/queues/kafka/share-groups.js";
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+} from "../features/queues/kafka/share-offsets.js";
 import { alterConfigs, incrementalAlterConfigs } from "./admin/alter-configs.js";
 import { describeConfigs } from "./admin/describe-configs.js";
 import { createPartitions, createTopics, deleteTopics } from "./admin/topic-admin.js";
@@ -32,13 +39,6 @@ import { createAcls, deleteAcls, describeAcls } from "./security/acls.js";
 import { alterClientQuotas, describeClientQuotas } from "./security/quotas.js";
 import { saslAuthenticate, saslHandshake } from "./security/sasl.js";
 import { alterUserScramCredentials, describeUserScramCredentials } from "./security/users.js";
-import { shareAcknowledge, shareFetch } from "./share-groups/share-fetch.js";
-import { shareGroupDescribe, shareGroupHeartbeat } from "./share-groups/share-groups.js";
-import {
-  alterShareGroupOffsets,
-  deleteShareGroupOffsets,
-  describeShareGroupOffsets,
-} from "./share-groups/share-offsets.js";
 import {
   describeProducers,
   describeTransactions,

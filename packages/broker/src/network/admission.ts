@@ -10,7 +10,7 @@ import {
   type RequestFrame,
   type WireErrorName,
 } from "@millrace/protocol";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 
 export interface ConnectionState {
   readonly hasSaidHello: boolean;

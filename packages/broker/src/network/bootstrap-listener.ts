@@ -37,7 +37,7 @@ import {
   type ClusterSecret,
   mechanismFor,
 } from "../security/cluster-secret.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 
 const VISIT_MS = 10_000;
 /** Beyond this the one that has stayed longest is sent away. */

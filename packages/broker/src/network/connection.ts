@@ -16,7 +16,7 @@ import {
 import { type CloseReason, type Logger, printable, type Timer } from "@millrace/runtime";
 import type { ConnectionCall } from "../handlers/base/handler.js";
 import { noRoom } from "../requests/byte-budget.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import { refusalOf } from "./admission.js";
 import { BaseConnection, type ConnectionOptions } from "./base-connection.js";
 import { dispatch, errorReply, type Reply } from "./dispatch.js";

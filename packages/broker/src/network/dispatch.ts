@@ -15,7 +15,7 @@ import type { BrokerServices } from "../broker-services.js";
 import type { Answer, ConnectionCall, ConnectionOperation } from "../handlers/base/handler.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { execute } from "../requests/execute.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 
 export interface Dispatched<N extends ApiName = ApiName> {
   readonly api: N;

@@ -15,8 +15,8 @@ import {
   type ServerRuntime,
   type UpgradeRefusal,
 } from "@millrace/runtime";
-import { type BrokerConfig, effectiveBrokerConfig } from "../broker-config.js";
 import type { BrokerServices } from "../broker-services.js";
+import { type BrokerConfig, effectiveBrokerConfig } from "../config/broker-config.js";
 import { dashboardRoutes } from "../http/dashboard-routes.js";
 import { isOpenToAll, monitoringRoutes, withoutNames } from "../http/monitoring-routes.js";
 import { failure } from "../http/responses.js";
@@ -25,9 +25,9 @@ import { RouteTable } from "../http/route-table.js";
 import type { BrokerMetrics, RefusalCause } from "../monitoring/broker-metrics.js";
 import type { Health } from "../monitoring/health.js";
 import { NODE_QUERY, RUNNING_QUERY } from "../nodes/node-url.js";
-import { RepeatedWarnings } from "../repeated-warnings.js";
 import { hostProblem, publicHostProblem } from "../security/host.js";
 import { originProblem } from "../security/origin.js";
+import { RepeatedWarnings } from "../util/repeated-warnings.js";
 import type { BootstrapListener } from "./bootstrap-listener.js";
 import { UNAUTHENTICATED_MAX } from "./connections.js";
 

@@ -4,7 +4,7 @@
 import type { ClusterMetadata } from "@millrace/controller";
 import { readBarrier } from "@millrace/controller/internal";
 import type { Clock } from "@millrace/runtime";
-import { within } from "../within.js";
+import { within } from "../util/within.js";
 
 /** Without the controller the response is what this node knows. */
 const WAIT_MS_MAX = 1_000;

@@ -3,7 +3,7 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { setNewest } from "../set-newest.js";
+import { setNewest } from "../util/set-newest.js";
 
 /** A node that is started again and again is refused again. */
 const REMEMBERED_MS = 300_000;

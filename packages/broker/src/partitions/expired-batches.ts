@@ -3,7 +3,7 @@
 
 import type { Clock, Logger } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
-import { RepeatedWarnings } from "../repeated-warnings.js";
+import { RepeatedWarnings } from "../util/repeated-warnings.js";
 
 /** As milliseconds these numbers lie in early 1970, and as seconds between 2001 and 2286. */
 const looksLikeSeconds = (timestamp: number): boolean => timestamp >= 1e9 && timestamp < 1e10;

@@ -3,7 +3,7 @@
 
 import type { Offset } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import { within } from "../within.js";
+import { within } from "../util/within.js";
 
 export interface LogHold {
   /** The log's last stable offset at the cut. No later record may replace an earlier one. */

@@ -5,7 +5,7 @@
 import type { WireErrorName } from "@millrace/protocol";
 import { FileError, type ServerRuntime } from "@millrace/runtime";
 import type { Log, LogManager } from "@millrace/storage";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import { inParallel } from "./in-parallel.js";
 
 /** Why logs could not be created or removed. */

@@ -9,7 +9,7 @@ import {
 import { MillraceError } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor, Work } from "@millrace/runtime/internal";
-import { within } from "../within.js";
+import { within } from "../util/within.js";
 import type { ReplicaLeader } from "./replica-leader.js";
 
 /** A refusal, or a response that did not come: the metadata may have changed meanwhile. */

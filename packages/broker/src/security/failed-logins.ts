@@ -2,7 +2,7 @@
 // never counts by user alone, or any client could lock a user out. Many may share an address, and
 // one of them may guess: who has logged in from there before is not blocked for it. Pure.
 
-import { setNewest } from "../set-newest.js";
+import { setNewest } from "../util/set-newest.js";
 
 const WINDOW_MS = 60_000;
 /**

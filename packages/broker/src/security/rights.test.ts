@@ -17,7 +17,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { describe, expect, it, vi } from "vitest";
-import { loadMirrors } from "../features/mirrors.js";
+import { loadMirrors } from "../features/mirrors/feature.js";
 import { nativeOperations } from "../handlers/native-operations.js";
 import { kafkaOperations } from "../kafka/kafka-operations.js";
 import { createCaller } from "../requests/caller.js";
@@ -34,7 +34,7 @@ import {
 } from "../testing/simulated-broker.js";
 import { createUsers, logIn, logInByKafka } from "../testing/users.js";
 import { WireClient } from "../testing/wire-client.js";
-import { wireErrorOf } from "../wire-error.js";
+import { wireErrorOf } from "../util/wire-error.js";
 import type { Operations, ResourceType } from "./access.js";
 
 await loadMirrors();

@@ -6,7 +6,7 @@ import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { LogManager, type StorageConfig } from "@millrace/storage";
 import { Broker } from "../broker.js";
-import { parseBrokerConfig } from "../broker-config.js";
+import { parseBrokerConfig } from "../config/broker-config.js";
 import { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import { BrokerListener } from "../network/listener.js";
 import { ClusterSecret } from "../security/cluster-secret.js";

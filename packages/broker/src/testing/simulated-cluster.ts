@@ -8,7 +8,7 @@ import type { Network } from "@millrace/runtime";
 import { Simulation } from "@millrace/simulation";
 import { LogManager } from "@millrace/storage";
 import { Broker } from "../broker.js";
-import { parseBrokerConfig } from "../broker-config.js";
+import { parseBrokerConfig } from "../config/broker-config.js";
 import { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import { BrokerListener } from "../network/listener.js";
 import type { NodeRequests } from "../nodes/node-requests.js";

@@ -4,7 +4,7 @@ import type { CreatePartitionsRequest, ExtendedTopic } from "@millrace/controlle
 import type { BrokerServices } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
-import { within } from "../../within.js";
+import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 import { logsReady } from "./metadata-waits.js";

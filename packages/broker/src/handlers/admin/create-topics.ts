@@ -6,7 +6,7 @@ import type { RequestOf } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import { settingsText, topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
-import { within } from "../../within.js";
+import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 import { brokersJoined, logsReady } from "./metadata-waits.js";

@@ -4,7 +4,7 @@
 import type { BrokerServices } from "../../broker-services.js";
 import { topicIdText, topicText } from "../../requests/audit-texts.js";
 import { topicResource } from "../../requests/authorization.js";
-import { within } from "../../within.js";
+import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 

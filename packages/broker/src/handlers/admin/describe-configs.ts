@@ -8,11 +8,11 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { topicConfigKeys } from "@millrace/storage";
-import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../broker-config.js";
 import type { BrokerServices } from "../../broker-services.js";
+import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
+import { remoteStorageUrlKey } from "../../config/remote-storage-url.js";
+import { topicDefaultKeys, topicDefaultMeaning } from "../../config/topic-default-keys.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
-import { remoteStorageUrlKey } from "../../remote-storage-url.js";
-import { topicDefaultKeys, topicDefaultMeaning } from "../../topic-default-keys.js";
 import type { NativeOperation } from "../base/handler.js";
 import { configResource } from "./alter-configs.js";
 

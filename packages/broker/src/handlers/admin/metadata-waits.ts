@@ -2,7 +2,7 @@
 
 import type { BrokerServices } from "../../broker-services.js";
 import type { LogProblem } from "../../partitions/log-removals.js";
-import { within } from "../../within.js";
+import { within } from "../../util/within.js";
 
 type Services = Pick<BrokerServices, "config" | "controller" | "runtime">;
 

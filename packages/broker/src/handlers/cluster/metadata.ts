@@ -15,7 +15,7 @@ import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access } from "../../security/access.js";
-import { wireErrorOf } from "../../wire-error.js";
+import { wireErrorOf } from "../../util/wire-error.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
 
 type TopicAnswer = ResponseOf<"metadata">["topics"][number];

@@ -3,7 +3,7 @@
 import { olderBrokers } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { onCluster } from "../../requests/authorization.js";
-import { within } from "../../within.js";
+import { within } from "../../util/within.js";
 import type { NativeOperation } from "../base/handler.js";
 
 export const describeQuorum: NativeOperation<"describeQuorum"> = {

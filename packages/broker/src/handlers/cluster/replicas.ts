@@ -3,7 +3,7 @@
 
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
-import { within } from "../../within.js";
+import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 
 export const electLeaders: NativeOperation<"electLeaders"> = {

@@ -5,8 +5,7 @@ import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../../broker-services.js";
-import { groupBy } from "../../group-by.js";
-import { enableQueuesAndStreams } from "../../queues/enable-queues-and-streams.js";
+import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { groupText } from "../../requests/audit-texts.js";
 import {
   type Authorization,
@@ -16,7 +15,8 @@ import {
 } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access, Resource } from "../../security/access.js";
-import { wireErrorOf } from "../../wire-error.js";
+import { groupBy } from "../../util/group-by.js";
+import { wireErrorOf } from "../../util/wire-error.js";
 import type {
   Answer,
   ConnectionCall,

@@ -11,8 +11,8 @@ import {
 import type { BrokerServices } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";
 import { topicIdText } from "../../requests/audit-texts.js";
-import { wireErrorOf } from "../../wire-error.js";
-import { within } from "../../within.js";
+import { wireErrorOf } from "../../util/wire-error.js";
+import { within } from "../../util/within.js";
 import type { NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 

@@ -14,7 +14,7 @@ import {
 import type { BrokerServices } from "../../broker-services.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
-import { wireErrorOf } from "../../wire-error.js";
+import { wireErrorOf } from "../../util/wire-error.js";
 import type { NativeOperation } from "../base/handler.js";
 
 type Wanted = RequestOf<"listOffsets">["partitions"][number];

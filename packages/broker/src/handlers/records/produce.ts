@@ -10,6 +10,7 @@ import {
 } from "@millrace/protocol";
 import type { FlushWaiter } from "@millrace/storage";
 import type { BrokerServices } from "../../broker-services.js";
+import { checkEnvelopes } from "../../features/scheduling/envelope-check.js";
 import type {
   Acks,
   Appended,
@@ -18,8 +19,7 @@ import type {
   Partition,
 } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
-import { checkEnvelopes } from "../../scheduling/envelope-check.js";
-import { wireErrorOf } from "../../wire-error.js";
+import { wireErrorOf } from "../../util/wire-error.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { joinTransaction } from "../transactions/transactions.js";

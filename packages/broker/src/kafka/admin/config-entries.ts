@@ -7,12 +7,12 @@ import {
   groupConfigKeys,
 } from "@millrace/controller/internal";
 import { topicConfigKeys } from "@millrace/storage";
-import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../broker-config.js";
 import type { BrokerServices } from "../../broker-services.js";
+import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
+import { topicDefaultKeys, topicDefaultMeaning } from "../../config/topic-default-keys.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { clusterResource, groupResource, topicResource } from "../../requests/authorization.js";
 import type { Resource } from "../../security/access.js";
-import { topicDefaultKeys, topicDefaultMeaning } from "../../topic-default-keys.js";
 import { LOG_DIRECTORY } from "../cluster/log-directories.js";
 import { brokerAddresses } from "../translation/addresses.js";
 import type { KafkaCall } from "../translation/handler.js";

@@ -1,7 +1,7 @@
 // Errors as Kafka's clients know them.
 
 import { errorCode, errorName, MillraceError, type WireErrorName } from "@millrace/protocol";
-import { wireErrorOf } from "../../wire-error.js";
+import { wireErrorOf } from "../../util/wire-error.js";
 import type { Problem } from "./handler.js";
 import { cut } from "./text-limits.js";
 

@@ -1,0 +1,37 @@
+// The HTTP API for topics: sending, reading and signed links.
+
+import { failure } from "../../http/responses.js";
+import type { Route } from "../../http/route.js";
+import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import { EventStreams } from "./event-streams.js";
+import { httpApiRoutes } from "./routes.js";
+import type { JsonEncoding } from "./schema-encoding.js";
+import { SharedReads } from "./shared-reads.js";
+
+const TRIM_INTERVAL_MS = 10_000;
+
+const refusals = (["GET", "POST"] as const).map(
+  (method): Route => ({
+    method,
+    path: "/v1/**",
+    access: "public",
+    respond: () => failure(404, "the HTTP API is off; start the broker without --no-http-api"),
+  }),
+);
+
+export function httpApiFeature(
+  broker: FeatureContext,
+  encoding: JsonEncoding,
+  isOn: boolean,
+): Feature {
+  const shared = new SharedReads(broker);
+  const streams = new EventStreams(broker.runtime.clock, shared);
+  return {
+    routes: isOn ? httpApiRoutes(broker, { encoding, shared, streams }) : refusals,
+    timers: [
+      { name: "batches of HTTP readers", intervalMs: TRIM_INTERVAL_MS, run: () => shared.trim() },
+    ],
+    metrics: (text) => text.add("millrace_http_event_streams", streams.count),
+    drain: () => shared.close(),
+  };
+}

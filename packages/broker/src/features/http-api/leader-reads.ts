@@ -1,0 +1,187 @@
+// Reads committed records from a partition's leader, which may be this node. These reads have a
+// node's permissions, because readers share them: each reader checks its own.
+
+import {
+  errorName,
+  isMillraceError,
+  MillraceError,
+  type NodeId,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import type { FetchedPartition } from "../../fetching/fetch-session.js";
+import type { NativeOperation } from "../../handlers/base/handler.js";
+import { checkPositions } from "../../handlers/records/check-positions.js";
+import { longPoll, releaseAll } from "../../handlers/records/fetch.js";
+import { listOffsets } from "../../handlers/records/list-offsets.js";
+import { COMMITTED } from "../../partitions/partition.js";
+import { createCaller } from "../../requests/caller.js";
+import { type Call, createCall } from "../../requests/operation.js";
+import type { Position } from "./cursor.js";
+
+export interface Place {
+  readonly leader: NodeId;
+  readonly topicId: TopicId;
+  readonly positions: readonly Position[];
+}
+
+export interface Fetched {
+  readonly answer: FetchedPartition;
+  readonly batches: Uint8Array;
+}
+
+/** The time that another node may take beyond the wait that it was asked for. */
+const TRAVEL_MS = 3_000;
+
+function nodeCall(broker: BrokerServices): Call {
+  const caller = { ...createCaller(broker, { user: undefined, remoteAddress: "" }), isNode: true };
+  return { ...createCall(broker, caller), access: broker.callers.access(caller, {}) };
+}
+
+async function askLeader<Api extends "checkPositions" | "listOffsets">(
+  broker: BrokerServices,
+  leader: NodeId,
+  [api, operation]: readonly [Api, NativeOperation<Api>],
+  request: RequestOf<Api>,
+): Promise<ResponseOf<Api>> {
+  const { body } =
+    leader === broker.nodeId
+      ? await operation.handle(broker, request, nodeCall(broker))
+      : await broker.nodes.request(leader, api, request, {
+          channel: "clients",
+          timeoutMs: TRAVEL_MS,
+        });
+  return body;
+}
+
+/**
+ * Returns one entry for each position, in order.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function fetchAt(
+  broker: BrokerServices,
+  { leader, positions, topicId }: Place,
+  { maxBytes, maxWaitMs }: { readonly maxBytes: number; readonly maxWaitMs: number },
+): Promise<Fetched[]> {
+  const wanted = positions.map(({ epoch, offset, partition }) => ({
+    topicId,
+    partition,
+    fetchOffset: offset,
+    maxBytes,
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: epoch,
+    flushedOffset: -1,
+    logStartOffset: -1,
+  }));
+  const limits = { minBytes: 1, maxBytes, maxWaitMs };
+  if (leader === broker.nodeId) {
+    const { answers, slices } = await longPoll(
+      broker,
+      {
+        ...limits,
+        wanted,
+        isolation: COMMITTED,
+        session: undefined,
+        read: (partition, range) => partition.read(range),
+      },
+      nodeCall(broker),
+    );
+    const fetched = answers.map((answer) => ({
+      answer,
+      batches: joined(slices.get(answer)?.chunks ?? []),
+    }));
+    releaseAll(slices);
+    return fetched;
+  }
+  const request: RequestOf<"fetch"> = {
+    ...limits,
+    replicaId: -1,
+    isolationLevel: COMMITTED,
+    sessionId: 0,
+    sessionEpoch: -1,
+    partitions: wanted,
+    forgotten: [],
+    rack: null,
+  };
+  const { body, records } = await broker.nodes.request(leader, "fetch", request, {
+    channel: maxWaitMs === 0 ? "clients" : "client-waits",
+    timeoutMs: maxWaitMs + TRAVEL_MS,
+  });
+  // A starting node of an earlier release responds to every fetch with its metadata log.
+  if (body.partitions.some((answer) => answer.topicId !== topicId)) {
+    throw new MillraceError("BROKER_NOT_AVAILABLE", `node ${leader} is starting`);
+  }
+  let end = 0;
+  return body.partitions.map((answer) => {
+    end += answer.recordsLength;
+    return { answer, batches: records.subarray(end - answer.recordsLength, end) };
+  });
+}
+
+/**
+ * Returns the positions at which to continue: a lower one for each that lies behind a fork. A leader
+ * of an earlier release leaves them as they are, and checks their epochs in each fetch.
+ * @throws MillraceError as `NodeRequests.request`
+ */
+export async function checkAt(
+  broker: BrokerServices,
+  { leader, positions, topicId }: Place,
+  stampOf: (partition: number) => string | null,
+): Promise<readonly Position[]> {
+  const request = {
+    topicId,
+    positions: positions.map(({ epoch: leaderEpoch, offset, partition }) => ({
+      partition,
+      offset,
+      leaderEpoch,
+      stamp: stampOf(partition),
+    })),
+  };
+  try {
+    const body = await askLeader(broker, leader, ["checkPositions", checkPositions], request);
+    return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
+      partition,
+      offset,
+      epoch,
+    }));
+  } catch (error) {
+    if (isMillraceError(error) && error.code === "UNSUPPORTED_VERSION") {
+      return positions;
+    }
+    throw error;
+  }
+}
+
+/**
+ * Returns the earliest or the latest position of each partition.
+ * @throws MillraceError the error of the first partition that has one
+ */
+export async function listAt(
+  broker: BrokerServices,
+  {
+    leader,
+    partitions,
+    topicId,
+  }: Omit<Place, "positions"> & { readonly partitions: readonly number[] },
+  timestamp: number,
+): Promise<Position[]> {
+  const request = {
+    isolationLevel: COMMITTED,
+    partitions: partitions.map((partition) => ({
+      topicId,
+      partition,
+      timestamp,
+      currentLeaderEpoch: -1,
+    })),
+  };
+  const body = await askLeader(broker, leader, ["listOffsets", listOffsets], request);
+  return body.partitions.map(({ errorCode, errorMessage, offset, partition }) => {
+    if (errorCode !== 0) {
+      throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
+    }
+    return { partition, offset, epoch: -1 };
+  });
+}

@@ -1,0 +1,188 @@
+// Partitions the records of one POST, and brings each partition's batch to its leader.
+
+import type { DecodedRecord } from "@millrace/client-core/internal";
+import type { TopicImage } from "@millrace/controller";
+import {
+  errorName,
+  isMillraceError,
+  MillraceError,
+  partitionForKey,
+  RecordBatchBuilder,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { provesNotAppended } from "@millrace/protocol/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import { produceAt } from "../../handlers/records/forward-produce.js";
+import type { Call } from "../../requests/operation.js";
+import { invalid } from "./parameters.js";
+import { encodedRecords, type JsonEncoding } from "./schema-encoding.js";
+import type { SendRequest } from "./send-request.js";
+import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
+
+/** The outcome of one record. */
+export type Sent = { readonly partition: number } & (
+  | { readonly offset: number; readonly warning: string | null }
+  | { readonly error: MillraceError }
+);
+
+interface Batch {
+  readonly partition: number;
+  readonly builder: RecordBatchBuilder;
+  bytes?: Uint8Array;
+  /** The acknowledgement, or the last error. */
+  outcome?: Produced | MillraceError | undefined;
+}
+
+/** The time that a leader waits for its replicas. */
+const ACKS_TIMEOUT_MS = 15_000;
+/** The time during which a batch that is surely not stored is sent again. */
+const RETRY_FOR_MS = 3_000;
+const RETRY_MS = 50;
+
+export class RecordSender {
+  readonly #broker: BrokerServices;
+  readonly #encoding: JsonEncoding;
+  #turn = 0;
+
+  constructor(broker: BrokerServices, encoding: JsonEncoding) {
+    this.#encoding = encoding;
+    this.#broker = broker;
+  }
+
+  /**
+   * Returns the outcomes in the order of the records.
+   * @throws MillraceError before anything is stored
+   */
+  async send(request: SendRequest, call: Call): Promise<Sent[]> {
+    const topic = await topicNamed(this.#broker, request.topic);
+    const nowMs = this.#broker.runtime.clock.nowMs();
+    const steps = call.caller.steps();
+    const choose = this.#partitioner(topic);
+    const batches = new Map<number, Batch>();
+    const places: { readonly batch: Batch; readonly offsetDelta: number }[] = [];
+    let totalBytes = 0;
+    for await (const record of this.#recordsOf(request, call)) {
+      const partition = choose(record);
+      const batch = batches.get(partition) ?? {
+        partition,
+        builder: new RecordBatchBuilder({ initialBytes: 0 }),
+      };
+      batches.set(partition, batch);
+      totalBytes -= batch.builder.recordCount === 0 ? 0 : batch.builder.sizeBytes;
+      const offsetDelta = batch.builder.append({ ...record, timestamp: record.timestamp ?? nowMs });
+      places.push({ batch, offsetDelta });
+      totalBytes += batch.builder.sizeBytes;
+      // A key or headers from the query are repeated in every record.
+      if (totalBytes > this.#broker.maxFrameBytes()) {
+        throw new MillraceError(
+          "MESSAGE_TOO_LARGE",
+          "the records exceed max.message.bytes: send fewer at once",
+        );
+      }
+      await steps.next();
+    }
+    if (places.length === 0) {
+      throw invalid('the body has no record: send one JSON object per line, such as {"value":"a"}');
+    }
+    await this.#deliver(topic, [...batches.values()], call);
+    return places.map(({ batch: { outcome = noOutcome(), partition }, offsetDelta }) =>
+      isMillraceError(outcome)
+        ? { partition, error: outcome }
+        : { partition, offset: outcome.baseOffset + offsetDelta, warning: outcome.errorMessage },
+    );
+  }
+
+  #recordsOf(
+    request: SendRequest,
+    { access, caller }: Call,
+  ): Iterable<DecodedRecord> | AsyncIterable<DecodedRecord> {
+    const mayRead = (subject: string): boolean => access.may("read", "subject", subject);
+    return request.encoding === "schema"
+      ? encodedRecords(this.#encoding, request, { caller, mayRead })
+      : request.records(request.encoding === "json" ? ["value"] : []);
+  }
+
+  /** A request's records without a key go to one partition, so that they keep their order. */
+  #partitioner(topic: TopicImage): (record: DecodedRecord) => number {
+    const { partitions } = topic;
+    let keyless: number | undefined;
+    return ({ key, partition }) => {
+      if (partition !== undefined) {
+        assertPartition(topic, partition);
+        return partition;
+      }
+      if (key !== null) {
+        return partitionForKey(key, partitions.length);
+      }
+      for (let tried = 1; keyless === undefined; tried++) {
+        const next = this.#turn++ % partitions.length;
+        if (partitions[next]?.leader !== -1 || tried === partitions.length) {
+          keyless = next;
+        }
+      }
+      return keyless;
+    };
+  }
+
+  async #deliver(first: TopicImage, batches: readonly Batch[], call: Call): Promise<void> {
+    const { controller, runtime } = this.#broker;
+    const deadlineMs = runtime.clock.monotonicMs() + RETRY_FOR_MS;
+    for (let left = batches; ; await runtime.clock.sleep(RETRY_MS)) {
+      const topic = controller.image.topicsById.get(first.topicId) ?? first;
+      await Promise.all(
+        Array.from(byLeader(topic, left), ([leader, led]) =>
+          this.#attempt(topic, leader, led, call),
+        ),
+      );
+      left = left.filter(({ outcome }) => isWorthRepeating(outcome));
+      if (left.length === 0 || !call.caller.isOpen || runtime.clock.monotonicMs() >= deadlineMs) {
+        return;
+      }
+    }
+  }
+
+  async #attempt(
+    { name, topicId }: TopicImage,
+    leader: number,
+    batches: readonly Batch[],
+    call: Call,
+  ): Promise<void> {
+    const { compute } = this.#broker.runtime;
+    const targets = batches.map((batch) => {
+      batch.bytes ??= batch.builder.build({ compute });
+      return { topicId, partition: batch.partition, bytes: batch.bytes };
+    });
+    let outcomes: readonly (Produced | MillraceError)[];
+    try {
+      outcomes =
+        leader < 0
+          ? batches.map(({ partition }) => noLeader(name, partition))
+          : (
+              await produceAt(this.#broker, { leader, targets, timeoutMs: ACKS_TIMEOUT_MS }, call)
+            ).map(outcomeOf);
+    } catch (error) {
+      if (!isMillraceError(error)) {
+        throw error;
+      }
+      outcomes = batches.map(() => error);
+    }
+    for (const [index, batch] of batches.entries()) {
+      batch.outcome = outcomes[index];
+    }
+  }
+}
+
+type Produced = ResponseOf<"produce">["partitions"][number];
+
+const outcomeOf = (produced: Produced): Produced | MillraceError =>
+  produced.errorCode === 0
+    ? produced
+    : new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
+
+const noOutcome = (): MillraceError => new MillraceError("PROTOCOL_VIOLATION");
+
+const isWorthRepeating = (outcome: Batch["outcome"]): boolean =>
+  isMillraceError(outcome) &&
+  outcome.retriable &&
+  outcome.code !== "THROTTLING_QUOTA_EXCEEDED" &&
+  provesNotAppended(outcome.code);

@@ -1,0 +1,47 @@
+// Looks up the topic that a request's path names.
+
+import type { TopicImage } from "@millrace/controller";
+import { visibleTopic } from "@millrace/controller/internal";
+import { MillraceError } from "@millrace/protocol";
+import { printable } from "@millrace/runtime";
+import type { BrokerServices } from "../../broker-services.js";
+import { groupBy } from "../../util/group-by.js";
+
+/** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
+export async function topicNamed(
+  { controller, freshMetadata }: BrokerServices,
+  name: string,
+): Promise<TopicImage> {
+  if (visibleTopic(controller.image, name) === undefined) {
+    await freshMetadata.whenCurrent();
+  }
+  const topic = visibleTopic(controller.image, name);
+  if (topic === undefined) {
+    throw new MillraceError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `the topic ${printable(name, 249)} does not exist: create it with \`millrace topics create\``,
+    );
+  }
+  return topic;
+}
+
+/** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
+export function assertPartition({ name, partitions }: TopicImage, partition: number): void {
+  if (partition >= partitions.length) {
+    throw new MillraceError(
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      `the topic ${name} has no partition ${partition}: choose one from 0 to ${partitions.length - 1}`,
+    );
+  }
+}
+
+/** Groups items by the leader of their partition, which is -1 if it has none. */
+export function byLeader<Item extends { readonly partition: number }>(
+  topic: TopicImage,
+  items: readonly Item[],
+): [leader: number, items: Item[]][] {
+  return groupBy(items, ({ partition }) => topic.partitions[partition]?.leader ?? -1);
+}
+
+export const noLeader = (topic: string, partition: number | undefined): MillraceError =>
+  new MillraceError("LEADER_NOT_AVAILABLE", `the partition ${topic}-${partition} has no leader`);

@@ -1,0 +1,151 @@
+// An operator's changes to a mirror. Each stores a new state, and the planner does the rest.
+
+import type { MetadataImage } from "@millrace/controller";
+import { type Mirror, mirrorsOf } from "@millrace/controller/internal";
+import {
+  isMillraceError,
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import { removeMirror } from "./as-source.js";
+import { createMirror, describeRemote, reverseMirror } from "./begin-mirror.js";
+import { rewindableCut } from "./cuts/stored-cut.js";
+import { emptySelection } from "./notes.js";
+import { isKafka } from "./sources/settings.js";
+import { isReversing, topicsOf, withSchemaScope } from "./topics.js";
+import type { MirrorServices } from "./worker.js";
+
+type Request = RequestOf<"alterMirror">;
+type State = Mirror["state"];
+
+/** The planner's own changes can come between reading a mirror and storing it. */
+const ATTEMPTS_MAX = 20;
+
+/** The state that each action leads to, by the state before it. Other states refuse the action. */
+const transitions: Record<string, { readonly [S in State]?: State }> = {
+  pause: { running: "paused", paused: "paused" },
+  resume: { running: "running", paused: "running", draining: "running" },
+  promote: {
+    running: "draining",
+    paused: "draining",
+    draining: "draining",
+    promoting: "promoting",
+    promoted: "promoted",
+  },
+  promoteNow: {
+    running: "promoting",
+    paused: "promoting",
+    draining: "promoting",
+    promoting: "promoting",
+    promoted: "promoted",
+  },
+  alter: { running: "running", paused: "paused", draining: "draining" },
+  delete: { running: "deleting", paused: "deleting", promoting: "deleting", deleting: "deleting" },
+};
+
+export async function alterMirror(
+  services: MirrorServices,
+  request: Request,
+): Promise<ResponseOf<"alterMirror">> {
+  const { action } = request;
+  const change = action === "create" ? createMirror : action === "reverse" ? reverseMirror : alter;
+  for (let attempt = 1; ; attempt++) {
+    await services.broker.freshMetadata.whenCurrent();
+    try {
+      return (await change(services, request)) ?? {};
+    } catch (error) {
+      const isRace = isMillraceError(error) && error.code === "INVALID_UPDATE_VERSION";
+      if (!isRace || attempt === ATTEMPTS_MAX) {
+        throw error;
+      }
+    }
+  }
+}
+
+async function alter(services: MirrorServices, request: Request): Promise<void> {
+  const { broker, own } = services;
+  const { image } = broker.controller;
+  const { action, name } = request;
+  const mirror = mirrorsOf(image).get(name);
+  if (mirror === undefined) {
+    throw new MillraceError("RESOURCE_NOT_FOUND", `there is no mirror ${name}`);
+  }
+  const copiesNothing = mirror.state === "promoted" || mirror.state === "blocked";
+  if (action === "delete" && (copiesNothing || mirror.isOutbound)) {
+    await removeMirror(services, mirror);
+    return;
+  }
+  const { bytesPerSecond, credentials } = action === "alter" ? request : mirror;
+  const { groups = mirror.copiesGroups, schemas } = action === "alter" ? request : ({} as Request);
+  const changed = {
+    ...withSchemaScope(mirror, schemas),
+    state: nextState(image, mirror, action === "promoteConsistent" ? "promoteNow" : action),
+    cutStep: action === "promoteConsistent" ? await rewindStep(services, mirror) : mirror.cutStep,
+    copiesGroups: groups,
+    failure: null,
+    bytesPerSecond: bytesPerSecond ?? mirror.bytesPerSecond,
+    credentials: credentials ?? mirror.credentials,
+  };
+  if (changed.credentials !== mirror.credentials) {
+    await describeRemote(broker, changed);
+  }
+  // An operator who resumes asks for a new comparison with the source.
+  const topics = topicsOf(image, mirror, "copying")
+    .filter(({ entry }) => action === "resume" && entry.divergence !== null)
+    .map(({ entry, topic }) => ({ topicId: topic.topicId, entry: { ...entry, divergence: null } }));
+  const leavesSchemaGap =
+    changed.state === "promoting" && mirror.state !== "promoting" && !isKafka(mirror.address);
+  await own.store(changed, { topics, leavesSchemaGap });
+}
+
+/** @throws MillraceError `POLICY_VIOLATION` if the mirror cannot return to a cut */
+async function rewindStep(
+  { broker, cuts }: MirrorServices,
+  mirror: Mirror,
+): Promise<Mirror["cutStep"]> {
+  const refusal = (reason: string): MillraceError =>
+    new MillraceError(
+      "POLICY_VIOLATION",
+      `cannot promote the mirror ${mirror.name} consistently: ${reason}`,
+    );
+  if (mirror.cutStep === "rewind" || mirror.cutTimeMs !== null) {
+    return mirror.cutStep;
+  }
+  if (mirror.state === "promoting" || mirror.state === "promoted") {
+    throw refusal("it was promoted without --consistent");
+  }
+  const { cut } = await cuts.read(mirror.name);
+  if (rewindableCut(cut, broker.controller.image, mirror) === undefined) {
+    throw refusal(
+      "it has no cut of its source. Cuts need this release on all brokers of both clusters, a Millrace source that is no mirror itself, and a mirror that has caught up. Promote it with --now alone, and reset its stream applications",
+    );
+  }
+  return "rewind";
+}
+
+/** @throws MillraceError `POLICY_VIOLATION` if the mirror's state refuses the action */
+function nextState(image: MetadataImage, mirror: Mirror, action: Request["action"]): State {
+  const refusal = (reason: string): MillraceError => {
+    const verb = action === "promoteNow" ? "promote" : action;
+    const message = `cannot ${verb} the mirror ${mirror.name}: it is ${reason}`;
+    return new MillraceError("POLICY_VIOLATION", message);
+  };
+  const state = transitions[action]?.[mirror.state];
+  if (state === undefined) {
+    const isDraining = mirror.state === "draining";
+    throw refusal(isDraining ? "draining; resume it to cancel the promotion" : mirror.state);
+  }
+  const isEnding = state !== "running" && state !== "paused";
+  if (isEnding && mirror.isOutbound) {
+    throw refusal("outbound; delete it once its lag is 0");
+  }
+  if (isEnding && state !== mirror.state && isReversing(image, mirror)) {
+    throw refusal("reversing; wait until it runs");
+  }
+  // A planned promotion asks the source for new topics first.
+  if (state === "promoting" && state !== mirror.state && topicsOf(image, mirror).length === 0) {
+    throw refusal(`empty: ${emptySelection(mirror)}`);
+  }
+  return state;
+}

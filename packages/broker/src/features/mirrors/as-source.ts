@@ -1,0 +1,153 @@
+// This cluster as the source of another cluster's mirror.
+
+import type { MetadataImage, TopicImage } from "@millrace/controller";
+import {
+  configuredGroups,
+  groupConfig,
+  type Mirror,
+  mirroredTopics,
+  mirrorsOf,
+  SCHEMAS_TOPIC,
+} from "@millrace/controller/internal";
+import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { historyOf } from "../../history/topic-history.js";
+import type { Access } from "../../security/access.js";
+import { OwnSchedule } from "./cuts/own-schedule.js";
+import {
+  blankEntry,
+  blankMirror,
+  copiedConfig,
+  ledPartitions,
+  matchingTopics,
+  schemaScope,
+  topicsOf,
+} from "./topics.js";
+import type { MirrorServices } from "./worker.js";
+
+type Description = ResponseOf<"describeMirrorSource">;
+
+export function describeSource(
+  broker: BrokerServices,
+  { pattern, withGroups }: RequestOf<"describeMirrorSource">,
+  access: Access,
+): Description {
+  const { image } = broker.controller;
+  const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
+  const [schemasLog] = schemas === undefined ? [] : ledPartitions(broker, schemas);
+  const delayed = new Map<string, number>();
+  for (const { topicId, waitingCount } of broker.schedulers.all().flatMap(({ lanes }) => lanes)) {
+    delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
+  }
+  return {
+    clusterId: broker.clusterId,
+    // A new leader's high watermark may not cover all committed schemas yet.
+    schemasEndOffset:
+      schemasLog?.leader?.isCaughtUp === false ? -1 : (schemasLog?.highWatermark ?? -1),
+    groupConfigs: withGroups ? groupConfigs(image, access) : undefined,
+    topics: matchingTopics(image, pattern)
+      .filter(({ name }) => access.may("read", "topic", name))
+      .map((topic) => ({
+        ...describeTopic(broker, topic),
+        delayedRecords: delayed.get(topic.topicId) ?? 0,
+      })),
+  };
+}
+
+const groupConfigs = (image: MetadataImage, access: Access): Description["groupConfigs"] =>
+  configuredGroups(image)
+    .filter((groupId) => access.shows("group", groupId))
+    .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
+
+function describeTopic(
+  broker: BrokerServices,
+  topic: TopicImage,
+): Omit<Description["topics"][number], "delayedRecords"> {
+  const { image } = broker.controller;
+  const { name, topicId } = topic;
+  const entry = mirroredTopics(image).get(topicId) ?? { ...blankEntry, phase: "writable" };
+  const { aborted, cuts, generation, lineage, phase, sourceTopicId } = entry;
+  const mirror = mirrorsOf(image).get(entry.mirror);
+  // A partial copy cannot be the source of its original, which would lose its older records.
+  const isPromoted =
+    phase === "writable" && cuts.length > 0 && mirror?.state === "promoted" && mirror.last === null;
+  return {
+    name,
+    topicId,
+    lineage,
+    generation,
+    history: historyOf({ clusterId: broker.clusterId, image }, topicId),
+    partitionCount: topic.partitions.length,
+    config: copiedConfig(broker, name),
+    isMirror: phase !== "writable" && phase !== "blocked",
+    blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
+    promotion: isPromoted
+      ? {
+          mirror: mirror.name,
+          pattern: mirror.pattern,
+          sourceTopicId,
+          cuts,
+          aborted,
+          handOver: entry.handOver,
+          schemas: schemaScope(mirror),
+        }
+      : null,
+    partitions: ledPartitions(broker, topic).map((partition) => ({
+      partition: partition.partition,
+      leaderEpoch: partition.leaderEpoch,
+      startOffset: partition.logStartOffset,
+      endOffset: partition.highWatermark,
+      isSettled: partition.isSettled && partition.log.producers.transactions.open.size === 0,
+    })),
+  };
+}
+
+/** The block is stored as a mirror in the state "blocked", so that it is listed and can be deleted. */
+export async function blockSource(
+  services: MirrorServices,
+  { clusterId, handOver, name, pattern, revision, topicIds }: RequestOf<"blockMirrorSource">,
+): Promise<void> {
+  const { broker, own } = services;
+  await broker.freshMetadata.whenCurrent();
+  const { image } = broker.controller;
+  const existing = mirrorsOf(image).get(name);
+  const isOwn = existing?.state === "blocked" && existing.remoteClusterId === clusterId;
+  if (isOwn && existing.remoteRevision > revision) {
+    return;
+  }
+  if (handOver.length > 0) {
+    await (isOwn ? new OwnSchedule(services, topicIds).handOver(handOver) : undefined);
+    return;
+  }
+  if (topicIds.length === 0) {
+    await (isOwn ? removeMirror(services, existing) : undefined);
+    return;
+  }
+  if (existing !== undefined && !isOwn && existing.state !== "promoted") {
+    throw new MillraceError("POLICY_VIOLATION", `the source has a mirror ${name} of its own`);
+  }
+  const topics = topicIds.map((topicId) => {
+    const entry = mirroredTopics(image).get(topicId) ?? { ...blankEntry, phase: "writable" };
+    const isFree =
+      entry.phase === "writable" || (entry.phase === "blocked" && entry.mirror === name);
+    if (image.topicsById.get(topicId)?.isInternal !== false || !isFree) {
+      throw new MillraceError("POLICY_VIOLATION", `topic ${topicId} cannot be blocked`);
+    }
+    return { topicId, entry: { ...entry, mirror: name, phase: "blocked" } as const };
+  });
+  const remote = { remoteClusterId: clusterId, remoteRevision: revision };
+  const stored = { name, pattern, revision: existing?.revision ?? -1, state: "blocked" } as const;
+  await own.store({ ...blankMirror, ...stored, ...remote }, { topics });
+}
+
+/** Deletes a mirror that copies nothing, and makes its topics ordinary ones. */
+export async function removeMirror(
+  { broker, own }: Pick<MirrorServices, "broker" | "own">,
+  mirror: Mirror,
+): Promise<void> {
+  const topics = topicsOf(broker.controller.image, mirror).map(({ entry, topic }) => ({
+    topicId: topic.topicId,
+    entry: { ...entry, mirror: "", phase: "writable" } as const,
+  }));
+  await own.store(mirror, { mirror: null, topics });
+}

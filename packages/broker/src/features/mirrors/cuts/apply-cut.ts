@@ -1,0 +1,98 @@
+// The first part of every promotion: it applies the stored cut while the topics are still
+// read-only. `--consistent` rewinds them to it, and every promotion settles the delayed records.
+
+import { assertInvariant } from "@millrace/storage/internal";
+import { advanceReversal } from "../plan/reversal.js";
+import type { Round } from "../plan/round.js";
+import type { Source } from "../sources/source.js";
+import { isReversing } from "../topics.js";
+import { withLateDeliveries } from "./late-deliveries.js";
+import { OwnSchedule } from "./own-schedule.js";
+import { restoreGroups } from "./restore-groups.js";
+import { type StoredCut, topicsAtCut } from "./stored-cut.js";
+
+/** Returns whether the topics may become writable. */
+export async function applyCut(round: Round, source: Source): Promise<boolean> {
+  const { cuts } = round;
+  const { cutStep, state } = round.mirror;
+  if (cutStep === "applied" || !cuts.exists) {
+    return true;
+  }
+  if (isReversing(round.image, round.mirror)) {
+    await advanceReversal(round);
+    return false;
+  }
+  // Every leader has stopped copying when it reports this revision of the mirror.
+  await round.readProgress();
+  const topics = round.topics("copying");
+  for (const { topic } of topics) {
+    round.settled(topic);
+  }
+  const schedule = new OwnSchedule(
+    round,
+    topics.map(({ topic }) => topic.topicId),
+  );
+  // The source of a deleted mirror goes on delivering its records.
+  const isDeleted = state === "deleting" && cutStep !== "rewinding";
+  const cut = isDeleted ? undefined : await finalCut(round, schedule);
+  if (cut !== undefined && cutStep === "rewind") {
+    await beginRewind(round, cut);
+    return false;
+  }
+  if (cut !== undefined && cutStep === "rewinding") {
+    await restoreGroups(round, cut);
+  }
+  await schedule.resetTo(cut);
+  const atCut = topicsAtCut(cut, round.image, round.mirror);
+  const handOver = cut?.schedule.map(({ end }) => end) ?? [];
+  const handed = handOver.length > 0 ? topics.filter(({ topic }) => atCut.has(topic.topicId)) : [];
+  const notes = [...round.mirror.notes];
+  if (handed.length > 0 && round.mirror.isSourceBlocked) {
+    const topicIds = handed.map(({ entry: own }) => own.sourceTopicId);
+    await source.block?.(round.mirror, topicIds, handOver).catch(() => {
+      notes.push(
+        "the old source still has the delayed records that this cluster delivers: reverse the mirror before it is writable again",
+      );
+    });
+  }
+  await round.store(
+    { cutStep: "applied", notes },
+    {
+      topics: handed.map((it) => ({ topicId: it.topic.topicId, entry: { ...it.entry, handOver } })),
+    },
+  );
+  return true;
+}
+
+/** Writes the stored cut once more, so that a cut that is still on its way cannot replace it. */
+async function finalCut(round: Round, schedule: OwnSchedule): Promise<StoredCut | undefined> {
+  const { cuts, mirror } = round;
+  const entry = await cuts.read(mirror.name);
+  if (entry.cut?.isFinal !== false) {
+    return entry.cut;
+  }
+  const keepsLater = mirror.cutStep === "none" && entry.cut.schedule.length > 0;
+  const found = keepsLater ? await withLateDeliveries(round, schedule, entry.cut) : entry.cut;
+  return (await cuts.write(mirror.name, { ...entry, cut: { ...found, isFinal: true } })).cut;
+}
+
+/** Hands the topics to the steps of a reversal, which save and cut the records after the cut. */
+async function beginRewind(round: Round, cut: StoredCut): Promise<void> {
+  const atCut = topicsAtCut(cut, round.image, round.mirror);
+  const topics = round.topics("copying").map(({ entry, topic }) => {
+    const { partitions = [], undecided = [] } = atCut.get(topic.topicId) ?? {};
+    const ends = partitions.map(({ endOffset }) => endOffset);
+    const isWhole = round.settled(topic).every((it) => it.endOffset >= (ends[it.partition] ?? 0));
+    assertInvariant(isWhole, "a stored cut has arrived whole", { topic: topic.name, ends });
+    const saving = { phase: "saving", cuts: ends, aborted: undecided, lostTopic: null } as const;
+    return { topicId: topic.topicId, entry: { ...entry, ...saving, lostRecords: 0 } };
+  });
+  const { committing, timeMs: cutTimeMs } = cut;
+  await round.store({ cutStep: "rewinding", cutTimeMs, committing }, { topics });
+}
+
+/** Forgets the cut of a mirror whose topics are all writable. */
+export async function forgetCut({ cuts, mirror }: Round): Promise<void> {
+  const entry = await cuts.read(mirror.name);
+  await (entry.cut && cuts.write(mirror.name, { ...entry, cut: undefined }));
+}

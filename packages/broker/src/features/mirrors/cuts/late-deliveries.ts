@@ -1,0 +1,81 @@
+// A plain `promote --now` keeps the records that arrived after the stored cut. Some of them are
+// deliveries of delayed records that the cut still counts as waiting. Equal records are
+// interchangeable, so their content identifies them.
+
+import type { TopicImage } from "@millrace/controller";
+import { batchHeaders, type DecodedRecord, readBatch } from "@millrace/protocol";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import { STORED } from "../../../partitions/partition.js";
+import { digestOf } from "../../scheduling/schedule-copies.js";
+import type { Round } from "../plan/round.js";
+import type { OwnSchedule } from "./own-schedule.js";
+import { type StoredCut, topicsAtCut } from "./stored-cut.js";
+
+interface Deliveries {
+  /** The number of delivered records with each digest. */
+  readonly counts: Map<string, number>;
+  newestMs: number;
+}
+
+/** Returns the cut with those records among its finished ones. Needs the round's progress. */
+export async function withLateDeliveries(
+  round: Round,
+  own: OwnSchedule,
+  cut: StoredCut,
+): Promise<StoredCut> {
+  const { counts, newestMs } = await findDeliveries(round, cut);
+  const schedule = [...cut.schedule];
+  for (const partition of counts.size > 0 ? own.partitions : []) {
+    const before = schedule[partition];
+    const finished = new Set(before?.finished);
+    const { digests, tokens } = await own.listDue(partition, newestMs);
+    for (const [index, token] of tokens.entries()) {
+      const digest = digests[index] ?? "";
+      const count = counts.get(digest) ?? 0;
+      if (count > 0 && !finished.has(token)) {
+        counts.set(digest, count - 1);
+        finished.add(token);
+      }
+    }
+    if (before !== undefined) {
+      schedule[partition] = { ...before, finished: [...finished] };
+    }
+  }
+  return { ...cut, schedule };
+}
+
+async function findDeliveries(round: Round, cut: StoredCut): Promise<Deliveries> {
+  const atCut = topicsAtCut(cut, round.image, round.mirror);
+  const found: Deliveries = { counts: new Map(), newestMs: -1 };
+  for (const { topic } of round.topics("copying").filter((it) => atCut.has(it.topic.topicId))) {
+    const { topicId } = topic;
+    for (const { endOffset, partition } of round.settled(topic)) {
+      const offset = atCut.get(topicId)?.partitions[partition]?.endOffset ?? 0;
+      for await (const record of deliveriesIn(round, topic, { partition, offset, endOffset })) {
+        const { headers, key, timestamp, value } = record;
+        const digest = digestOf({ topicId, partition, key, value, headers }, round.broker.runtime);
+        found.counts.set(digest, (found.counts.get(digest) ?? 0) + 1);
+        found.newestMs = Math.max(found.newestMs, timestamp);
+      }
+    }
+  }
+  return found;
+}
+
+async function* deliveriesIn(
+  { broker, own }: Round,
+  topic: TopicImage,
+  range: { readonly partition: number; readonly offset: number; readonly endOffset: number },
+): AsyncGenerator<DecodedRecord> {
+  const limits = { compute: broker.runtime.compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+  for (let { offset } = range; offset < range.endOffset; ) {
+    const { nextOffset, records } = await own.read(topic, range.partition, offset, STORED);
+    for (const { header, position } of batchHeaders(records)) {
+      if (header.producerEpoch === LASTING_PRODUCER_EPOCH && !header.isControl) {
+        yield* await readBatch(records, position, limits);
+      }
+    }
+    offset = nextOffset;
+  }
+}

@@ -1,0 +1,198 @@
+// This cluster as a source: the cuts that it takes for other clusters' mirrors.
+
+import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@millrace/controller";
+import { mirroredTopics } from "@millrace/controller/internal";
+import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import type { BrokerServices } from "../../../broker-services.js";
+import { CoordinatorState } from "../../../cuts/coordinator-state.js";
+import { Cut, canTakeCuts } from "../../../cuts/cut.js";
+import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
+import type { Partition } from "../../../partitions/partition.js";
+import type { Access } from "../../../security/access.js";
+import { matchingTopics } from "../topics.js";
+
+type Reading = ResponseOf<"readMirrorCut">;
+type GroupsPart = Pick<Reading, "committing" | "pending" | "positions">;
+
+/** A partition of `__consumer_offsets`, read up to an earlier cut. */
+interface ShardReader {
+  readonly state: CoordinatorState;
+  readonly leaderEpoch: number;
+  position: Offset;
+  usedMs: number;
+}
+
+/** Cuts of all callers are this far apart on a broker, so that no reader can keep the pause on. */
+const GAP_MS = 100;
+/** An older reader could have missed tombstones that compaction has removed. */
+const READER_IDLE_MS = 600_000;
+const READ_BYTES = 1024 * 1024;
+
+const NOTHING: Reading = {
+  intactPartitions: 0,
+  open: [],
+  committing: [],
+  positions: [],
+  pending: [],
+  deliveries: [],
+  delivered: [],
+};
+
+const tryAgain = (message: string): MillraceError =>
+  new MillraceError("LEADER_NOT_AVAILABLE", message);
+
+export class SourceCuts {
+  readonly #broker: BrokerServices;
+  readonly #readers = new WeakMap<Partition, ShardReader>();
+  /** Cuts are taken one after the other, and so are the reads of the coordinators' logs. */
+  #taking: Promise<unknown> = Promise.resolve();
+  #reading: Promise<unknown> = Promise.resolve();
+
+  constructor(broker: BrokerServices) {
+    this.#broker = broker;
+  }
+
+  /** @throws MillraceError `UNSUPPORTED_VERSION` if these topics have no cuts, or a retriable error */
+  take(pattern: string, access: Access): Promise<ResponseOf<"takeMirrorCut">> {
+    const rest = (): Promise<void> => this.#broker.runtime.clock.sleep(GAP_MS);
+    const result = this.#taking.then(() => this.#take(pattern, access));
+    this.#taking = result.then(rest, rest);
+    return result;
+  }
+
+  async read({ cutId, isRelease }: RequestOf<"readMirrorCut">, access: Access): Promise<Reading> {
+    const { cuts } = this.#broker;
+    const cut = cuts.get(cutId);
+    if (cut === undefined || cut.isBackup) {
+      throw tryAgain("the cut has ended");
+    }
+    if (isRelease) {
+      const marks = cuts.step({ cutId, step: "release", topicIds: null });
+      return { ...NOTHING, intactPartitions: marks.length };
+    }
+    const groups = this.#reading.then(() => this.#readGroups(cut, access));
+    this.#reading = groups.catch(() => undefined);
+    const { delivered, open } = cut.unfinished;
+    const deliveries = cut.unfinished.deliveries.map(async ({ offsets, scheduler, ...name }) => ({
+      ...name,
+      schedulePartition: scheduler.partition.partition,
+      tokens: await scheduler.tokensAt(offsets),
+    }));
+    const [part, inFlight] = await Promise.all([groups, Promise.all(deliveries)]);
+    return { ...NOTHING, ...part, open, delivered, deliveries: inFlight };
+  }
+
+  async #take(pattern: string, access: Access): Promise<ResponseOf<"takeMirrorCut">> {
+    const { controller } = this.#broker;
+    const selected = (): string[] =>
+      selectTopics(controller.image, pattern, access).map(({ topicId }) => topicId);
+    const topicIds = selected();
+    checkCuttable(controller.image, topicIds);
+    const cut = await Cut.take(this.#broker, { topicIds, mayLackLeaders: false });
+    const topics = topicIds.flatMap((topicId) => cut.image.topicsById.get(topicId) ?? []);
+    // A topic that was created meanwhile may hold the cause of a record in the cut.
+    if (!cut.isWhole || selected().join() !== topicIds.join()) {
+      await cut.release();
+      throw tryAgain("a leader of the source has missed the cut");
+    }
+    return {
+      cutId: cut.id,
+      timeMs: cut.timeMs,
+      topics: topics.map(({ isInternal, name, partitions, topicId }) => ({
+        name,
+        topicId,
+        isInternal,
+        partitions: partitions.map((it) => ({ ...(cut.markOf(it) as Mark), leaderId: it.leader })),
+      })),
+    };
+  }
+
+  async #readGroups(cut: LocalCut, access: Access): Promise<GroupsPart> {
+    const { topicsById } = this.#broker.controller.image;
+    const states: CoordinatorState[] = [];
+    for (const partition of cut.partitions) {
+      if (partition.topic === CONSUMER_OFFSETS_TOPIC) {
+        states.push(await this.#stateAt(partition, cut.markOf(partition) as Mark));
+      }
+    }
+    const isWanted = ({ groupId, topicId }: { groupId: string; topicId: string }): boolean =>
+      cut.hasTopic(topicId) &&
+      access.shows("group", groupId) &&
+      access.may("read", "topic", topicsById.get(topicId)?.name ?? "");
+    return {
+      committing: states.flatMap(({ commits }) => commits.map(({ producerId }) => producerId)),
+      positions: states.flatMap((state) =>
+        [...state.offsets].filter(isWanted).map(({ body, ...place }) => ({
+          ...place,
+          ...body,
+          isQueue: state.isQueue(place.groupId),
+        })),
+      ),
+      pending: states.flatMap((state) =>
+        [...state.pending].flatMap(({ body, groupId, producerId }) =>
+          body.offsets
+            .map((each) => ({ ...each, groupId, isQueue: false, progress: null }))
+            .filter(isWanted)
+            .map((position) => ({ producerId, position })),
+        ),
+      ),
+    };
+  }
+
+  /** The coordinator's own state is ahead of the cut, so its log is read a second time. */
+  async #stateAt(
+    partition: Partition,
+    { endOffset, leaderEpoch }: Mark,
+  ): Promise<CoordinatorState> {
+    const { log } = partition;
+    const nowMs = this.#broker.runtime.clock.monotonicMs();
+    const known = this.#readers.get(partition);
+    const isUsable = known?.leaderEpoch === leaderEpoch && nowMs - known.usedMs < READER_IDLE_MS;
+    const reader = isUsable
+      ? known
+      : { state: new CoordinatorState(), leaderEpoch, position: log.logStartOffset, usedMs: nowMs };
+    this.#readers.set(partition, reader);
+    reader.usedMs = nowMs;
+    if (reader.position > endOffset) {
+      throw tryAgain("another mirror has read a later cut first");
+    }
+    while (reader.position < endOffset) {
+      const range = { offset: reader.position, endOffset, maxBytes: READ_BYTES, minOneBatch: true };
+      const { chunks, nextOffset, release } = await log.read(range);
+      if (nextOffset <= reader.position) {
+        throw tryAgain("the coordinator's log was truncated");
+      }
+      for (const chunk of chunks) {
+        reader.state.apply(chunk);
+      }
+      release?.();
+      reader.position = nextOffset;
+    }
+    return reader.state;
+  }
+}
+
+function selectTopics(image: MetadataImage, pattern: string, access: Access): TopicImage[] {
+  const topics = matchingTopics(image, pattern).filter((it) =>
+    access.may("read", "topic", it.name),
+  );
+  const internal = [CONSUMER_OFFSETS_TOPIC, SCHEDULED_TOPIC]
+    .flatMap((name) => image.topicsByName.get(name) ?? [])
+    .filter(({ isInternal }) => isInternal);
+  // A caller that may read nothing neither pauses the coordinators nor sees their offsets.
+  return topics.length === 0 ? [] : [...topics, ...internal];
+}
+
+/** @throws MillraceError `UNSUPPORTED_VERSION` */
+function checkCuttable(image: MetadataImage, topicIds: readonly string[]): void {
+  if (!canTakeCuts(image)) {
+    throw new MillraceError("UNSUPPORTED_VERSION", "a broker of the source runs an older release");
+  }
+  // The partitions of a copy arrive one by one, so no moment of it is a moment of its source.
+  const copy = topicIds.find((topicId) => mirroredTopics(image).get(topicId)?.phase === "copying");
+  if (copy !== undefined) {
+    const message = `the source's topic ${image.topicsById.get(copy)?.name} is a mirror itself`;
+    throw new MillraceError("UNSUPPORTED_VERSION", message);
+  }
+}

@@ -1,0 +1,79 @@
+// Turns the brokers' progress reports into listings and metrics. Neither gets the credentials.
+
+import type { MetadataImage } from "@millrace/controller";
+import type { Mirror } from "@millrace/controller/internal";
+import type { ResponseOf } from "@millrace/protocol";
+import type { MetricsText } from "../../monitoring/metrics-text.js";
+import { groupBy } from "../../util/group-by.js";
+import { rewindableCut, type StoredCut } from "./cuts/stored-cut.js";
+import { emptySelection } from "./notes.js";
+import type { MirrorProgress, PartitionProgress } from "./own-cluster.js";
+import { causes, type Problem } from "./problems.js";
+import { blankEntry, isReversing, matchingTopics, schemaScope, topicsOf } from "./topics.js";
+
+type Description = ResponseOf<"describeMirrors">["mirrors"][number];
+
+const totalRecords = (partitions: readonly PartitionProgress[]): number =>
+  partitions.reduce((sum, { lagRecords }) => sum + (lagRecords ?? 0), 0);
+
+const longestMs = (partitions: readonly PartitionProgress[]): number =>
+  partitions.reduce((longest, { lagMs }) => Math.max(longest, lagMs ?? 0), 0);
+
+export function describeMirror(
+  image: MetadataImage,
+  mirror: Mirror,
+  {
+    cut,
+    reports: allReports,
+  }: { readonly reports: readonly MirrorProgress[]; readonly cut: StoredCut | undefined },
+): Description {
+  const { address, bytesPerSecond, isOutbound, isSourceBlocked, name, pattern, state } = mirror;
+  const reports = allReports.filter((report) => report.name === name);
+  const reported = reports.flatMap(({ partitions }) => partitions);
+  const byTopic = new Map(groupBy(reported, ({ topicId }) => topicId));
+  const own = isOutbound
+    ? matchingTopics(image, pattern).map((topic) => ({ topic, entry: blankEntry }))
+    : topicsOf(image, mirror).filter(({ entry }) => entry.phase !== "receiving");
+  const topics = own.map(({ entry: { lostRecords, lostTopic }, topic }) => {
+    const partitions = byTopic.get(topic.topicId) ?? [];
+    const isKnown = (field: "lagRecords" | "lagMs"): boolean =>
+      partitions.length === topic.partitions.length && partitions.every((it) => it[field] !== null);
+    const lagRecords = isKnown("lagRecords") ? totalRecords(partitions) : null;
+    const lagMs = isKnown("lagMs") ? longestMs(partitions) : null;
+    return { name: topic.name, lagRecords, lagMs, lostTopic, lostRecords };
+  });
+  const problems = reports.flatMap((report) => report.problems);
+  const isEnding = state === "promoting" || state === "deleting";
+  const isEmpty = topics.length === 0 && state !== "promoted" && state !== "blocked";
+  return {
+    name,
+    pattern,
+    address,
+    isOutbound,
+    bytesPerSecond,
+    isSourceBlocked,
+    delayedRecords: mirror.delayedRecords,
+    state: isEnding ? "promoting" : isReversing(image, mirror) ? "reversing" : state,
+    topics: topics.sort((one, other) => (one.name < other.name ? -1 : 1)),
+    problems: groupBy(problems, ({ message }) => message).map(([, same]) => same[0] as Problem),
+    schemas: schemaScope(mirror),
+    cutTimeMs: mirror.cutTimeMs ?? rewindableCut(cut, image, mirror)?.timeMs,
+    failure: mirror.failure ?? undefined,
+    notes: isEmpty && problems.length === 0 ? [emptySelection(mirror)] : mirror.notes,
+  };
+}
+
+export function addMirrorMetrics(text: MetricsText, reports: readonly MirrorProgress[]): void {
+  for (const { name: mirror, problems } of reports) {
+    for (const cause of causes) {
+      const count = problems.filter((problem) => problem.cause === cause).length;
+      text.add("millrace_mirror_problems", count, { mirror, cause });
+    }
+  }
+  for (const { name: mirror, partitions } of reports) {
+    text.add("millrace_mirror_lag_records", totalRecords(partitions), { mirror });
+  }
+  for (const { name: mirror, partitions } of reports) {
+    text.add("millrace_mirror_lag_seconds", longestMs(partitions) / 1000, { mirror });
+  }
+}

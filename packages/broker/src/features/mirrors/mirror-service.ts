@@ -1,0 +1,106 @@
+// The mirrors on one broker: a runner for each active mirror of the metadata, and their requests.
+
+import { mirrorsOf } from "@millrace/controller/internal";
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import type { MetricsText } from "../../monitoring/metrics-text.js";
+import type { MirrorEndpoint } from "../../requests/feature-endpoints.js";
+import type { Access } from "../../security/access.js";
+import type { RegistryHost } from "../registry/registry-host.js";
+import { alterMirror } from "./alter-mirror.js";
+import { blockSource, describeSource } from "./as-source.js";
+import { CutStore } from "./cuts/cut-store.js";
+import { SourceCuts } from "./cuts/source-cuts.js";
+import { addMirrorMetrics, describeMirror } from "./describe-mirrors.js";
+import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
+import { OwnCluster } from "./own-cluster.js";
+import type { MirrorServices } from "./worker.js";
+
+export class MirrorService implements MirrorEndpoint {
+  readonly sourceCuts: SourceCuts;
+  readonly #services: MirrorServices;
+  readonly #runners = new Map<string, MirrorRunner>();
+  readonly #stopping = new Set<Promise<void>>();
+  readonly #unsubscribe: () => void;
+
+  constructor(broker: BrokerServices, registry: RegistryHost) {
+    this.#services = { broker, registry, own: new OwnCluster(broker), cuts: new CutStore(broker) };
+    this.sourceCuts = new SourceCuts(broker);
+    this.#unsubscribe = broker.controller.subscribe(() => this.#followMetadata());
+    this.#followMetadata();
+  }
+
+  async describe(): Promise<ResponseOf<"describeMirrors">> {
+    const { broker, cuts, own } = this.#services;
+    const reports = await own.progress();
+    const { image } = broker.controller;
+    const mirrors = [...mirrorsOf(image).values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    return {
+      mirrors: mirrors.map((mirror) =>
+        describeMirror(image, mirror, { reports, cut: cuts.known(mirror.name)?.cut }),
+      ),
+    };
+  }
+
+  alter(request: RequestOf<"alterMirror">): Promise<ResponseOf<"alterMirror">> {
+    return alterMirror(this.#services, request);
+  }
+
+  describeSource(
+    request: RequestOf<"describeMirrorSource">,
+    access: Access,
+  ): ResponseOf<"describeMirrorSource"> {
+    return describeSource(this.#services.broker, request, access);
+  }
+
+  blockSource(request: RequestOf<"blockMirrorSource">): Promise<void> {
+    return blockSource(this.#services, request);
+  }
+
+  progress(): ResponseOf<"mirrorProgress"> {
+    const mirrors = [...mirrorsOf(this.#services.broker.controller.image).values()];
+    return {
+      mirrors: mirrors.flatMap((each) => this.#runners.get(each.name)?.progress(each) ?? []),
+    };
+  }
+
+  addMetrics(text: MetricsText): void {
+    addMirrorMetrics(text, this.progress().mirrors);
+  }
+
+  async close(): Promise<void> {
+    this.#unsubscribe();
+    for (const name of [...this.#runners.keys()]) {
+      this.#stop(name);
+    }
+    await Promise.all(this.#stopping);
+  }
+
+  #followMetadata(): void {
+    const active = new Map(
+      [...mirrorsOf(this.#services.broker.controller.image)].filter(
+        ([, { state }]) => state !== "promoted" && state !== "blocked",
+      ),
+    );
+    for (const [name, { settings }] of this.#runners) {
+      const mirror = active.get(name);
+      if (mirror === undefined || fixedSettings(mirror) !== fixedSettings(settings)) {
+        this.#stop(name);
+      }
+    }
+    for (const [name, mirror] of active) {
+      if (!this.#runners.has(name)) {
+        this.#runners.set(name, new MirrorRunner(this.#services, mirror));
+      }
+    }
+  }
+
+  #stop(name: string): void {
+    const stopped = this.#runners.get(name)?.stop();
+    this.#runners.delete(name);
+    if (stopped !== undefined) {
+      this.#stopping.add(stopped);
+      void stopped.finally(() => this.#stopping.delete(stopped));
+    }
+  }
+}

@@ -1,0 +1,43 @@
+// The remarks on a mirror that are no faults: differences from the source that stop nothing.
+
+import type { Mirror } from "@millrace/controller/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import { remoteStorageUrl } from "../../config/remote-storage-url.js";
+import { isTieredSource } from "./plan/topic-settings.js";
+import type { SourceView } from "./sources/source.js";
+
+const NOTES_MAX = 20;
+
+export function emptySelection({ isOutbound, pattern }: Mirror): string {
+  const topics = isOutbound ? "no topic" : "no topic that the login may read at the source";
+  const hint = /\.[*?]/.test(pattern)
+    ? ". A pattern is no regular expression: * is any text, and a dot is a dot"
+    : "";
+  return `${topics} matches ${pattern}, so nothing is copied${hint}`;
+}
+
+export const tieringNotes = (broker: BrokerServices, { topics }: SourceView): string[] =>
+  [...topics.values()]
+    .filter((topic) => isTieredSource(topic) && remoteStorageUrl(broker.config) === undefined)
+    .map(
+      ({ name }) =>
+        `topic ${name} is tiered at the source, but this cluster has no remote.storage.url, so its disks must hold the whole history`,
+    );
+
+/** Returns the ways in which a single copy differs from its source. */
+export function copyWarnings(broker: BrokerServices, view: SourceView): string[] {
+  const delayed = [...view.topics.values()]
+    .filter(({ delayedRecords }) => delayedRecords > 0)
+    .map(
+      ({ delayedRecords, name }) =>
+        `the copy of topic ${name} lacks the delayed records that wait at the source (${delayedRecords}): millrace scheduled list shows them there`,
+    );
+  return storedNotes([...delayed, ...tieringNotes(broker, view)]);
+}
+
+/** Returns the notes in the form in which the metadata stores them. */
+export function storedNotes(notes: readonly string[]): string[] {
+  const sorted = [...new Set(notes)].sort();
+  const more = sorted.length - NOTES_MAX;
+  return more > 0 ? [...sorted.slice(0, NOTES_MAX), `${more} more notes are not shown`] : sorted;
+}

@@ -1,0 +1,215 @@
+// The requests that a mirror sends to the brokers of its own cluster, including this one.
+
+import { type Answer, errorFromItem } from "@millrace/client-core";
+import type { TopicImage } from "@millrace/controller";
+import type { AlterMirrorRequest, Mirror } from "@millrace/controller/internal";
+import {
+  batchHeaders,
+  EARLIEST_TIMESTAMP,
+  type NodeId,
+  type RequestOf,
+  type ResponseOf,
+  type TopicId,
+} from "@millrace/protocol";
+import { joined, queueStateSteps } from "@millrace/protocol/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
+import { nativeOperations } from "../../handlers/native-operations.js";
+import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
+import { inParallel } from "../../partitions/in-parallel.js";
+import type { Isolation } from "../../partitions/partition.js";
+import { type Caller, createCaller } from "../../requests/caller.js";
+import { createCall } from "../../requests/operation.js";
+import type { QueueDefaults } from "../queues/queue-settings.js";
+
+const TIMEOUT_MS = 5_000;
+const READ_BYTES = 1024 * 1024;
+
+type OwnApi =
+  | "deleteGroups"
+  | "deleteRecords"
+  | "fetch"
+  | "followSchedule"
+  | "listGroups"
+  | "listOffsets"
+  | "mirrorProgress"
+  | "offsetCommit"
+  | "offsetFetch"
+  | "queueState";
+
+export type MirrorProgress = ResponseOf<"mirrorProgress">["mirrors"][number];
+export type PartitionProgress = MirrorProgress["partitions"][number];
+
+export interface GroupOffset {
+  readonly topicId: TopicId;
+  readonly partition: number;
+  readonly offset: number;
+  readonly metadata: string | null;
+  /** The records beyond the offset that the group has finished or tried. */
+  readonly progress: Uint8Array | null;
+}
+
+/** @throws MillraceError the first error among a response's items */
+export function demandSuccess(
+  items: Iterable<{ readonly errorCode: number; readonly errorMessage?: string | null }>,
+): void {
+  for (const { errorCode, errorMessage = null } of items) {
+    if (errorCode !== 0) {
+      throw errorFromItem({ errorCode, errorMessage });
+    }
+  }
+}
+
+export class OwnCluster {
+  /** This broker as the caller of its own operations. */
+  readonly caller: Caller;
+  readonly #broker: BrokerServices;
+
+  constructor(broker: BrokerServices) {
+    this.#broker = broker;
+    const caller = createCaller(broker, { user: undefined, remoteAddress: "mirror" });
+    this.caller = Object.assign(caller, { isNode: true, number: 0 });
+  }
+
+  get liveBrokers(): NodeId[] {
+    const brokers = [...this.#broker.controller.image.brokers.values()];
+    return brokers.filter(({ isFenced }) => !isFenced).map(({ nodeId }) => nodeId);
+  }
+
+  async request<N extends OwnApi>(nodeId: NodeId, api: N, body: RequestOf<N>): Promise<Answer<N>> {
+    const broker = this.#broker;
+    if (nodeId !== broker.nodeId) {
+      const channel = api === "fetch" || api === "followSchedule" ? "catch-up" : "control";
+      return await broker.nodes.request(nodeId, api, body, { channel, timeoutMs: TIMEOUT_MS });
+    }
+    const access = broker.callers.access(this.caller, {});
+    const call = { ...createCall(broker, this.caller), access } as ConnectionCall;
+    const operation = nativeOperations[api] as unknown as ConnectionOperation<N>;
+    const answer = await operation.handle(broker, body, call);
+    const records = joined(answer.records ?? []);
+    answer.release?.();
+    return { body: answer.body, records };
+  }
+
+  /** Returns the reports of all brokers that respond. The others' partitions are missing. */
+  async progress(): Promise<MirrorProgress[]> {
+    const answers = await Promise.allSettled(
+      this.liveBrokers.map((nodeId) => this.request(nodeId, "mirrorProgress", {})),
+    );
+    return answers.flatMap((each) => (each.status === "fulfilled" ? each.value.body.mirrors : []));
+  }
+
+  /**
+   * Reads batches from the partition's leader, from `offset` or from the log's later start.
+   * @throws Error if the leader has nothing there yet
+   */
+  async read(
+    { name, partitions, topicId }: TopicImage,
+    partition: number,
+    offset: number,
+    isolationLevel: Isolation,
+  ): Promise<{ readonly records: Uint8Array; readonly nextOffset: number }> {
+    const leader = partitions[partition]?.leader ?? -1;
+    const place = { topicId, partition, currentLeaderEpoch: -1 };
+    const listed = await this.request(leader, "listOffsets", {
+      isolationLevel: 0,
+      partitions: [{ ...place, timestamp: EARLIEST_TIMESTAMP }],
+    });
+    demandSuccess(listed.body.partitions);
+    const fetchOffset = Math.max(offset, listed.body.partitions[0]?.offset ?? 0);
+    const unused = { lastFetchedEpoch: -1, flushedOffset: -1, logStartOffset: -1 };
+    const { body, records } = await this.request(leader, "fetch", {
+      replicaId: -1,
+      sessionId: 0,
+      sessionEpoch: -1,
+      forgotten: [],
+      rack: null,
+      maxWaitMs: 0,
+      minBytes: 0,
+      maxBytes: READ_BYTES,
+      isolationLevel,
+      partitions: [{ ...place, ...unused, fetchOffset, maxBytes: READ_BYTES }],
+    });
+    demandSuccess(body.partitions);
+    const lastOffset = [...batchHeaders(records)].at(-1)?.header.lastOffset ?? fetchOffset - 1;
+    if (lastOffset < offset) {
+      throw new Error(`${name}-${partition} cannot be read at offset ${offset} yet`);
+    }
+    return { records, nextOffset: lastOffset + 1 };
+  }
+
+  /** Lists the groups of all live brokers. */
+  async groups(): Promise<ResponseOf<"listGroups">["groups"]> {
+    const lists = this.liveBrokers.map((nodeId) => this.request(nodeId, "listGroups", {}));
+    return (await Promise.all(lists)).flatMap(({ body }) => body.groups);
+  }
+
+  /** @throws MillraceError `NON_EMPTY_GROUP` while the group has members */
+  async deleteGroup(groupId: string): Promise<void> {
+    const nodeId = await this.#broker.groups.locate(groupId);
+    demandSuccess(
+      (await this.request(nodeId, "deleteGroups", { groupIds: [groupId] })).body.groups,
+    );
+  }
+
+  /** Returns all committed offsets of a group. */
+  async offsets(groupId: string): Promise<readonly GroupOffset[]> {
+    const nodeId = await this.#broker.groups.locate(groupId);
+    const request = { groupId, partitions: null, withProgress: true };
+    const { partitions } = (await this.request(nodeId, "offsetFetch", request)).body;
+    demandSuccess(partitions);
+    return partitions;
+  }
+
+  /** @throws MillraceError `NON_EMPTY_GROUP` while the group has members */
+  async commit(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
+    const nodeId = await this.#broker.groups.locate(groupId);
+    // Leader epochs differ between clusters.
+    const partitions = offsets.map(({ metadata, offset, partition, progress, topicId }) => ({
+      topicId,
+      partition,
+      offset,
+      metadata,
+      epoch: -1,
+      leaderEpoch: -1,
+      progress,
+    }));
+    const request = { groupId, memberId: null, partitions };
+    demandSuccess((await this.request(nodeId, "offsetCommit", request)).body.partitions);
+  }
+
+  /**
+   * Replaces the state of a queue, and creates a missing queue with `defaults`.
+   * @throws MillraceError `NON_EMPTY_GROUP` while the queue has workers
+   */
+  async replaceQueue(
+    groupId: string,
+    offsets: readonly GroupOffset[],
+    defaults?: QueueDefaults,
+  ): Promise<void> {
+    await enableQueuesAndStreams(this.#broker);
+    const nodeId = await this.#broker.groups.locate(groupId);
+    const unused = { leaderEpoch: -1, stateEpoch: -1, sequence: 0 };
+    await inParallel(offsets, async ({ offset, partition, progress, topicId }) => {
+      const state = { groupId, topicId, partition, position: { offset, progress }, defaults };
+      await this.request(nodeId, "queueState", {
+        ...state,
+        ...unused,
+        step: queueStateSteps.replace,
+      });
+    });
+  }
+
+  /**
+   * Stores a changed mirror with its topics, and returns it with its new revision.
+   * @throws MillraceError `INVALID_UPDATE_VERSION` if the stored mirror has another revision
+   */
+  async store(
+    mirror: Mirror,
+    changes: Partial<Omit<AlterMirrorRequest, "name" | "revision">> = {},
+  ): Promise<Mirror> {
+    const { name, revision } = mirror;
+    const request = { name, revision, mirror, topics: [], newTopic: null, ...changes };
+    return { ...mirror, revision: await this.#broker.controller.submit("alterMirror", request) };
+  }
+}

@@ -1,0 +1,164 @@
+// Copies the state of the source's groups and queues: offsets, progress and settings. Offsets are
+// equal in both clusters, so none is translated.
+
+import { groupConfig, isHidden } from "@millrace/controller/internal";
+import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
+import { GROUP_ID_LENGTH_MAX } from "@millrace/protocol/internal";
+import { inParallel } from "../../../partitions/in-parallel.js";
+import { cutProgress } from "../../queues/cut-progress.js";
+import type { QueueDefaults } from "../../queues/queue-settings.js";
+import type { GroupOffset } from "../own-cluster.js";
+import { fault, isRefusal } from "../problems.js";
+import type { Source, SourceGroup, SourceView } from "../sources/source.js";
+import type { Round } from "./round.js";
+
+/** Unchanged offsets are committed again after this time, because they would expire here. */
+const REFRESH_MS = 86_400_000;
+
+type Settings = Readonly<Record<string, string>>;
+
+const positionOf = ({ metadata, offset, progress }: GroupOffset): string =>
+  JSON.stringify([offset, metadata, progress?.join()]);
+
+export class GroupFollower {
+  readonly #source: Source;
+  /** The last copied position by group, topic id and partition. */
+  readonly #copied = new Map<string, string>();
+  /** The last copied settings by group. */
+  readonly #settings = new Map<string, Settings>();
+  /** The groups whose last copy was refused, because they had members here. */
+  readonly #busy = new Set<string>();
+  #refreshedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(source: Source) {
+    this.#source = source;
+  }
+
+  /** Needs the round's progress. Rejects with the first failure, after all groups were tried. */
+  async follow(round: Round, view: SourceView): Promise<void> {
+    const nowMs = round.broker.runtime.clock.monotonicMs();
+    if (nowMs - this.#refreshedMs >= REFRESH_MS) {
+      this.#refreshedMs = nowMs;
+      this.#copied.clear();
+      this.#busy.clear();
+    }
+    const topicIds = new Map(
+      round
+        .topics("copying")
+        .filter(({ entry }) => entry.divergence === null)
+        .filter(({ entry, topic }) => view.topics.get(topic.name)?.topicId === entry.sourceTopicId)
+        .map(({ topic }) => [topic.name, topic.topicId]),
+    );
+    const groups = await this.#source.groups();
+    const configs = (await this.#source.groupConfigs?.()) ?? new Map<string, Settings>();
+    // Settings can precede their group, and name no topic.
+    const configured = new Set(round.mirror.pattern === "*" ? configs.keys() : []);
+    try {
+      await inParallel(groups, async (group) => {
+        const offsets = (await group.offsets(view)).flatMap(({ topic, ...there }) => {
+          const here = round.progressOf(topicIds.get(topic) ?? "", there.partition);
+          // A group beyond the copied records would skip those written after a promotion.
+          return here === undefined || there.offset < 0
+            ? []
+            : [cutProgress({ ...there, topicId: here.topicId }, here.endOffset)];
+        });
+        if (offsets.length > 0) {
+          configured.add(group.groupId);
+          await this.#copy(
+            round,
+            { ...group, groupId: idHere(round, group.groupId) },
+            offsets,
+          ).catch((error: unknown) => {
+            throw explained(round, group.groupId, error);
+          });
+        }
+      });
+    } finally {
+      for (const groupId of this.#busy) {
+        round.notes.push(`group ${groupId} has members here, so it keeps its own offsets`);
+      }
+    }
+    await inParallel([...new Set([...configured, ...this.#settings.keys()])], (groupId) =>
+      this.#copySettings(round, groupId, configs.get(groupId) ?? {}),
+    );
+  }
+
+  async #copy(round: Round, group: SourceGroup, offsets: readonly GroupOffset[]): Promise<void> {
+    const { image, own } = round;
+    const { groupId, isQueue } = group;
+    if (groupId.length > GROUP_ID_LENGTH_MAX) {
+      const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
+      throw new MillraceError("INVALID_GROUP_ID", reason);
+    }
+    const keyOf = ({ partition, topicId }: GroupOffset): string =>
+      `${topicId} ${partition} ${groupId}`;
+    const changed = offsets.filter((each) => this.#copied.get(keyOf(each)) !== positionOf(each));
+    if (changed.length === 0) {
+      return;
+    }
+    const defaults = isQueue ? defaultsHere(round, await group.queueDefaults?.()) : undefined;
+    try {
+      await (isQueue ? own.replaceQueue(groupId, changed, defaults) : own.commit(groupId, changed));
+      this.#busy.delete(groupId);
+    } catch (error) {
+      // A coordinator accepts the offsets of a hidden topic as soon as it knows the topic.
+      const isEarly = changed.some(({ topicId }) => isHidden(image, topicId));
+      if (!isMillraceError(error) || error.code !== "NON_EMPTY_GROUP" || isEarly) {
+        throw error;
+      }
+      this.#busy.add(groupId);
+    }
+    for (const entry of changed) {
+      this.#copied.set(keyOf(entry), positionOf(entry));
+    }
+  }
+
+  /** Applies the source's changes. A key that only this cluster has set stays. */
+  async #copySettings(round: Round, groupId: string, settings: Settings): Promise<void> {
+    const before = this.#settings.get(groupId) ?? {};
+    const own = groupConfig(round.image, groupId);
+    // A single copy adds a topic to groups that may be older than it here.
+    const isKept = (key: string): boolean => round.mirror.isOnce && own?.has(key) === true;
+    const changes = Object.keys({ ...before, ...settings })
+      .filter((key) => before[key] !== settings[key] && !isKept(key))
+      .map((key) => ({ key, value: settings[key] ?? null }));
+    if (changes.length > 0) {
+      const request = { groupId, changes, validateOnly: false };
+      await round.broker.controller.submit("alterGroupConfig", request).catch((error: unknown) => {
+        throw explained(round, groupId, error);
+      });
+      this.#settings.set(groupId, settings);
+    }
+  }
+}
+
+/** Translates the topic ids in a queue's defaults. */
+function defaultsHere(round: Round, there: QueueDefaults | undefined): QueueDefaults | undefined {
+  if (!there?.startOnlyFor) {
+    return there;
+  }
+  const ids = new Map(
+    round.topics("copying").map(({ entry, topic }) => [entry.sourceTopicId, topic.topicId]),
+  );
+  const startOnlyFor = there.startOnlyFor.flatMap(({ partitions, topicId }) => {
+    const here = ids.get(topicId);
+    return here === undefined ? [] : [{ topicId: here, partitions }];
+  });
+  return { ...there, startOnlyFor };
+}
+
+/** The group that marks the dead letters of a topic with a long name ends with the topic's id. */
+function idHere(round: Round, groupId: string): string {
+  const [, prefix, topicId] = /^(millrace-dead-letters-.*~)([\w-]+)$/.exec(groupId) ?? [];
+  const own =
+    prefix && round.topics("copying").find(({ entry }) => entry.sourceTopicId === topicId);
+  return own ? prefix + own.topic.topicId : groupId;
+}
+
+const explained = ({ mirror }: Round, groupId: string, error: unknown): unknown =>
+  isRefusal(error)
+    ? fault(
+        "conflict",
+        `group ${groupId.slice(0, 400)} cannot be copied: ${reasonOf(error)}. Delete the group at the source, or leave all groups out: millrace mirrors alter '${mirror.name}' --no-groups`,
+      )
+    : error;

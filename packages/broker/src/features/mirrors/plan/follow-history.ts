@@ -1,0 +1,55 @@
+// Gives a copy the history of its source, so that positions mean the same in both clusters.
+
+import type { MirroredTopic } from "@millrace/controller/internal";
+import type { TopicId } from "@millrace/protocol";
+import type { BrokerServices } from "../../../broker-services.js";
+import {
+  allBrokersStamp,
+  historyOf,
+  logIdOf,
+  promotionBranch,
+} from "../../../history/topic-history.js";
+import type { SourceTopic } from "../sources/source.js";
+import type { OwnTopic } from "../topics.js";
+import type { Round } from "./round.js";
+
+/** The source's history grows when the source is itself a mirror, and is promoted. */
+export async function followHistory(
+  round: Round,
+  own: OwnTopic,
+  { history }: SourceTopic,
+): Promise<void> {
+  const ids = ({ branches }: MirroredTopic["history"]): string =>
+    branches.map(({ id }) => id).join();
+  if (history !== null && ids(history) !== ids(own.entry.history)) {
+    await round.storeTopic(own, { history });
+  }
+}
+
+export function promotionKind({ image, mirror }: Round): MirroredTopic["promotionKind"] {
+  if (mirror.isSourceBlocked) {
+    return "planned";
+  }
+  return allBrokersStamp(image) ? "forced" : "unknown";
+}
+
+/** Returns the history of an old source that begins to follow its promoted mirror. */
+export function reversedHistory(
+  { clusterId, controller: { image } }: BrokerServices,
+  { before, topicId }: { readonly topicId: TopicId; readonly before: MirroredTopic },
+  source: SourceTopic & { readonly clusterId: string },
+): Pick<MirroredTopic, "history" | "restoredFrom"> {
+  const { restoredFrom } = before;
+  if (source.history !== null) {
+    return { history: source.history, restoredFrom };
+  }
+  // An earlier release describes only its promotion.
+  const { branches, topicIds } = historyOf({ clusterId, image }, topicId);
+  const branch = promotionBranch(logIdOf(source.clusterId, source.topicId), {
+    cuts: source.promotion?.cuts ?? [],
+    aborted: source.promotion?.aborted ?? [],
+    generation: source.generation,
+    promotionKind: before.phase === "blocked" ? "planned" : "unknown",
+  });
+  return { history: { topicIds, branches: [...branches, branch] }, restoredFrom };
+}

@@ -1,0 +1,126 @@
+// Keeps the mirror's topics, partitions and settings equal to the source's.
+
+import { commonVersion, mirroredTopics } from "@millrace/controller/internal";
+import { MillraceError, reasonOf } from "@millrace/protocol";
+import type { BrokerServices } from "../../../broker-services.js";
+import { checkSourceTopic } from "../copy/partition-copy.js";
+import { fault, isRefusal } from "../problems.js";
+import type { SourcePartition, SourceTopic, SourceView } from "../sources/source.js";
+import { blankEntry, type OwnTopic } from "../topics.js";
+import { followHistory } from "./follow-history.js";
+import type { Round } from "./round.js";
+import { isUnusedId } from "./topic-id.js";
+import { configChanges } from "./topic-settings.js";
+
+/** The releases that know this `metadata.version` can hide a topic. */
+const HIDING_VERSION = 10;
+
+/** Returns whether all topics follow. */
+export async function followTopics(round: Round, view: SourceView): Promise<boolean> {
+  const known = new Set(
+    round.topics().flatMap(({ entry, topic }) => (entry.phase === "writable" ? [] : [topic.name])),
+  );
+  let isComplete = true;
+  for (const source of [...view.topics.values()].filter(({ name }) => !known.has(name))) {
+    const create = (): Promise<void> => createTopic(round, source, view.clusterId);
+    isComplete = (await round.problems.attempt(source.name, create)) && isComplete;
+  }
+  const follow = (own: OwnTopic): Promise<void> =>
+    followTopic(round, own, view.topics.get(own.topic.name));
+  return (await round.forEachTopic("copying", follow)) && isComplete;
+}
+
+/** @throws MillraceError if the topic would close a loop, or its name is taken */
+export function checkNewTopic(
+  { clusterId, controller }: BrokerServices,
+  source: SourceTopic,
+): void {
+  const { isMirror, lineage, name } = source;
+  if (isMirror && lineage.includes(clusterId)) {
+    throw fault(
+      "conflict",
+      `the source's topic ${name} is a mirror of this cluster: that is a loop`,
+    );
+  }
+  const existing = controller.image.topicsByName.get(name);
+  if (existing !== undefined) {
+    const entry = mirroredTopics(controller.image).get(existing.topicId);
+    const remedy = source.promotion
+      ? `follow its promoted mirror: millrace mirrors reverse '${source.promotion.mirror}'`
+      : entry?.phase === "copying"
+        ? `it belongs to the mirror ${entry.mirror}`
+        : "delete it, or choose a pattern without it";
+    throw fault("conflict", `topic ${name} exists in this cluster already; ${remedy}`);
+  }
+}
+
+/** @throws MillraceError while a partition has no leader */
+export const allPartitions = ({ name, partitions }: SourceTopic): SourcePartition[] =>
+  partitions.map((found, index) => {
+    if (found === undefined) {
+      const message = `the leader of ${name}-${index} on the source does not respond`;
+      throw new MillraceError("LEADER_NOT_AVAILABLE", message);
+    }
+    return found;
+  });
+
+async function createTopic(round: Round, source: SourceTopic, clusterId: string): Promise<void> {
+  const { broker, mirror } = round;
+  checkNewTopic(broker, source);
+  const { generation, lineage, name, topicId } = source;
+  const partitions = allPartitions(source);
+  const last = mirror.last ?? Number.POSITIVE_INFINITY;
+  const entry = {
+    ...blankEntry,
+    mirror: mirror.name,
+    sourceTopicId: topicId,
+    lineage: [...(source.isMirror ? lineage : lineage.filter((id) => id !== clusterId)), clusterId],
+    generation,
+    history: source.history ?? blankEntry.history,
+    starts: partitions.map(({ endOffset, startOffset }) => Math.max(startOffset, endOffset - last)),
+    // An earlier release would show the topic, and refuse its positions.
+    startsHidden:
+      mirror.isOnce &&
+      mirror.copiesGroups &&
+      commonVersion(round.image.brokers.values()) >= HIDING_VERSION,
+    stops: mirror.isOnce ? partitions.map(({ endOffset }) => endOffset) : [],
+  };
+  const keepsId = isUnusedId(broker.controller, mirror, source);
+  const config = Object.fromEntries(configChanges(broker, source));
+  const newTopic = { name, topicId: keepsId ? topicId : null, config, entry };
+  await round
+    .store({}, { newTopic: { ...newTopic, partitions: partitions.length } })
+    .catch((error: unknown) => {
+      throw isRefusal(error)
+        ? fault("conflict", `${reasonOf(error)}; change that, or narrow the pattern`)
+        : error;
+    });
+}
+
+async function followTopic(
+  round: Round,
+  own: OwnTopic,
+  source: SourceTopic | undefined,
+): Promise<void> {
+  const { controller } = round.broker;
+  const { name, partitions } = own.topic;
+  checkSourceTopic(name, own.entry, source);
+  await followHistory(round, own, source);
+  const operations = configChanges(round.broker, source).map(
+    ([key, value]) => ({ operation: "set", key, value }) as const,
+  );
+  const results = [];
+  if (operations.length > 0) {
+    const resources = [{ type: "topic", name, operations } as const];
+    results.push(...(await controller.submit("alterConfigs", { resources, validateOnly: false })));
+  }
+  if (source.partitions.length > partitions.length) {
+    const topics = [{ name, totalCount: source.partitions.length }];
+    const request = { topics, validateOnly: false, isMirror: true };
+    results.push(...(await controller.submit("createPartitions", request)));
+  }
+  const refusal = results.find(({ error }) => error !== "NONE");
+  if (refusal !== undefined) {
+    throw fault("conflict", `the source's change of ${name} fails here: ${refusal.message}`);
+  }
+}

@@ -1,0 +1,43 @@
+// A copy deletes the source's trimmed records only after the next cut. A promotion can come first,
+// so it stores the source's log starts, and applies them once the topics are writable.
+
+import type { AlterMirrorRequest } from "@millrace/controller/internal";
+import { errorName, MillraceError } from "@millrace/protocol";
+import { groupBy } from "../../../util/group-by.js";
+import type { SourceView } from "../sources/source.js";
+import type { OwnTopic } from "../topics.js";
+import type { Round } from "./round.js";
+
+const TIMEOUT_MS = 4_000;
+
+/** Returns the entries of the topics whose source begins later than their entry says. */
+export function withSourceStarts(round: Round, view: SourceView): AlterMirrorRequest["topics"] {
+  return round.topics("copying").flatMap(({ entry, topic: { name, partitions, topicId } }) => {
+    const source = view.topics.get(name)?.partitions ?? [];
+    const starts = partitions.map(({ partition }) =>
+      Math.max(entry.starts[partition] ?? 0, source[partition]?.startOffset ?? 0),
+    );
+    const hasMoved = starts.some((start, partition) => start > (entry.starts[partition] ?? 0));
+    return hasMoved ? [{ topicId, entry: { ...entry, starts } }] : [];
+  });
+}
+
+/** Deletes a promoted topic's records before its starts. @throws MillraceError */
+export async function trimToStarts({ own }: Round, { entry, topic }: OwnTopic): Promise<void> {
+  const trimmed = topic.partitions.filter(({ partition }) => (entry.starts[partition] ?? 0) > 0);
+  for (const [leader, led] of groupBy(trimmed, (each) => each.leader)) {
+    const partitions = led.map(({ partition }) => ({
+      topicId: topic.topicId,
+      partition,
+      beforeOffset: entry.starts[partition] ?? 0,
+    }));
+    const request = { partitions, timeoutMs: TIMEOUT_MS };
+    const { body } = await own.request(leader, "deleteRecords", request);
+    for (const { errorCode, errorMessage } of body.partitions) {
+      // A copy that was promoted before it reached its start has nothing to delete.
+      if (errorCode !== 0 && errorName(errorCode) !== "OFFSET_OUT_OF_RANGE") {
+        throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);
+      }
+    }
+  }
+}

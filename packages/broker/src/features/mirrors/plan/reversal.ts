@@ -1,0 +1,181 @@
+// The steps of a reversal on the old source: save the lost records, cut them off, rewind groups.
+// A consistent promotion takes the same steps on its copies.
+
+import { mirroredTopics } from "@millrace/controller/internal";
+import { isMillraceError } from "@millrace/protocol";
+import { isCompacted } from "@millrace/storage";
+import { cutProgress } from "../../queues/cut-progress.js";
+import { LostRecords } from "../copy/lost-records.js";
+import { OwnSchedule } from "../cuts/own-schedule.js";
+import type { PartitionProgress } from "../own-cluster.js";
+import type { Source, SourceView } from "../sources/source.js";
+import { blankEntry, type OwnTopic } from "../topics.js";
+import type { Round } from "./round.js";
+
+const NAME_LENGTH_MAX = 249;
+
+/** @param source the promoted cluster; a consistent promotion has none, because its source is down */
+export async function advanceReversal(round: Round, source?: Source): Promise<void> {
+  await handOver(round);
+  await round.readProgress();
+  await round.forEachTopic("cutting", (own) => finishCut(round, own));
+  await round.forEachTopic("saving", (own) => save(round, own, source));
+}
+
+/** Removes the delayed records that the promoted mirror has taken over. It copies them back. */
+async function handOver(round: Round): Promise<void> {
+  const topics = round.topics("saving").filter(({ entry }) => entry.handOver.length > 0);
+  if (topics[0] !== undefined) {
+    const topicIds = topics.map(({ topic }) => topic.topicId);
+    await new OwnSchedule(round, topicIds).handOver(topics[0].entry.handOver);
+    const done = topics.map(({ entry, topic }) => ({
+      topicId: topic.topicId,
+      entry: { ...entry, handOver: [] },
+    }));
+    await round.store({}, { topics: done });
+  }
+}
+
+/** Releases the topics with lost records whose originals were deleted during the reversal. */
+export async function releaseOrphans(round: Round): Promise<void> {
+  await round.forEachTopic("receiving", async (own) => {
+    if (!round.image.topicsById.has(own.entry.sourceTopicId)) {
+      await round.storeTopic(own, { phase: "writable", mirror: "" });
+    }
+  });
+}
+
+async function save(round: Round, own: OwnTopic, source: Source | undefined): Promise<void> {
+  const { entry, topic } = own;
+  const partitions = round.settled(topic);
+  // A rewind cuts a copy, whose open transactions never end, and whose compaction was held.
+  const isRewind = round.mirror.cutStep === "rewinding";
+  if (!isRewind && partitions.some(({ openTransactions }) => openTransactions.length > 0)) {
+    throw new Error("the reversal waits for open transactions: millrace transactions list");
+  }
+  const lostTopic = round.image.topicsByName.get(entry.lostTopic ?? "");
+  const lostEntry = lostTopic && mirroredTopics(round.image).get(lostTopic.topicId);
+  const released = [];
+  if (lostTopic === undefined || lostEntry?.phase !== "receiving") {
+    if (await createLostTopic(round, own, partitions, source)) {
+      return;
+    }
+  } else {
+    const saved = round.settled(lostTopic);
+    const isUnfinished = ({ endOffset, openTransactions, partition }: PartitionProgress): boolean =>
+      endOffset < (lostEntry.stops[partition] ?? 0) || openTransactions.length > 0;
+    if (saved.some(isUnfinished)) {
+      return;
+    }
+    const free = { ...lostEntry, phase: "writable", mirror: "", cuts: [] } as const;
+    released.push({ topicId: lostTopic.topicId, entry: free });
+  }
+  // Compaction may have removed values in favour of lost ones, so such a log is copied again.
+  const isCompacting = !isRewind && isCompacted(round.broker.partitions.config(topic.name));
+  const isCopiedAgain = ({ endOffset, partition }: PartitionProgress): boolean =>
+    isCompacting && endOffset > (entry.cuts[partition] ?? 0);
+  const cutting = {
+    ...entry,
+    phase: "cutting" as const,
+    starts: partitions.map((it) => (isCopiedAgain(it) ? (entry.starts[it.partition] ?? 0) : 0)),
+    stops: partitions.map((it) => (isCopiedAgain(it) ? 0 : (entry.cuts[it.partition] ?? 0))),
+  };
+  await round.store({}, { topics: [{ topicId: topic.topicId, entry: cutting }, ...released] });
+}
+
+/** Returns false if no record was lost. */
+async function createLostTopic(
+  round: Round,
+  { entry, topic }: OwnTopic,
+  partitions: readonly PartitionProgress[],
+  source: Source | undefined,
+): Promise<boolean> {
+  const stops = [];
+  let lostRecords = 0;
+  for (const progress of partitions) {
+    const count = await new LostRecords(round.own, topic, progress.partition, entry).count(
+      progress,
+    );
+    stops.push(count > 0 ? progress.endOffset : 0);
+    lostRecords += count;
+  }
+  if (lostRecords === 0) {
+    return false;
+  }
+  const { topicId } = topic;
+  const { aborted, cuts, mirror } = entry;
+  const name = lostTopicName(round, topic.name, await source?.describe());
+  const maxMessageBytes = String(round.broker.partitions.maxMessageBytes(topic.name));
+  await round.store(
+    {},
+    {
+      topics: [{ topicId, entry: { ...entry, lostTopic: name, lostRecords } }],
+      newTopic: {
+        name,
+        topicId: null,
+        partitions: partitions.length,
+        config: {
+          "cleanup.policy": "delete",
+          "retention.ms": "-1",
+          "retention.bytes": "-1",
+          "max.message.bytes": maxMessageBytes,
+        },
+        entry: {
+          ...blankEntry,
+          mirror,
+          phase: "receiving",
+          sourceTopicId: topicId,
+          stops,
+          cuts,
+          aborted,
+        },
+      },
+    },
+  );
+  return true;
+}
+
+/** The name must be free at the source too, or the mirror could not copy the source's topic. */
+function lostTopicName(
+  { broker, image }: Round,
+  topic: string,
+  view: SourceView | undefined,
+): string {
+  const date = new Date(broker.runtime.clock.nowMs()).toISOString().slice(0, "YYYY-MM-DD".length);
+  for (let number = 1; ; number++) {
+    const suffix = `.lost-${date}${number === 1 ? "" : `-${number}`}`;
+    const name = topic.slice(0, NAME_LENGTH_MAX - suffix.length) + suffix;
+    if (!image.topicsByName.has(name) && !view?.topics.has(name)) {
+      return name;
+    }
+  }
+}
+
+async function finishCut(round: Round, own: OwnTopic): Promise<void> {
+  const { stops } = own.entry;
+  const partitions = round.settled(own.topic);
+  if (partitions.every(({ endOffset, partition }) => endOffset <= (stops[partition] ?? 0))) {
+    await rewindGroups(round, own);
+    await round.storeTopic(own, { phase: "copying", stops: [], cuts: [], aborted: [] });
+  }
+}
+
+/** A group that has read lost records would skip the records that replace them. */
+async function rewindGroups({ own }: Round, { entry, topic }: OwnTopic): Promise<void> {
+  for (const { groupId, type } of await own.groups()) {
+    const rewound = (await own.offsets(groupId)).flatMap((each) => {
+      const cut =
+        each.topicId === topic.topicId ? cutProgress(each, entry.cuts[each.partition] ?? 0) : each;
+      return cut === each ? [] : [cut];
+    });
+    if (rewound.length > 0) {
+      const stored =
+        type === "share" ? own.replaceQueue(groupId, rewound) : own.commit(groupId, rewound);
+      await stored.catch((error: unknown) => {
+        throw isMillraceError(error) && error.code === "NON_EMPTY_GROUP"
+          ? new Error(`group ${groupId} has read lost records: stop it, so that it can be rewound`)
+          : error;
+      });
+    }
+  }
+}

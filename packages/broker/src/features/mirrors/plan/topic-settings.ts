@@ -1,0 +1,40 @@
+// Translates a source topic's settings into those of its copy. A value means the same on both
+// sides, but a default does not.
+
+import { topicConfig } from "@millrace/controller";
+import { canonicalTopicConfigValue } from "@millrace/storage/internal";
+import type { BrokerServices } from "../../../broker-services.js";
+import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
+import type { SourceTopic } from "../sources/source.js";
+import { copiedConfig, TIERING_KEY, tieringKeys } from "../topics.js";
+
+/**
+ * The settings that keep every record. A copy always sets these keys itself, so that no default of
+ * its cluster deletes records.
+ */
+export const keepingAll: Readonly<Record<string, string>> = {
+  "cleanup.policy": "delete",
+  "retention.bytes": "-1",
+  "retention.ms": "-1",
+};
+
+export const isTieredSource = ({ config }: SourceTopic): boolean =>
+  canonicalTopicConfigValue(TIERING_KEY, config[TIERING_KEY] ?? "") === "true";
+
+/** Returns the settings that the copy must set to equal its source. */
+export function configChanges(broker: BrokerServices, source: SourceTopic): [string, string][] {
+  const own = topicConfig(broker.controller.image, source.name);
+  // Tiering never ends by itself, because that deletes records. An operator may turn it off here.
+  const followsTiering =
+    isTieredSource(source) &&
+    remoteStorageUrl(broker.config) !== undefined &&
+    own.get(TIERING_KEY) !== "false";
+  return Object.entries(copiedConfig(broker, source.name))
+    .filter(([key]) => followsTiering || !tieringKeys.includes(key))
+    .flatMap(([key, effective]): [string, string][] => {
+      const unset = own.has(key) ? undefined : keepingAll[key];
+      const value = canonicalTopicConfigValue(key, source.config[key] ?? unset ?? effective);
+      const isEqual = unset === undefined && value === canonicalTopicConfigValue(key, effective);
+      return isEqual ? [] : [[key, value]];
+    });
+}

@@ -1,0 +1,160 @@
+// The topics of a mirror, and the settings that travel with them.
+
+import type { MetadataImage, TopicImage } from "@millrace/controller";
+import {
+  isHidden,
+  type Mirror,
+  type MirroredTopic,
+  mirroredTopics,
+} from "@millrace/controller/internal";
+import { matchesTopicPattern } from "@millrace/groups/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import { NO_HISTORY } from "../../history/topic-history.js";
+import type { Partition } from "../../partitions/partition.js";
+import { topicConfigValues } from "../../partitions/topic-config-values.js";
+import { fault } from "./problems.js";
+
+export const TIERING_KEY = "remote.storage.enable";
+export const tieringKeys: readonly string[] = [
+  TIERING_KEY,
+  "local.retention.bytes",
+  "local.retention.ms",
+];
+
+/** The settings that describe the records. Replication and flushing are each cluster's own. */
+export const copiedKeys: readonly string[] = [
+  "cleanup.policy",
+  "confluent.key.schema.validation",
+  "confluent.value.schema.validation",
+  "delete.retention.ms",
+  "max.compaction.lag.ms",
+  "max.decompressed.message.bytes",
+  "max.message.bytes",
+  "message.timestamp.after.max.ms",
+  "message.timestamp.before.max.ms",
+  "message.timestamp.type",
+  "min.cleanable.dirty.ratio",
+  "min.compaction.lag.ms",
+  "retention.bytes",
+  "retention.ms",
+  "segment.bytes",
+  "segment.ms",
+  ...tieringKeys,
+];
+
+/** Returns the effective values of the copied settings; for a missing topic, the defaults. */
+export const copiedConfig = (broker: BrokerServices, topic: string): Record<string, string> =>
+  Object.fromEntries(
+    topicConfigValues(broker, topic)
+      .filter(({ key }) => copiedKeys.includes(key))
+      .map(({ key, value }) => [key, value]),
+  );
+
+export const isPattern = (pattern: string): boolean => /[*?]/.test(pattern);
+
+/** A pattern covers names with two leading underscores only if it begins with them. */
+export const covers = (pattern: string, topic: string): boolean =>
+  matchesTopicPattern(pattern, topic) && (!topic.startsWith("__") || pattern.startsWith("__"));
+
+export const matchingTopics = (image: MetadataImage, pattern: string): TopicImage[] =>
+  [...image.topicsById.values()].filter(
+    ({ isInternal, name, topicId }) =>
+      !isInternal && covers(pattern, name) && !isHidden(image, topicId),
+  );
+
+export interface OwnTopic {
+  readonly topic: TopicImage;
+  readonly entry: MirroredTopic;
+}
+
+/** Returns a mirror's existing topics that are in one of the phases; without phases, all. */
+export function topicsOf(
+  image: MetadataImage,
+  { name }: Pick<Mirror, "name">,
+  ...phases: MirroredTopic["phase"][]
+): OwnTopic[] {
+  return [...mirroredTopics(image)].flatMap(([topicId, entry]) => {
+    const topic = image.topicsById.get(topicId);
+    const isWanted = entry.mirror === name && (phases.length === 0 || phases.includes(entry.phase));
+    return topic !== undefined && isWanted ? [{ topic, entry }] : [];
+  });
+}
+
+export type SchemaScope = "used" | "all" | "none";
+
+export const schemaScope = ({ copiesAllSchemas, copiesSchemas }: Mirror): SchemaScope =>
+  copiesSchemas ? (copiesAllSchemas ? "all" : "used") : "none";
+
+export const withSchemaScope = (mirror: Mirror, scope: SchemaScope | undefined): Mirror =>
+  scope === undefined
+    ? mirror
+    : { ...mirror, copiesSchemas: scope !== "none", copiesAllSchemas: scope === "all" };
+
+export const isReversing = (image: MetadataImage, mirror: Mirror): boolean =>
+  topicsOf(image, mirror, "saving", "cutting").length > 0;
+
+/** Returns the topic's partitions that this broker leads. */
+export const ledPartitions = ({ partitions }: BrokerServices, topic: TopicImage): Partition[] =>
+  topic.partitions.flatMap(({ partition }) => {
+    const lookup = partitions.find(topic.topicId, partition);
+    return lookup.ok ? [lookup.partition] : [];
+  });
+
+export const partitionName = ({ partition, topic }: { topic: string; partition: number }): string =>
+  `${topic}-${partition}`;
+
+/** The fields of a topic entry before anything is known. */
+export const blankEntry: MirroredTopic = {
+  mirror: "",
+  phase: "copying",
+  sourceTopicId: "",
+  lineage: [],
+  generation: 0,
+  starts: [],
+  stops: [],
+  cuts: [],
+  aborted: [],
+  divergence: null,
+  contactMs: 0,
+  lostTopic: null,
+  lostRecords: 0,
+  handOver: [],
+  startsHidden: false,
+  history: NO_HISTORY,
+  promotionKind: "unknown",
+  restoredFrom: [],
+};
+
+/** The fields of a mirror before anything is known. */
+export const blankMirror: Mirror = {
+  name: "",
+  revision: -1,
+  state: "running",
+  pattern: "",
+  address: "",
+  isOutbound: false,
+  remoteClusterId: "",
+  remoteRevision: -1,
+  credentials: null,
+  bytesPerSecond: 0,
+  last: null,
+  isOnce: false,
+  copiesGroups: true,
+  copiesSchemas: true,
+  copiesAllSchemas: true,
+  isSourceBlocked: false,
+  failure: null,
+  notes: [],
+  delayedRecords: 0,
+  cutStep: "none",
+  cutTimeMs: null,
+  committing: [],
+};
+
+/** @throws MillraceError if the topic's records came from that cluster */
+export function checkNoLoop(broker: BrokerServices, topic: TopicImage, clusterId: string): void {
+  const entry = mirroredTopics(broker.controller.image).get(topic.topicId);
+  if (entry?.phase === "copying" && entry.lineage.includes(clusterId)) {
+    throw fault("conflict", `topic ${topic.name} is a mirror of the target: that is a loop`);
+  }
+}

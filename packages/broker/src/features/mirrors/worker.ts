@@ -1,0 +1,33 @@
+// A worker is one of the loops that a broker runs for a mirror.
+
+import type { Mirror } from "@millrace/controller/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { BrokerServices } from "../../broker-services.js";
+import type { Partition } from "../../partitions/partition.js";
+import type { RegistryHost } from "../registry/registry-host.js";
+import type { Lag } from "./copy/lag.js";
+import type { CutStore } from "./cuts/cut-store.js";
+import type { OwnCluster } from "./own-cluster.js";
+import type { Problems } from "./problems.js";
+
+export interface MirrorServices {
+  readonly broker: BrokerServices;
+  readonly own: OwnCluster;
+  readonly cuts: CutStore;
+  readonly registry: RegistryHost;
+}
+
+export interface WorkerContext extends MirrorServices {
+  /** The mirror when the workers began. They are replaced when its connection or limit changes. */
+  readonly settings: Mirror;
+  readonly signal: AbortSignalLike;
+}
+
+export interface Worker {
+  readonly problems: Problems;
+  /** Does the work that is due. It is called several times a second, one call at a time. */
+  step(mirror: Mirror): Promise<void>;
+  lagOf?(partition: Partition): Lag | undefined;
+  /** Resolves when the work between the steps has ended, after the signal has aborted. */
+  stopped?(): Promise<void>;
+}

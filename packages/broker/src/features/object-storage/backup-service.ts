@@ -1,0 +1,197 @@
+// Backups on one broker: it uploads on request, and runs the rounds while it is the controller.
+
+import { readBarrier, roundsOf } from "@millrace/controller/internal";
+import { MillraceError } from "@millrace/protocol";
+import { createAbortController } from "@millrace/runtime";
+import type { Work } from "@millrace/runtime/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import { Archive } from "./backups/archive.js";
+import { collectGarbage } from "./backups/collect-garbage.js";
+import { hasSlept } from "./backups/has-slept.js";
+import { Round } from "./backups/round.js";
+import { type BackupContext, problemText, Uploader } from "./backups/uploader.js";
+import { ReadFaults } from "./tiering/read-faults.js";
+import { TieringService } from "./tiering/tiering-service.js";
+import { TopicRestores } from "./topic-restore/topic-restores.js";
+import { WatchedStore } from "./watched-store.js";
+
+const TICK_MS = 250;
+/** A failed round is repeated after this time, or after the interval if that is shorter. */
+const RETRY_MS = 30_000;
+/** Garbage is collected this often within the snapshots' retention: hourly by default. */
+const COLLECTIONS_PER_RETENTION = 24;
+const OVERDUE_INTERVALS = 3;
+const OVERDUE_MS_MIN = 60_000;
+const SLOW_REQUEST_MS = 15_000;
+
+const backup = { operation: "the backup" };
+const request = { operation: "a request to the object store" };
+const collection = { operation: "the deletion of expired backups" };
+
+export class BackupService {
+  readonly uploader: Uploader;
+  readonly tiering: TieringService;
+  readonly restores: TopicRestores;
+  readonly #context: BackupContext;
+  readonly #stop = createAbortController();
+  readonly #startedMs: number;
+  readonly #running: Promise<void>;
+  #store: WatchedStore | undefined;
+  #archive: Archive | undefined;
+  #work: Promise<void> | undefined;
+  /** The time and the request number with which this node's last round began. */
+  #lastRound = { atMs: Number.NEGATIVE_INFINITY, requested: 0, hasFailed: false };
+  #collectedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(broker: BrokerServices, url: string) {
+    const { clusterId, runtime } = broker;
+    const { signal } = this.#stop;
+    const openArchive = async (): Promise<Archive> => {
+      if (runtime.openObjectStore === undefined) {
+        throw new MillraceError("INVALID_CONFIG", "this broker's runtime has no object stores");
+      }
+      if (this.#archive === undefined) {
+        const store = await runtime.openObjectStore(url, signal);
+        this.#store ??= new WatchedStore(store, runtime.clock);
+        const isDirectory = url.startsWith("file:");
+        this.#archive ??= new Archive(this.#store, clusterId, runtime, { isDirectory });
+      }
+      return this.#archive;
+    };
+    this.#context = { broker, signal, openArchive };
+    const faults = new ReadFaults(this.#context);
+    this.uploader = new Uploader(this.#context, faults);
+    this.tiering = new TieringService(this.#context, this.uploader, faults);
+    this.restores = new TopicRestores(this.#context);
+    this.#startedMs = runtime.clock.nowMs();
+    this.#running = this.#run();
+  }
+
+  /** The age of the last complete backup; without one, the time since this broker's start. */
+  get ageMs(): number {
+    const { controller, runtime } = this.#context.broker;
+    const { completeMs } = roundsOf(controller.image);
+    return Math.max(0, runtime.clock.nowMs() - (completeMs < 0 ? this.#startedMs : completeMs));
+  }
+
+  /** Why the backups are not in order; undefined if they are. */
+  get problem(): string | undefined {
+    const { config, controller, runtime } = this.#context.broker;
+    const intervalMs = config["remote.storage.backup.interval.ms"];
+    const overdueMs = Math.max(OVERDUE_MS_MIN, OVERDUE_INTERVALS * intervalMs);
+    const isOverdue = Math.min(this.ageMs, runtime.clock.nowMs() - this.#startedMs) > overdueMs;
+    const overdue = `no complete backup for ${Math.round(this.ageMs / 1000)} s: the object store is slow, or the controller lacks remote.storage.url`;
+    return roundsOf(controller.image).problem ?? (isOverdue ? overdue : undefined);
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort(new MillraceError("BROKER_NOT_AVAILABLE", "the broker is stopping"));
+    await Promise.all([
+      this.#running,
+      this.#work,
+      this.uploader.whenIdle(),
+      this.tiering.stopped,
+      this.restores.stopped,
+    ]);
+  }
+
+  async #run(): Promise<void> {
+    const { broker, signal } = this.#context;
+    const { clock, stalls } = broker.runtime;
+    while (await hasSlept(clock, TICK_MS, signal)) {
+      this.#report(backup, this.problem);
+      const waitMs = this.#store?.longestWaitMs ?? 0;
+      const slow = `no response for ${Math.round(waitMs / 1000)} s: the object store hangs or is slow`;
+      this.#report(request, waitMs < SLOW_REQUEST_MS ? undefined : slow);
+      if (broker.controller.controllerId !== broker.nodeId) {
+        stalls?.resolved(collection);
+      } else if (this.#work === undefined && this.#isDue()) {
+        this.#work = this.#backUp().finally(() => {
+          this.#work = undefined;
+        });
+      }
+    }
+  }
+
+  #report(work: Work, problem: string | undefined): void {
+    const { stalls } = this.#context.broker.runtime;
+    if (problem === undefined) {
+      stalls?.resolved(work);
+    } else {
+      stalls?.blocked(work, problem);
+    }
+  }
+
+  #isDue(): boolean {
+    const { config, controller, runtime } = this.#context.broker;
+    const { completeMs, problem, requested, served } = roundsOf(controller.image);
+    const last = this.#lastRound;
+    const intervalMs = config["remote.storage.backup.interval.ms"];
+    const sinceMs = runtime.clock.monotonicMs() - last.atMs;
+    if (requested > served) {
+      return requested > last.requested || sinceMs >= Math.min(intervalMs, RETRY_MS);
+    }
+    if (last.hasFailed || problem !== null) {
+      return sinceMs >= Math.min(intervalMs, RETRY_MS);
+    }
+    // A clock that was set back must not postpone the backup.
+    return completeMs < 0 || Math.abs(runtime.clock.nowMs() - completeMs) >= intervalMs;
+  }
+
+  /** Never rejects. */
+  async #backUp(): Promise<void> {
+    const { broker, signal } = this.#context;
+    const { controller, runtime } = broker;
+    const { requested } = roundsOf(controller.image);
+    this.#lastRound = { atMs: runtime.clock.monotonicMs(), requested, hasFailed: true };
+    try {
+      await readBarrier(controller);
+      const before = roundsOf(controller.image);
+      const round = new Round(this.#context, this.uploader, before);
+      const problem = await this.#context
+        .openArchive()
+        .then((archive) => round.run(archive))
+        .catch(problemText);
+      if (signal.aborted || controller.controllerId !== broker.nodeId) {
+        return;
+      }
+      if (problem !== null) {
+        runtime.logger.warn({ problem }, "the backup failed or is incomplete; retrying");
+      }
+      const { claimed, timeMs: startedMs } = round;
+      const outcome = { served: before.requested, claimed, startedMs, problem };
+      await controller.submit("endBackup", outcome);
+      this.#lastRound.hasFailed = false;
+    } catch (error) {
+      runtime.logger.warn({ error }, "the controller cannot record the backup; retrying");
+      return;
+    }
+    await this.#collect();
+  }
+
+  /** Also runs after a failed round, because a full store recovers only by deletions. */
+  async #collect(): Promise<void> {
+    const { config, controller, runtime } = this.#context.broker;
+    const { clock, logger, stalls } = runtime;
+    const retentionMs = config["remote.storage.backup.retention.ms"];
+    const isDue =
+      clock.monotonicMs() - this.#collectedAtMs >= retentionMs / COLLECTIONS_PER_RETENTION;
+    if (!isDue || this.#archive === undefined) {
+      return;
+    }
+    try {
+      // The last complete backup stays, however many incomplete ones follow it.
+      const { completeMs } = roundsOf(controller.image);
+      const expiredMs = clock.nowMs() - retentionMs;
+      const expiredBeforeMs = completeMs < 0 ? expiredMs : Math.min(expiredMs, completeMs);
+      await collectGarbage(this.#archive, { controller, expiredBeforeMs });
+      this.#collectedAtMs = clock.monotonicMs();
+      stalls?.resolved(collection);
+    } catch (error) {
+      if (!this.#context.signal.aborted) {
+        stalls?.blocked(collection, error);
+        logger.warn({ error }, "expired backups cannot be deleted; retrying");
+      }
+    }
+  }
+}

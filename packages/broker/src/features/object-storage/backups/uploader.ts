@@ -1,0 +1,162 @@
+// A leader's part of a backup round: it uploads the partitions that the controller's node names.
+
+import { readBarrier } from "@millrace/controller/internal";
+import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
+import { type AbortSignalLike, BufferPool, ObjectStoreError } from "@millrace/runtime";
+import type { Log } from "@millrace/storage";
+import type { BrokerServices } from "../../../broker-services.js";
+import { inParallel } from "../../../partitions/in-parallel.js";
+import type { Partition } from "../../../partitions/partition.js";
+import type { WholeLog } from "../../../partitions/whole-log.js";
+import { within } from "../../../util/within.js";
+import type { Archive } from "./archive.js";
+import { CopyChecks } from "./check-copy.js";
+import type { UploadContext } from "./upload.js";
+import { uploadPartition } from "./upload-partition.js";
+
+type Job = RequestOf<"uploadPartitions">;
+type Problems = readonly (string | null)[];
+
+/** Each of the partitions that are transferred at once holds a chunk in memory. */
+export const PARALLEL_TRANSFERS = 4;
+const FREE_BUFFER_BYTES = 48 * 1024 * 1024;
+const RESPONSE_MS = 5_000;
+const SETTLE_MS = 3_000;
+const SETTLE_POLL_MS = 20;
+const PROBLEM_LENGTH_MAX = 500;
+
+export const problemText = (error: unknown): string => reasonOf(error).slice(0, PROBLEM_LENGTH_MAX);
+
+export interface BackupContext {
+  readonly broker: BrokerServices;
+  /** Aborts when the broker stops. */
+  readonly signal: AbortSignalLike;
+  readonly openArchive: () => Promise<Archive>;
+}
+
+interface KnownDamage {
+  /** Returns the damage that a reader has found in the log's tier. No upload repairs it. */
+  damageOf(log: WholeLog): string | undefined;
+}
+
+export class Uploader {
+  readonly #context: BackupContext;
+  readonly #faults: KnownDamage;
+  readonly #buffers = new BufferPool({ maxFreeBytes: FREE_BUFFER_BYTES });
+  readonly #checks = new CopyChecks();
+  /** Jobs run one after the other. The promise never rejects. */
+  #newest = { jobId: "", problems: Promise.resolve<Problems>([]) };
+  /** The end of the work on each log's copy. The promises never reject. */
+  readonly #turns = new WeakMap<Log, Promise<unknown>>();
+
+  constructor(context: BackupContext, faults: KnownDamage) {
+    this.#context = context;
+    this.#faults = faults;
+  }
+
+  /** Starts the job unless it is known, and waits a few seconds for its end. */
+  async upload(job: Job): Promise<ResponseOf<"uploadPartitions">> {
+    if (this.#newest.jobId !== job.jobId) {
+      const problems = this.#newest.problems
+        .then(() => this.#run(job))
+        .catch((error: unknown) => job.partitions.map(() => problemText(error)));
+      this.#newest = { jobId: job.jobId, problems };
+    }
+    const { clock } = this.#context.broker.runtime;
+    return { problems: await within(clock, RESPONSE_MS, this.#newest.problems).catch(() => null) };
+  }
+
+  async whenIdle(): Promise<void> {
+    await this.#newest.problems;
+  }
+
+  /** Runs the work after all earlier work on the log's copy. */
+  inTurn<T>(log: Log, work: () => Promise<T>): Promise<T> {
+    const result = (this.#turns.get(log) ?? Promise.resolve()).then(work);
+    this.#turns.set(
+      log,
+      result.catch(() => undefined),
+    );
+    return result;
+  }
+
+  /** Returns the high watermark with which the upload began. */
+  uploadInTurn(
+    partition: Partition,
+    job: Pick<UploadContext, "archive" | "generation" | "scope">,
+  ): Promise<number> {
+    const { broker, signal } = this.#context;
+    return this.inTurn(partition.log, async () => {
+      const { highWatermark, isLeading } = partition;
+      if (!isLeading) {
+        throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
+      }
+      const context = { ...job, broker, signal, buffers: this.#buffers };
+      await this.#checks.upload(partition, context, (it) => uploadPartition(partition, it));
+      return highWatermark;
+    });
+  }
+
+  async #run({ cutId, generation, isFull, partitions }: Job): Promise<Problems> {
+    const { broker } = this.#context;
+    const scope = isFull ? "full" : "new";
+    const archive = await this.#context.openArchive();
+    if ((await archive.generation()) !== generation) {
+      const message = `broker ${broker.nodeId} does not see the controller's object store: give all brokers the same remote.storage.url, on shared storage`;
+      throw new MillraceError("INVALID_CONFIG", message);
+    }
+    // A commit that timed out may have happened.
+    await readBarrier(broker.controller);
+    const problems: (string | null)[] = partitions.map(() => null);
+    const led = partitions.flatMap(({ partition, topicId }, index) => {
+      const lookup = broker.partitions.find(topicId, partition);
+      problems[index] = lookup.ok ? null : `broker ${broker.nodeId} responds with ${lookup.error}`;
+      return lookup.ok ? [{ index, ...lookup, target: lookup.partition.log.logEndOffset }] : [];
+    });
+    await this.#settle(led, cutId === null ? "lastStableOffset" : "highWatermark");
+    let storeFailure: ObjectStoreError | undefined;
+    const upload = async ({ index, partition, target }: (typeof led)[number]): Promise<void> => {
+      try {
+        if (storeFailure !== undefined) {
+          throw storeFailure;
+        }
+        const highWatermark = await this.uploadInTurn(partition, { archive, generation, scope });
+        // A tier's copy follows a trim at once, so its hold lasts until the round has read the copy.
+        if (cutId !== null && partition.wholeLog.copy === undefined) {
+          broker.cuts.get(cutId)?.releasePartition(partition);
+        }
+        const damage = this.#faults.damageOf(partition.wholeLog);
+        if (damage !== undefined) {
+          problems[index] = damage;
+        } else if (highWatermark < target) {
+          problems[index] = `the records from offset ${highWatermark} on are not replicated yet`;
+        }
+      } catch (error) {
+        // The remaining partitions would each wait for the same failure.
+        storeFailure ??= error instanceof ObjectStoreError ? error : undefined;
+        problems[index] = problemText(error);
+      }
+    };
+    await inParallel(led, upload, PARALLEL_TRANSFERS);
+    return problems;
+  }
+
+  /**
+   * Waits briefly until the records so far are replicated. A backup without a cut also waits for
+   * the markers of their transactions, because its restore aborts a transaction without one.
+   */
+  async #settle(
+    led: readonly { partition: Partition; target: number }[],
+    mark: "highWatermark" | "lastStableOffset",
+  ): Promise<void> {
+    const { broker, signal } = this.#context;
+    const { clock } = broker.runtime;
+    const untilMs = clock.monotonicMs() + SETTLE_MS;
+    while (
+      led.some(({ partition, target }) => partition[mark] < target) &&
+      clock.monotonicMs() < untilMs
+    ) {
+      await clock.sleep(SETTLE_POLL_MS, signal);
+    }
+  }
+}

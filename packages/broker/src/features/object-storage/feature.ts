@@ -1,0 +1,82 @@
+// Backups in object storage. A broker loads their code only if it has `remote.storage.url`.
+
+import { roundsOf } from "@millrace/controller/internal";
+import { remoteStorageUrl } from "../../config/remote-storage-url.js";
+import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import type { RegistryHost } from "../registry/registry-host.js";
+import { uploaders } from "./operations.js";
+import { strandedRestores } from "./topic-restore/stranded-restores.js";
+
+type Backups = typeof import("./index.js");
+
+let loaded: Backups | undefined;
+
+/** Loads the code. A simulation calls it beforehand, because an import takes real time. */
+export async function loadBackups(): Promise<Backups> {
+  loaded ??= await import("./index.js");
+  return loaded;
+}
+
+export function backupsFeature(broker: FeatureContext, registry: RegistryHost): Feature {
+  const url = remoteStorageUrl(broker.config);
+  if (url === undefined) {
+    reportUnreachableTiers(broker);
+    return { ...stoppedBackups(broker), ...strandedRestores(broker) };
+  }
+  const service = loadBackups().then(({ BackupService }) => new BackupService(broker, url));
+  service.catch((error: unknown) =>
+    broker.runtime.stalls?.blocked({ operation: "backups" }, error),
+  );
+  uploaders.set(broker.shards, async (job) => (await service).uploader.upload(job));
+  broker.endpoints.set("restoreTopic", async (request, caller) =>
+    (await service).restores.begin(request, { caller, registry }),
+  );
+  return {
+    async metrics(text) {
+      const { ageMs, problem, tiering } = await service;
+      text.add("millrace_backup_age_seconds", ageMs / 1000);
+      text.add("millrace_backup_failing", Number(problem !== undefined));
+      text.add("millrace_tiered_read_bytes_total", tiering.reader.downloadedBytes);
+      for (const [cause, count] of Object.entries(tiering.reader.faults.counts)) {
+        text.add("millrace_tiered_read_failures_total", count, { cause });
+      }
+    },
+    close: (waitFor) =>
+      waitFor(
+        service.then((running) => running.close()),
+        "timed out waiting for the backup to stop",
+      ),
+  };
+}
+
+/**
+ * A cluster that had backups may have lost the URL by mistake. Their age stays in the metrics, so
+ * that an alert fires. Health stays clear, because turning backups off is legitimate.
+ */
+function stoppedBackups({ controller, runtime }: FeatureContext): Feature {
+  const { completeMs } = roundsOf(controller.image);
+  if (completeMs < 0) {
+    return {};
+  }
+  const lastBackup = new Date(completeMs).toISOString();
+  runtime.logger.warn({ lastBackup }, "backups are off: this broker has no remote.storage.url");
+  return {
+    metrics(text) {
+      const ageMs = runtime.clock.nowMs() - roundsOf(controller.image).completeMs;
+      text.add("millrace_backup_age_seconds", Math.max(0, ageMs) / 1000);
+    },
+  };
+}
+
+/** A broker that starts without the URL cannot upload, evict, expire or read tiered records. */
+function reportUnreachableTiers({ partitions, runtime }: FeatureContext): void {
+  const work = { operation: "tiered storage" };
+  const findTiered = () => [...partitions].find(({ wholeLog }) => wholeLog.copy !== undefined);
+  const tiered = findTiered();
+  if (tiered !== undefined) {
+    const problem = `topic ${tiered.topic} is tiered: start the broker with its remote.storage.url`;
+    runtime.logger.error({}, problem);
+    runtime.stalls?.blocked(work, problem);
+    partitions.onChange(() => findTiered() ?? runtime.stalls?.resolved(work));
+  }
+}

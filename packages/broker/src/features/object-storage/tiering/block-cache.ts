@@ -1,0 +1,137 @@
+// The downloaded blocks of all tiered logs of a broker, within a fixed amount of memory.
+
+import type { Offset } from "@millrace/protocol";
+import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import type { WholeLog } from "../../../partitions/whole-log.js";
+import type { OpenBlock, PlacedBlock } from "../backups/blocks.js";
+
+const CAPACITY_BYTES = 64 * 1024 * 1024;
+/** A smaller block counts as this size, which bounds the number of entries. */
+const WEIGHT_MIN = 256 * 1024;
+/** A new block stays until it is read, at most this long. More readers than blocks take turns. */
+const RESERVED_MS = 2_000;
+const ROOM_POLL_MS = 5;
+const IDLE_MS = 60_000;
+
+export interface CachedBlock {
+  readonly log: WholeLog;
+  /** A new leadership may have other records at the same offsets. */
+  readonly leaderEpoch: number;
+  readonly place: PlacedBlock;
+  /** Rejects if the download fails. */
+  readonly loaded: Promise<OpenBlock>;
+  block: OpenBlock | undefined;
+  reservedUntilMs: number;
+  usedMs: number;
+  /** The blocks after this one were requested. */
+  isFollowed: boolean;
+}
+
+const weightOf = ({ sizeBytes }: PlacedBlock): number => Math.max(WEIGHT_MIN, sizeBytes);
+
+export class BlockCache {
+  readonly #clock: Clock;
+  readonly #signal: AbortSignalLike;
+  readonly #entries = new Set<CachedBlock>();
+  /** The end of the queue of downloads that wait for memory. It never rejects. */
+  #queue: Promise<unknown> = Promise.resolve();
+  #queueLength = 0;
+
+  constructor(clock: Clock, signal: AbortSignalLike) {
+    this.#clock = clock;
+    this.#signal = signal;
+  }
+
+  /** Returns the entry that covers the offset; its download may be in progress. */
+  find(log: WholeLog, offset: Offset): CachedBlock | undefined {
+    for (const entry of this.#entries) {
+      const { endOffset, startOffset } = entry.place;
+      const covers = entry.log === log && startOffset <= offset && offset < endOffset;
+      if (covers && entry.leaderEpoch === log.leaderEpoch) {
+        entry.usedMs = this.#clock.monotonicMs();
+        return entry;
+      }
+    }
+    return undefined;
+  }
+
+  /** Starts the download when there is memory for it. */
+  add(log: WholeLog, place: PlacedBlock, download: () => Promise<OpenBlock>): Promise<CachedBlock> {
+    this.#queueLength++;
+    const added = this.#queue.then(async () => {
+      for (;;) {
+        const entry = this.#admit(log, place, download);
+        if (entry !== undefined) {
+          return entry;
+        }
+        await this.#clock.sleep(ROOM_POLL_MS, this.#signal);
+      }
+    });
+    this.#queue = added.catch(() => undefined).then(() => this.#queueLength--);
+    return added;
+  }
+
+  /** Starts the download only if no reader waits for memory. */
+  prefetch(log: WholeLog, place: PlacedBlock, download: () => Promise<OpenBlock>): void {
+    if (this.#queueLength === 0) {
+      this.#admit(log, place, download);
+    }
+  }
+
+  dropIdle(): void {
+    const idleSinceMs = this.#clock.monotonicMs() - IDLE_MS;
+    for (const entry of this.#entries) {
+      if (entry.block !== undefined && entry.usedMs < idleSinceMs) {
+        this.#entries.delete(entry);
+      }
+    }
+  }
+
+  #admit(
+    log: WholeLog,
+    place: PlacedBlock,
+    download: () => Promise<OpenBlock>,
+  ): CachedBlock | undefined {
+    const known = this.find(log, place.endOffset - 1);
+    if (known?.place.name === place.name) {
+      return known;
+    }
+    if (!this.#makeRoom(weightOf(place))) {
+      return undefined;
+    }
+    const entry: CachedBlock = {
+      log,
+      leaderEpoch: log.leaderEpoch,
+      place,
+      loaded: download(),
+      block: undefined,
+      reservedUntilMs: Number.POSITIVE_INFINITY,
+      usedMs: this.#clock.monotonicMs(),
+      isFollowed: false,
+    };
+    this.#entries.add(entry);
+    entry.loaded.then(
+      (block) => {
+        entry.block = block;
+        entry.reservedUntilMs = this.#clock.monotonicMs() + RESERVED_MS;
+      },
+      // The reader that needs the block reports the failure.
+      () => this.#entries.delete(entry),
+    );
+    return entry;
+  }
+
+  /** Evicts the least recently used blocks. An empty cache takes a block of any size. */
+  #makeRoom(bytes: number): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const entries = [...this.#entries].sort((one, other) => one.usedMs - other.usedMs);
+    let neededBytes = entries.reduce((sum, { place }) => sum + weightOf(place), bytes);
+    for (const entry of entries) {
+      if (neededBytes > CAPACITY_BYTES && entry.reservedUntilMs <= nowMs) {
+        this.#entries.delete(entry);
+        neededBytes -= weightOf(entry.place);
+      }
+    }
+    return neededBytes <= CAPACITY_BYTES || this.#entries.size === 0;
+  }
+}

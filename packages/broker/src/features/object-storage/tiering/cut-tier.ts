@@ -1,0 +1,66 @@
+// Removes the newest records from a tiered partition's copy, for the reversal of a mirror.
+
+import { batchHeaders, type Offset } from "@millrace/protocol";
+import { joined } from "@millrace/protocol/internal";
+import { withEpochs } from "../../../partitions/tier-epochs.js";
+import type { WholeLog } from "../../../partitions/whole-log.js";
+import type { Archive, Place } from "../backups/archive.js";
+import { blocksOf, encodeBlocks, hasBlocks, openBlock } from "../backups/blocks.js";
+import { ChunkList } from "../backups/chunk-list.js";
+import type { UploadContext } from "../backups/upload.js";
+
+/** Commits a copy without the batches from the offset on. Returns the offset at which they began. */
+export async function cutTier(
+  { copy, leaderEpoch, local }: WholeLog,
+  offset: Offset,
+  { archive, broker }: Pick<UploadContext, "archive" | "broker">,
+): Promise<Offset> {
+  if (copy === undefined) {
+    return offset;
+  }
+  const id = { topicId: local.topicId, partition: local.partition };
+  const place = { ...id, generation: copy.generation };
+  const list = new ChunkList(archive, place, { commit: copy.commit + 1, isTiered: true });
+  if (copy.tier.oldest !== null && offset > copy.startOffset) {
+    await list.load(copy);
+    await list.dropLastWhile((chunk) => !hasBlocks(chunk) || chunk.startOffset >= offset);
+    await shortenLastChunk(list, offset, { archive, place });
+    await list.dropBefore(copy.startOffset);
+  }
+  const cut = withEpochs(await list.save(Math.min(offset, copy.startOffset)), copy.tier, local);
+  await broker.controller.submit("commitCopy", { ...id, leaderEpoch, copy: cut, isCut: true });
+  return offset < copy.tier.endOffset ? cut.endOffset : offset;
+}
+
+async function shortenLastChunk(
+  list: ChunkList,
+  offset: Offset,
+  { archive, place }: { readonly archive: Archive; readonly place: Place },
+): Promise<void> {
+  const chunk = list.recent.at(-1);
+  if (chunk === undefined || chunk.endOffset <= offset) {
+    return;
+  }
+  const kept: Uint8Array[] = [];
+  const aborted = new Set<Offset>();
+  let last = { endOffset: chunk.startOffset, lastEpoch: chunk.lastEpoch };
+  for (const block of blocksOf(chunk)) {
+    const { abortedOffsets, batches } = openBlock(
+      block,
+      await archive.read(place, block, block.position),
+    );
+    for (const { header, position } of batchHeaders(batches)) {
+      if (header.lastOffset < offset) {
+        kept.push(batches.subarray(position, position + header.sizeBytes));
+        last = { endOffset: header.lastOffset + 1, lastEpoch: header.leaderEpoch };
+      }
+    }
+    abortedOffsets.forEach((baseOffset) => void aborted.add(baseOffset));
+  }
+  await list.dropLastWhile((it) => it === chunk);
+  if (kept.length > 0) {
+    const has = (_producerId: number, baseOffset: Offset): boolean => aborted.has(baseOffset);
+    const { bytes, index } = await encodeBlocks(archive, joined(kept), { has });
+    await list.append(bytes, { ...index, ...last, startOffset: chunk.startOffset });
+  }
+}

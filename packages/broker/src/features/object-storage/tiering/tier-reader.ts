@@ -1,0 +1,199 @@
+// Reads tiered records. A miss starts a download, and its end wakes the partition's readers.
+
+import { MillraceError, type Offset } from "@millrace/protocol";
+import type { ReadOptions } from "@millrace/storage";
+import { visibleSlice } from "@millrace/storage/internal";
+import type { RemoteState, WholeLog, WholeSlice } from "../../../partitions/whole-log.js";
+import { firstIndexWhere } from "../../../util/first-index.js";
+import { withDamageEnd } from "../backups/archive.js";
+import { type OpenBlock, openBlock, type PlacedBlock } from "../backups/blocks.js";
+import type { BackupContext } from "../backups/uploader.js";
+import { BlockCache, type CachedBlock } from "./block-cache.js";
+import type { ReadFaults } from "./read-faults.js";
+import { type BlockQuery, TierIndex } from "./tier-index.js";
+
+const BLOCKS_AHEAD = 2;
+/** A failed download is repeated after this time, if a reader still asks. */
+const RETRY_MS = 1_000;
+const FAILURE_KEPT_MS = 60_000;
+
+/** The download for one offset. After a failure it keeps the error until an attempt succeeds. */
+interface Load {
+  attempt: Promise<CachedBlock> | undefined;
+  failure: { readonly error: unknown; readonly atMs: number } | undefined;
+}
+
+export class TierReader {
+  readonly faults: ReadFaults;
+  downloadedBytes = 0;
+  readonly #context: BackupContext;
+  readonly #cache: BlockCache;
+  readonly #index = new TierIndex();
+  readonly #loads = new Map<string, Load>();
+
+  constructor(context: BackupContext, faults: ReadFaults) {
+    this.#context = context;
+    this.#cache = new BlockCache(context.broker.runtime.clock, context.signal);
+    this.faults = faults;
+  }
+
+  prepare(log: WholeLog, offset: Offset): RemoteState {
+    if (this.#cache.find(log, offset)?.block !== undefined) {
+      return "ready";
+    }
+    return this.#load(log, offset).failure === undefined ? "loading" : "failed";
+  }
+
+  read(log: WholeLog, options: ReadOptions): WholeSlice | Promise<WholeSlice> {
+    const cached = this.#cache.find(log, options.offset);
+    if (cached?.block !== undefined) {
+      return this.#slice(cached, cached.block, options);
+    }
+    const { attempt, failure } = this.#load(log, options.offset);
+    if (failure !== undefined || attempt === undefined) {
+      throw failure?.error;
+    }
+    return attempt.then(async (entry) => this.#slice(entry, await entry.loaded, options));
+  }
+
+  /** Returns the block at an offset. Unlike `read`, it makes a new attempt after a failure. */
+  async block(log: WholeLog, offset: Offset): Promise<OpenBlock> {
+    const entry = await this.#fetch(log, offset);
+    entry.reservedUntilMs = 0;
+    return await entry.loaded;
+  }
+
+  /** Yields the tier's blocks that match, without downloading them. */
+  async *blocks(log: WholeLog, query: BlockQuery): AsyncGenerator<PlacedBlock> {
+    const read = { offset: query.fromOffset, manifest: log.copy?.manifest?.name };
+    try {
+      yield* this.#blocks(log, query);
+    } catch (error) {
+      throw await this.faults.failed(log, read, error);
+    }
+  }
+
+  /** Frees the memory that no reader has used for a while. */
+  sweep(): void {
+    this.#cache.dropIdle();
+    this.faults.review();
+    for (const [key, { attempt, failure }] of this.#loads) {
+      if (attempt === undefined && this.#nowMs - (failure?.atMs ?? 0) > FAILURE_KEPT_MS) {
+        this.#loads.delete(key);
+      }
+    }
+  }
+
+  get #nowMs(): number {
+    return this.#context.broker.runtime.clock.monotonicMs();
+  }
+
+  #load(log: WholeLog, offset: Offset): Load {
+    const key = `${log.local.topicId}-${log.local.partition}@${offset}`;
+    const load = this.#loads.get(key) ?? { attempt: undefined, failure: undefined };
+    const isDue = load.failure === undefined || this.#nowMs - load.failure.atMs >= RETRY_MS;
+    if (load.attempt === undefined && isDue) {
+      this.#loads.set(key, load);
+      load.attempt = this.#fetch(log, offset);
+      void load.attempt
+        .then(
+          () => void this.#loads.delete(key),
+          (error: unknown) => {
+            load.attempt = undefined;
+            load.failure = { error, atMs: this.#nowMs };
+          },
+        )
+        .then(log.notify);
+    }
+    return load;
+  }
+
+  /** Resolves when the offset's block is in the cache. */
+  async #fetch(log: WholeLog, offset: Offset): Promise<CachedBlock> {
+    const read = { offset, manifest: log.copy?.manifest?.name };
+    try {
+      const entry = this.#cache.find(log, offset) ?? (await this.#request(log, offset));
+      await entry.loaded;
+      this.faults.succeeded(log, entry.place);
+      return entry;
+    } catch (error) {
+      throw await this.faults.failed(log, read, error);
+    }
+  }
+
+  async #request(log: WholeLog, offset: Offset): Promise<CachedBlock> {
+    for await (const place of this.#blocks(log, { fromOffset: offset, toOffset: offset + 1 })) {
+      return await this.#cache.add(log, place, () => this.#download(log, place));
+    }
+    throw new MillraceError("OFFSET_NOT_AVAILABLE", "the tier does not have the offset yet");
+  }
+
+  async *#blocks({ copy, local }: WholeLog, query: BlockQuery): AsyncGenerator<PlacedBlock> {
+    if (copy !== undefined) {
+      const place = { ...copy, topicId: local.topicId, partition: local.partition };
+      const toOffset = Math.min(query.toOffset, copy.tier.endOffset);
+      yield* this.#index.blocks(await this.#context.openArchive(), place, { ...query, toOffset });
+    }
+  }
+
+  async #download({ copy, local }: WholeLog, block: PlacedBlock): Promise<OpenBlock> {
+    const archive = await this.#context.openArchive();
+    const place = {
+      generation: copy?.generation ?? "",
+      topicId: local.topicId,
+      partition: local.partition,
+    };
+    const bytes = await archive.read(place, block, block.position).catch((error: unknown) => {
+      throw withDamageEnd(error, block.endOffset);
+    });
+    this.downloadedBytes += bytes.length;
+    return openBlock(block, bytes);
+  }
+
+  async #prefetchAfter({ log, place: { endOffset } }: CachedBlock): Promise<void> {
+    let count = 0;
+    const query = { fromOffset: endOffset, toOffset: log.local.logStartOffset };
+    for await (const place of this.#blocks(log, query)) {
+      this.#cache.prefetch(log, place, () => this.#download(log, place));
+      if (++count === BLOCKS_AHEAD) {
+        return;
+      }
+    }
+  }
+
+  #slice(entry: CachedBlock, block: OpenBlock, options: ReadOptions): WholeSlice {
+    const { endOffset, maxBytes, minOneBatch, offset, view = "batches" } = options;
+    const { abortedOffsets, batches, ends } = block;
+    if (!entry.isFollowed && entry.place.endOffset < entry.log.local.logStartOffset) {
+      entry.isFollowed = true;
+      // A reader that reaches these blocks reports their failure.
+      this.#prefetchAfter(entry).catch(() => undefined);
+    }
+    const indexWhere = (test: (end: OpenBlock["ends"][number]) => boolean): number =>
+      firstIndexWhere(ends.length, (index) => test(ends[index] as OpenBlock["ends"][number]));
+    const first = indexWhere((end) => end.offset > offset);
+    const from = ends[first - 1]?.position ?? 0;
+    const fitting = Math.max(
+      indexWhere((end) => end.position - from > maxBytes),
+      minOneBatch ? first + 1 : 0,
+    );
+    const count = Math.min(
+      fitting,
+      indexWhere((end) => end.offset > endOffset),
+    );
+    const last = count > first ? ends[count - 1] : undefined;
+    if (last === undefined) {
+      return { chunks: [], sizeBytes: 0, nextOffset: offset };
+    }
+    if (count === ends.length) {
+      entry.reservedUntilMs = 0;
+    }
+    const aborted = { has: (_producerId: number, at: Offset) => abortedOffsets.has(at) };
+    const chunks = [batches.subarray(from, last.position)];
+    const slice = { chunks, sizeBytes: last.position - from, nextOffset: last.offset, aborted };
+    const { compute } = this.#context.broker.runtime;
+    return view === "batches"
+      ? slice
+      : visibleSlice(slice, { aborted: view === "committed" ? aborted : undefined, compute });
+  }
+}

@@ -1,0 +1,58 @@
+// Where `retention.ms` and `retention.bytes` move the start of a tiered log.
+
+import type { TieredCopy } from "@millrace/controller/internal";
+import type { Offset } from "@millrace/protocol";
+import type { Log } from "@millrace/storage";
+import type { Partition } from "../../../partitions/partition.js";
+import type { Archive } from "../backups/archive.js";
+import { chunksOf } from "../backups/chunk-list.js";
+
+const isExpired = ({ config: { retentionMs } }: Log, newestMs: number, nowMs: number): boolean =>
+  retentionMs >= 0 && nowMs - newestMs > retentionMs;
+
+/**
+ * Judges by the disk alone, so that retention goes on while the store is away. An old segment may
+ * go only if the records before it have expired too.
+ */
+export function expiredOnDisk(
+  partition: Partition,
+  { tier }: TieredCopy,
+  nowMs: number,
+): Promise<Offset> {
+  const { lastStableOffset: highWatermark, log, logStartOffset, wholeLog } = partition;
+  const isFirst = !wholeLog.isRemote(logStartOffset) || isExpired(log, tier.newestMs, nowMs);
+  const retentionMs = isFirst ? log.config.retentionMs : -1;
+  const { retentionBytes } = log.config;
+  return log.expiredEnd({ retentionMs, retentionBytes, logStartOffset, highWatermark, nowMs });
+}
+
+/**
+ * Returns the end of the chunks that can go. It makes no request while the oldest must stay. The
+ * size is that of the tier plus the segments behind it, so no record counts twice.
+ */
+export async function expiredInStore(
+  { log, partition, topicId }: Partition,
+  copy: TieredCopy,
+  { nowMs, openArchive }: { readonly nowMs: number; readonly openArchive: () => Promise<Archive> },
+): Promise<Offset> {
+  const { tier } = copy;
+  const { retentionBytes } = log.config;
+  let totalBytes = log.segmentSizes
+    .filter(({ baseOffset }) => baseOffset >= tier.endOffset)
+    .reduce((sum, { sizeBytes }) => sum + sizeBytes, tier.sizeBytes);
+  const goes = ({ endOffset, newestMs, sizeBytes }: NonNullable<typeof tier.oldest>): boolean =>
+    endOffset <= copy.startOffset ||
+    isExpired(log, newestMs, nowMs) ||
+    (retentionBytes >= 0 && totalBytes - sizeBytes >= retentionBytes);
+  let end = 0;
+  if (tier.oldest !== null && goes(tier.oldest)) {
+    for await (const chunk of chunksOf(await openArchive(), { ...copy, topicId, partition })) {
+      if (chunk.endOffset > tier.endOffset || !goes(chunk)) {
+        break;
+      }
+      totalBytes -= chunk.sizeBytes;
+      end = chunk.endOffset;
+    }
+  }
+  return end;
+}

@@ -1,0 +1,84 @@
+// Finds tiered records by timestamp: by the manifest first, then within one block.
+
+import { batchHeaders, isMillraceError, readBatch } from "@millrace/protocol";
+import type { Compute } from "@millrace/runtime";
+import type { TimestampOffset } from "@millrace/storage";
+import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
+import type { WholeLog } from "../../../partitions/whole-log.js";
+import type { PlacedBlock } from "../backups/blocks.js";
+import type { TierReader } from "./tier-reader.js";
+
+export class TierTimes {
+  readonly #reader: TierReader;
+  readonly #compute: Compute;
+
+  constructor(reader: TierReader, compute: Compute) {
+    this.#reader = reader;
+    this.#compute = compute;
+  }
+
+  /** Searches the blocks that begin before the local log. */
+  async offsetForTimestamp(
+    log: WholeLog,
+    fromTimestamp: number,
+  ): Promise<TimestampOffset | undefined> {
+    for await (const block of this.#blocks(log, fromTimestamp)) {
+      for await (const record of this.#records(log, block, fromTimestamp)) {
+        return record;
+      }
+    }
+    return undefined;
+  }
+
+  async maxTimestampOffset(log: WholeLog): Promise<TimestampOffset | undefined> {
+    const found = await this.offsetForTimestamp(log, log.copy?.tier.maxTimestamp ?? 0);
+    if (found !== undefined) {
+      return found;
+    }
+    // The record with the tier's largest timestamp is deleted, or on disk.
+    let largest = -1;
+    for await (const block of this.#blocks(log, 0)) {
+      if (block.startOffset >= log.startOffset) {
+        largest = Math.max(largest, block.maxTimestamp);
+      } else {
+        for await (const { timestamp } of this.#records(log, block, 0)) {
+          largest = Math.max(largest, timestamp);
+        }
+      }
+    }
+    return largest < 0 ? undefined : await this.offsetForTimestamp(log, largest);
+  }
+
+  #blocks(log: WholeLog, fromTimestamp: number): AsyncGenerator<PlacedBlock> {
+    const range = { fromOffset: log.startOffset, toOffset: log.local.logStartOffset };
+    return this.#reader.blocks(log, { ...range, fromTimestamp });
+  }
+
+  /** As on disk, an unreadable batch counts as one record at its beginning. */
+  async *#records(
+    log: WholeLog,
+    block: PlacedBlock,
+    fromTimestamp: number,
+  ): AsyncGenerator<TimestampOffset> {
+    const start = log.startOffset;
+    const { batches } = await this.#reader.block(log, Math.max(start, block.startOffset));
+    const options = { compute: this.#compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+    for (const { header, position } of batchHeaders(batches)) {
+      if (header.maxTimestamp < fromTimestamp || header.lastOffset < start) {
+        continue;
+      }
+      try {
+        for (const { offset, timestamp } of await readBatch(batches, position, options)) {
+          if (offset >= start && timestamp >= fromTimestamp) {
+            yield { offset, timestamp };
+          }
+        }
+      } catch (error) {
+        if (!isMillraceError(error)) {
+          throw error;
+        }
+        yield { offset: Math.max(start, header.baseOffset), timestamp: header.maxTimestamp };
+      }
+    }
+  }
+}

@@ -1,0 +1,247 @@
+// Tiered storage on one broker. For the partitions that it leads, it uploads backlogs between the
+// backup rounds, evicts what is committed, applies retention, and serves reads.
+
+import type { TieredCopy } from "@millrace/controller/internal";
+import { MillraceError, type Offset } from "@millrace/protocol";
+import type { Work } from "@millrace/runtime/internal";
+import type { Partition } from "../../../partitions/partition.js";
+import type { RemoteLogs } from "../../../partitions/whole-log.js";
+import { within } from "../../../util/within.js";
+import { hasSlept } from "../backups/has-slept.js";
+import { type BackupContext, PARALLEL_TRANSFERS, type Uploader } from "../backups/uploader.js";
+import { cutTier } from "./cut-tier.js";
+import type { ReadFaults } from "./read-faults.js";
+import { TierReader } from "./tier-reader.js";
+import { expiredInStore, expiredOnDisk } from "./tier-retention.js";
+import { TierTimes } from "./tier-times.js";
+import { hasBacklog } from "./upload-tier.js";
+
+const TICK_MS = 200;
+const RETRY_MS = 2_000;
+/** A lookup by time holds its connection's turn, so it must not wait for a store that hangs. */
+const LOOKUP_MS_MAX = 5_000;
+
+const UPLOAD = "the upload of tiered records";
+const EVICTION = "the eviction of tiered records";
+const DISK_RETENTION = "the retention of tiered records on disk";
+const STORE_RETENTION = "the retention of tiered records in the object store";
+
+interface Progress {
+  /** The earliest time of the next upload; infinite during one. */
+  uploadAtMs: number;
+  /** The earliest time of the next eviction. */
+  evictAtMs: number;
+  /** The commit after which the log was last evicted. */
+  evictedCommit: number;
+}
+
+const isLedTier = ({ isLeading, isRemoved, log }: Partition): boolean =>
+  isLeading && !isRemoved && log.config.localRetention !== undefined;
+
+const workOf = (operation: string, { partition, topic }: Partition): Work => ({
+  operation,
+  subject: `${topic}-${partition}`,
+});
+
+export class TieringService {
+  readonly reader: TierReader;
+  /** Resolves after the broker's signal has aborted and the work has ended. */
+  readonly stopped: Promise<unknown>;
+  readonly #context: BackupContext;
+  readonly #uploader: Uploader;
+  readonly #progress = new WeakMap<Partition, Progress>();
+  readonly #uploads = new Set<Promise<unknown>>();
+  /** The partitions that may have a failed retention pass in the broker's health. */
+  readonly #failedRetention = new Set<Partition>();
+
+  constructor(context: BackupContext, uploader: Uploader, faults: ReadFaults) {
+    const { config, partitions, runtime } = context.broker;
+    this.#context = context;
+    this.#uploader = uploader;
+    this.reader = new TierReader(context, faults);
+    partitions.tiering.remote = this.#remoteLogs();
+    const retentionMs = config["log.retention.check.interval.ms"];
+    const nowMs = (): number => runtime.clock.nowMs();
+    const { openArchive } = context;
+    this.stopped = Promise.all([
+      this.#every(TICK_MS, () => this.#tick()),
+      this.#every(retentionMs, () =>
+        this.#expire(DISK_RETENTION, (it, copy) => expiredOnDisk(it, copy, nowMs())),
+      ),
+      this.#every(retentionMs, () =>
+        this.#expire(STORE_RETENTION, (it, copy) =>
+          expiredInStore(it, copy, { nowMs: nowMs(), openArchive }),
+        ),
+      ),
+    ]).then(() => Promise.all(this.#uploads));
+  }
+
+  #remoteLogs(): RemoteLogs {
+    const { broker, openArchive } = this.#context;
+    const { clock, compute } = broker.runtime;
+    const { reader } = this;
+    const times = new TierTimes(reader, compute);
+    return {
+      prepare: (log, offset) => reader.prepare(log, offset),
+      read: (log, options) => reader.read(log, options),
+      offsetForTimestamp: (log, timestampMs) =>
+        within(clock, LOOKUP_MS_MAX, times.offsetForTimestamp(log, timestampMs)),
+      maxTimestampOffset: (log) => within(clock, LOOKUP_MS_MAX, times.maxTimestampOffset(log)),
+      cutBack: async (log, offset) => {
+        const archive = await openArchive();
+        return await this.#uploader.inTurn(log.local, () =>
+          cutTier(log, offset, { archive, broker }),
+        );
+      },
+    };
+  }
+
+  #led(): Partition[] {
+    return [...this.#context.broker.partitions].filter(isLedTier);
+  }
+
+  #progressOf(partition: Partition): Progress {
+    const progress = this.#progress.get(partition) ?? {
+      uploadAtMs: 0,
+      evictAtMs: 0,
+      evictedCommit: 0,
+    };
+    this.#progress.set(partition, progress);
+    return progress;
+  }
+
+  async #tick(): Promise<void> {
+    const { config, runtime } = this.#context.broker;
+    const nowMs = runtime.clock.monotonicMs();
+    const led = this.#led();
+    const due = led.filter((partition) => {
+      const { copy } = partition.wholeLog;
+      return (
+        this.#progressOf(partition).uploadAtMs <= nowMs &&
+        (copy === undefined ||
+          hasBacklog(partition, copy.tier.endOffset, config["remote.storage.chunk.bytes"]))
+      );
+    });
+    due.sort((one, other) => this.#progressOf(one).uploadAtMs - this.#progressOf(other).uploadAtMs);
+    for (const partition of due.slice(0, PARALLEL_TRANSFERS - this.#uploads.size)) {
+      const progress = this.#progressOf(partition);
+      progress.uploadAtMs = Number.POSITIVE_INFINITY;
+      const upload = this.#attempt(UPLOAD, partition, () => this.#upload(partition)).then(
+        (isDone) => {
+          progress.uploadAtMs = runtime.clock.monotonicMs() + (isDone ? 0 : RETRY_MS);
+          this.#uploads.delete(upload);
+        },
+      );
+      this.#uploads.add(upload);
+    }
+    for (const partition of led) {
+      await this.#evict(partition);
+    }
+    this.reader.sweep();
+    this.#endObsoleteReports();
+  }
+
+  /** No later pass resolves the failure of a partition that is gone, or has another leader. */
+  #endObsoleteReports(): void {
+    const { stalls } = this.#context.broker.runtime;
+    for (const partition of this.#failedRetention) {
+      if (!isLedTier(partition)) {
+        this.#failedRetention.delete(partition);
+        stalls?.resolved(workOf(DISK_RETENTION, partition));
+        stalls?.resolved(workOf(STORE_RETENTION, partition));
+      }
+    }
+  }
+
+  async #upload(partition: Partition): Promise<void> {
+    const { broker, openArchive } = this.#context;
+    if (partition.wholeLog.copy === undefined) {
+      const { leaderEpoch, logStartOffset: startOffset, topicId } = partition;
+      const request = { topicId, partition: partition.partition, leaderEpoch, startOffset };
+      await broker.controller.submit("moveLogStart", request);
+      return;
+    }
+    const archive = await openArchive();
+    const generation = await archive.generation();
+    if (generation === undefined) {
+      throw new MillraceError(
+        "INVALID_CONFIG",
+        "the object store lacks this cluster's marker: check remote.storage.url",
+      );
+    }
+    await this.#uploader.uploadInTurn(partition, { archive, generation, scope: "backlog" });
+  }
+
+  /** Followers evict when they learn their leader's local start. */
+  async #evict(partition: Partition): Promise<void> {
+    const { clock } = this.#context.broker.runtime;
+    const progress = this.#progressOf(partition);
+    const commit = partition.wholeLog.copy?.commit ?? 0;
+    if (commit !== progress.evictedCommit && progress.evictAtMs <= clock.monotonicMs()) {
+      const isDone = await this.#attempt(EVICTION, partition, () =>
+        partition.log.applyRetention(clock.nowMs(), partition.lastStableOffset),
+      );
+      if (isDone) {
+        progress.evictedCommit = commit;
+      } else {
+        progress.evictAtMs = clock.monotonicMs() + RETRY_MS;
+      }
+    }
+  }
+
+  async #expire(
+    operation: string,
+    expiredEnd: (partition: Partition, copy: TieredCopy) => Promise<Offset>,
+  ): Promise<void> {
+    await this.#context.broker.cuts.whenBackedUp();
+    for (const partition of this.#led()) {
+      const { leaderEpoch, wholeLog } = partition;
+      const { copy } = wholeLog;
+      if (copy !== undefined && !this.#context.signal.aborted) {
+        await this.#attempt(operation, partition, async () => {
+          const offset = Math.max(await expiredEnd(partition, copy), wholeLog.startOffset);
+          if (partition.isLeading && partition.leaderEpoch === leaderEpoch) {
+            await wholeLog.deleteBefore(offset);
+          }
+        });
+      }
+    }
+  }
+
+  /** Reports a failure, and returns whether the work succeeded. */
+  async #attempt(
+    operation: string,
+    partition: Partition,
+    run: () => Promise<unknown>,
+  ): Promise<boolean> {
+    const { broker, signal } = this.#context;
+    const { logger, stalls } = broker.runtime;
+    const work = workOf(operation, partition);
+    try {
+      await run();
+      stalls?.resolved(work);
+      return true;
+    } catch (error) {
+      if (signal.aborted) {
+        return false;
+      }
+      if (operation === UPLOAD || operation === EVICTION) {
+        // These are retried within seconds, so the stall monitor logs them.
+        stalls?.retrying(work, error);
+        logger.debug({ ...work, error }, `${operation} failed; retrying`);
+      } else {
+        this.#failedRetention.add(partition);
+        stalls?.blocked(work, error);
+        logger.warn({ ...work, error }, `${operation} failed; the next pass retries`);
+      }
+      return false;
+    }
+  }
+
+  async #every(intervalMs: number, run: () => Promise<void>): Promise<void> {
+    const { broker, signal } = this.#context;
+    while (await hasSlept(broker.runtime.clock, intervalMs, signal)) {
+      await run();
+    }
+  }
+}

@@ -1,0 +1,73 @@
+// Imports the schemas of a topic's subjects from a backup, in case they were deleted permanently.
+// The import keeps their ids, and never changes a version that the registry has.
+
+import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
+import { createTextDecoder } from "@millrace/runtime";
+import { SchemaImport } from "@millrace/schema-registry";
+import type { Caller } from "../../../requests/caller.js";
+import type { RegistryHost } from "../../registry/registry-host.js";
+import type { Backup } from "../backups/backups.js";
+import { entriesOf } from "./part.js";
+import { readCommitted, recordsOf } from "./stored-records.js";
+
+export interface SchemaTarget {
+  readonly registry: RegistryHost;
+  readonly caller: Caller;
+}
+
+interface VersionName {
+  readonly subject: string;
+  readonly version: number;
+}
+
+interface StoredVersion extends VersionName {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+const decoder = createTextDecoder();
+const parsed = <T>(bytes: Uint8Array): T => JSON.parse(decoder.decode(bytes)) as T;
+const nameOf = ({ subject, version }: VersionName): string => `${version}/${subject}`;
+
+/** Returns the versions of the subjects `TOPIC-key` and `TOPIC-value`, and those they refer to. */
+async function versionsOf(backup: Backup, topic: string): Promise<Set<StoredVersion>> {
+  const stored = new Map<string, StoredVersion>();
+  const use = async (batch: Uint8Array): Promise<void> => {
+    for (const { key, value } of await recordsOf(backup, batch)) {
+      const name = key && parsed<VersionName & { readonly keytype: string }>(key);
+      if (key !== null && name?.keytype === "SCHEMA") {
+        stored.delete(nameOf(name));
+        if (value !== null) {
+          const bytes = { key: new Uint8Array(key), value: new Uint8Array(value) };
+          stored.set(nameOf(name), { ...name, ...bytes });
+        }
+      }
+    }
+  };
+  await readCommitted(backup, entriesOf(backup, SCHEMAS_TOPIC).get(0), { use });
+  const subjects = [`${topic}-key`, `${topic}-value`];
+  const needed = new Set([...stored.values()].filter((it) => subjects.includes(it.subject)));
+  for (const { value } of needed) {
+    const { references = [] } = parsed<{ readonly references?: readonly VersionName[] }>(value);
+    for (const referenced of references.flatMap((name) => stored.get(nameOf(name)) ?? [])) {
+      needed.add(referenced);
+    }
+  }
+  return needed;
+}
+
+/** @throws MillraceError the registry's refusal, or the backup's damage */
+export async function loadSchemas(
+  backup: Backup,
+  topic: string,
+  { caller, registry }: SchemaTarget,
+): Promise<void> {
+  const collected = new SchemaImport(backup.archive.runtime.compute);
+  for (const { key, value } of await versionsOf(backup, topic)) {
+    collected.add(0, key, value);
+  }
+  for (const body of collected.parts()) {
+    const parameters = new Map<string, string>();
+    await registry.execute({ operation: "importRecords", subject: "", parameters, body }, caller);
+  }
+}

@@ -1,0 +1,199 @@
+// Runs the parts of topic restores whose partitions this broker leads, and reports them to the
+// controller. The metadata is the only plan, so a new leader takes a part over by itself.
+
+import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
+import {
+  isRestoring,
+  type RestorePart,
+  restorePartOf,
+  runningRestores,
+  type TopicRestore,
+} from "@millrace/controller/internal";
+import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
+import type { Partition } from "../../../partitions/partition.js";
+import { isDamage } from "../backups/archive.js";
+import { type Backup, openBackup } from "../backups/backups.js";
+import { hasSlept } from "../backups/has-slept.js";
+import { type BackupContext, PARALLEL_TRANSFERS, problemText } from "../backups/uploader.js";
+import { beginRestore } from "./begin.js";
+import { loadDelayed } from "./load-delayed.js";
+import { loadGroups } from "./load-groups.js";
+import { loadRecords } from "./load-records.js";
+import type { SchemaTarget } from "./load-schemas.js";
+import { entriesOf, type Part } from "./part.js";
+import { readGroups, type StoredGroups } from "./stored-groups.js";
+
+const TICK_MS = 200;
+const RETRY_MS = 1_000;
+const REPORT_MS = 1_000;
+
+interface Source extends StoredGroups {
+  readonly backup: Backup;
+}
+
+/** One restore on this broker. */
+interface Job {
+  readonly restoreId: TopicId;
+  readonly restore: TopicRestore;
+  /** The backup's shared data, which is read once for all parts. */
+  source?: Promise<Source> | undefined;
+}
+
+export class TopicRestores {
+  /** Resolves after the broker's signal has aborted. */
+  readonly stopped: Promise<void>;
+  readonly #context: BackupContext;
+  readonly #jobs = new Map<TopicId, Job>();
+  /** The partitions with a part at work. Each serves one restore at a time. */
+  readonly #busy = new Set<Partition>();
+
+  constructor(context: BackupContext) {
+    this.#context = context;
+    this.stopped = this.#run();
+  }
+
+  /** Serves `restoreTopic`. The caller's permissions apply to the import of schemas. */
+  begin(
+    request: RequestOf<"restoreTopic">,
+    schemas: SchemaTarget,
+  ): Promise<ResponseOf<"restoreTopic">> {
+    return beginRestore(this.#context, request, schemas);
+  }
+
+  async #run(): Promise<void> {
+    const { broker, signal } = this.#context;
+    while (await hasSlept(broker.runtime.clock, TICK_MS, signal)) {
+      this.#startParts();
+    }
+  }
+
+  #startParts(): void {
+    const { controller, partitions } = this.#context.broker;
+    const { image } = controller;
+    for (const restoreId of this.#jobs.keys()) {
+      if (!isRestoring(image, restoreId)) {
+        this.#jobs.delete(restoreId);
+      }
+    }
+    for (const [restoreId, restore] of runningRestores(image)) {
+      const job = this.#jobs.get(restoreId) ?? { restoreId, restore };
+      this.#jobs.set(restoreId, job);
+      const own = image.topicsById.get(restoreId)?.partitions ?? [];
+      for (const name of [...own, ...restore.internalParts]) {
+        if (this.#busy.size >= PARALLEL_TRANSFERS || this.#context.signal.aborted) {
+          return;
+        }
+        const lookup = partitions.find(name.topicId, name.partition);
+        const isFree = lookup.ok && !this.#busy.has(lookup.partition);
+        if (isFree && restorePartOf(image, restoreId, name)?.isDone !== true) {
+          this.#busy.add(lookup.partition);
+          void this.#attempt(job, lookup.partition).then((isDone) => {
+            this.#busy.delete(lookup.partition);
+            return isDone && this.#startParts();
+          });
+        }
+      }
+    }
+  }
+
+  /** Returns whether the metadata shows the part as done. It never rejects. */
+  async #attempt(job: Job, partition: Partition): Promise<boolean> {
+    const { broker, signal } = this.#context;
+    const { controller, runtime } = broker;
+    const { restore, restoreId } = job;
+    const { leaderEpoch, topicId } = partition;
+    const name = { topicId, partition: partition.partition };
+    const work = { operation: "restoring a topic", subject: restore.name };
+    const stored = () => restorePartOf(controller.image, restoreId, name);
+    let forkOffset = stored()?.forkOffset ?? null;
+    const report = async (changes: Partial<RestorePart>, isFatal = false): Promise<void> => {
+      const part = {
+        doneBytes: stored()?.doneBytes ?? 0,
+        isDone: false,
+        problem: null,
+        forkOffset,
+        ...changes,
+      };
+      await controller.submit("reportRestore", { restoreId, name, leaderEpoch, part, isFatal });
+    };
+    const isCurrent = (): boolean =>
+      !signal.aborted &&
+      isRestoring(controller.image, restoreId) &&
+      partition.isLeading &&
+      partition.leaderEpoch === leaderEpoch;
+    const assertCurrent = (): void => {
+      if (!isCurrent()) {
+        throw new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition's leader changed");
+      }
+    };
+    let reportedAtMs = runtime.clock.monotonicMs();
+    const onProgress = async (doneBytes: number): Promise<void> => {
+      if (runtime.clock.monotonicMs() - reportedAtMs >= REPORT_MS) {
+        await report({ doneBytes });
+        reportedAtMs = runtime.clock.monotonicMs();
+      }
+    };
+    const onFork = async (offset: number): Promise<void> => {
+      forkOffset = Math.min(offset, forkOffset ?? offset);
+      if (offset < partition.log.logEndOffset) {
+        await report({});
+      }
+    };
+    try {
+      const source = await this.#sourceOf(job);
+      const { backup } = source;
+      const part = {
+        broker,
+        backup,
+        restore,
+        restoreId,
+        partition,
+        assertCurrent,
+        onFork,
+        onProgress,
+      };
+      await report({ doneBytes: await load(part, source), isDone: true });
+      runtime.stalls?.resolved(work);
+      return stored()?.isDone === true;
+    } catch (error) {
+      if (isCurrent()) {
+        const problem = problemText(error);
+        runtime.stalls?.retrying(work, error);
+        if (problem !== stored()?.problem || isDamage(error)) {
+          // The next attempt reports again.
+          await report({ problem }, isDamage(error)).catch(() => undefined);
+        }
+        await hasSlept(runtime.clock, RETRY_MS, signal);
+      }
+      return false;
+    }
+  }
+
+  async #sourceOf(job: Job): Promise<Source> {
+    const { snapshot, source } = job.restore;
+    const open = async (): Promise<Source> => {
+      const backup = await openBackup(await this.#context.openArchive(), snapshot);
+      return { backup, ...(await readGroups(backup, source.topicId)) };
+    };
+    try {
+      job.source ??= open();
+      return await job.source;
+    } catch (error) {
+      job.source = undefined;
+      throw error;
+    }
+  }
+}
+
+/** Does a part's work, and returns the number of bytes that it counts for. */
+async function load(part: Part, { groups, isCommitted }: Source): Promise<number> {
+  const { backup, partition, restore, restoreId } = part;
+  if (partition.topicId === restoreId) {
+    await loadRecords(part, isCommitted);
+    return entriesOf(backup, restore.source.name).get(partition.partition)?.copy?.sizeBytes ?? 0;
+  }
+  await (partition.topic === CONSUMER_OFFSETS_TOPIC
+    ? loadGroups(part, groups)
+    : loadDelayed(part, isCommitted));
+  return 0;
+}

@@ -1,0 +1,63 @@
+// Queues (share groups): their metrics and their shutdown.
+
+import type { MetricsText } from "../../monitoring/metrics-text.js";
+import { within } from "../../util/within.js";
+import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import { describeGroupQueues, type QueueFigures } from "./queue-figures.js";
+
+/** A scrape waits this long for a group's figures, and omits them afterwards. */
+const SCRAPE_MS = 3_000;
+
+interface TopicFigures {
+  readonly labels: { readonly group: string; readonly topic: string };
+  readonly partitions: readonly QueueFigures[];
+}
+
+export function queuesFeature(broker: FeatureContext): Feature {
+  return {
+    async metrics(text) {
+      for (const [name, count] of Object.entries(broker.queues.counts)) {
+        const outcome = name === "lockExpired" ? "lock_expired" : name;
+        text.add("millrace_queue_records_total", count, { outcome });
+      }
+      addQueues(text, await figuresOf(broker), broker.runtime.clock.nowMs());
+    },
+    close: () => Promise.resolve(broker.queues.close()),
+  };
+}
+
+/** Returns the figures of the share groups that this node coordinates. */
+async function figuresOf(broker: FeatureContext): Promise<TopicFigures[]> {
+  const groups = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
+  const lists = groups
+    .filter(({ type }) => type === "share")
+    .map(async ({ groupId: group }) => {
+      const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
+      const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
+      return [...new Set(all.map(({ topic }) => topic))].map((topic) => ({
+        labels: { group, topic },
+        partitions: all.filter((each) => each.topic === topic),
+      }));
+    });
+  return (await Promise.all(lists)).flat();
+}
+
+function addQueues(text: MetricsText, topics: readonly TopicFigures[], nowMs: number): void {
+  for (const { labels, partitions } of topics) {
+    for (const state of ["waiting", "running", "delayed"] as const) {
+      const count = partitions.reduce((sum, each) => sum + each[state], 0);
+      text.add("millrace_queue_records", count, { ...labels, state });
+    }
+  }
+  for (const { labels, partitions } of topics) {
+    const times = partitions.map(({ oldestTimestamp }) => oldestTimestamp).filter((at) => at >= 0);
+    text.add("millrace_queue_oldest_seconds", (nowMs - Math.min(nowMs, ...times)) / 1000, labels);
+  }
+  for (const { labels, partitions } of topics) {
+    text.add(
+      "millrace_queue_full_partitions",
+      partitions.filter((each) => each.isFull).length,
+      labels,
+    );
+  }
+}

@@ -1,0 +1,104 @@
+import { RecordBatchBuilder } from "@millrace/protocol";
+import { describe, expect, it } from "vitest";
+import { KafkaClient } from "../../../testing/kafka-client.js";
+import { createTopic, World } from "../../../testing/simulated-broker.js";
+import { createUsers, logInByKafka } from "../../../testing/users.js";
+
+const member = { groupId: "workers", memberId: "AAAAAAAAQACAAAAAAAAAAQ" };
+const ACCEPT = 1;
+
+/** Creates a share group on a topic with one compressed batch of `count` records. */
+async function setUp({ running, world }, count: number) {
+  const { compute, network } = world.clientRuntime;
+  await createUsers(world, running, { names: ["alice", "bob"] });
+  await createTopic(await world.client(), "jobs");
+  const { topicId } = running.controller.image.topicsByName.get("jobs");
+  const connect = async (user = "alice") => {
+    const kafka = await KafkaClient.open(network);
+    await logInByKafka(world, kafka, user);
+    return kafka;
+  };
+  const kafka = await connect();
+  const builder = new RecordBatchBuilder();
+  for (let index = 0; index < count; index++) {
+    builder.append({
+      key: null,
+      value: "x".repeat(5_000),
+      timestamp: world.clientRuntime.clock.nowMs(),
+    });
+  }
+  const records = [await builder.buildCompressed({ compute, codec: "lz4" })];
+  const topicData = [{ name: "jobs", topicId, partitionData: [{ index: 0, records }] }];
+  await kafka.request("produce", { acks: -1, timeoutMs: 1_000, topicData });
+  const changes = [{ key: "share.auto.offset.reset", value: "earliest" }];
+  await running.controller.submit("alterGroupConfig", { ...member, changes, validateOnly: false });
+  await kafka.request("findCoordinator", { keyType: 0, coordinatorKeys: [member.groupId] });
+  await world.simulation.sleep(1_000);
+  await kafka.request("shareGroupHeartbeat", {
+    ...member,
+    memberEpoch: 0,
+    subscribedTopicNames: ["jobs"],
+  });
+  const topics = (acknowledgementBatches: object[]): never =>
+    [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }] as never;
+  const fetch = async (client: KafkaClient, shareSessionEpoch: number, fields = {}) => {
+    const { responses } = await client.request("shareFetch", {
+      ...member,
+      ...{ shareSessionEpoch, maxWaitMs: 100, minBytes: 1, maxRecords: 50, batchSize: 50 },
+      ...{ topics: topics([]), forgottenTopicsData: [], ...fields },
+    });
+    return responses[0]?.partitions[0];
+  };
+  const accept = async (client: KafkaClient, shareSessionEpoch: number, offset: number) => {
+    const batch = { firstOffset: offset, lastOffset: offset, acknowledgeTypes: [ACCEPT] };
+    const request = { ...member, shareSessionEpoch, topics: topics([batch]) };
+    const { errorCode, responses } = await client.request("shareAcknowledge", request);
+    return errorCode || responses[0]?.partitions[0]?.errorCode;
+  };
+  return { accept, connect, fetch, kafka };
+}
+
+describe("a share session", () => {
+  it("serves its user's other connections, and no other user", () =>
+    World.run(async (started) => {
+      const { accept, connect, fetch, kafka } = await setUp(started, 2);
+      expect((await fetch(kafka, 0))?.acquiredRecords).toHaveLength(1);
+      const bob = await connect("bob");
+      expect(await accept(bob, 1, 0)).toBe(122);
+      await fetch(bob, 0);
+      expect(await accept(bob, -1, 0)).toBe(121);
+      expect(await accept(await connect(), 1, 0)).toBe(0);
+    }));
+});
+
+describe("a share fetch", () => {
+  it("brings a record alone after two crashes, so that only the culprit is dropped", () =>
+    World.run(async (started) => {
+      const { accept, connect, fetch } = await setUp(started, 3);
+      const accepted: number[] = [];
+      const work = async (kafka: KafkaClient) => {
+        for (let epoch = 0; ; epoch += 3) {
+          const [range] = (await fetch(kafka, epoch))?.acquiredRecords ?? [];
+          if (range === undefined || (range.firstOffset <= 1 && range.lastOffset >= 1)) {
+            return kafka.connection.close();
+          }
+          expect((await fetch(kafka, epoch + 1))?.acquiredRecords ?? []).toEqual([]);
+          expect(await accept(kafka, epoch + 2, range.firstOffset)).toBe(0);
+          accepted.push(range.firstOffset);
+        }
+      };
+      for (let start = 0; start < 7; start++) {
+        await work(await connect());
+        await started.world.simulation.sleep(1_000);
+      }
+      expect(accepted).toEqual([0, 2]);
+    }));
+
+  it("is no larger than the stored batch when it locks a part of a compressed one", () =>
+    World.run(async (started) => {
+      const { fetch, kafka } = await setUp(started, 100);
+      const fetched = await fetch(kafka, 0, { maxBytes: 100_000, shareAcquireMode: 1 });
+      expect(fetched?.acquiredRecords).toMatchObject([{ firstOffset: 0, lastOffset: 49 }]);
+      expect(fetched?.records?.length).toBeLessThan(100_000);
+    }));
+});

@@ -1,0 +1,220 @@
+// ShareFetch and ShareAcknowledge, at the leaders of a share group's partitions.
+
+import type { RequestOf } from "@millrace/kafka-protocol";
+import { errorCode, isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
+import type { BrokerServices } from "../../../broker-services.js";
+import { refuseRepeats } from "../../../handlers/base/repeats.js";
+import { brokerAddresses } from "../../../kafka/translation/addresses.js";
+import { problemOf } from "../../../kafka/translation/errors.js";
+import type { KafkaCall, KafkaOperation } from "../../../kafka/translation/handler.js";
+import { type Authorization, groupResource } from "../../../requests/authorization.js";
+import { type PolledPartition, pollQueues } from "../queue-poll.js";
+import { QueueSettings } from "../queue-settings.js";
+import type { QueuePlace } from "../queues.js";
+import { acknowledgeAll, partitionsOf } from "./share-acknowledgements.js";
+import {
+  CLOSES,
+  closeSession,
+  continueSession,
+  OPENS,
+  openSession,
+  placeKey,
+  SESSION_PARTITIONS_MAX,
+  type ShareSession,
+} from "./share-sessions.js";
+
+type Fetch = RequestOf<"shareFetch">;
+
+const RECORD_LIMIT_MODE = 1;
+const DELIVERY_COUNT_MAX = 32_767;
+/** Clients fetch again at once after an error, so a response with only errors waits this long. */
+const ERROR_PAUSE_MS = 100;
+
+const success = { errorCode: 0, errorMessage: null };
+const noLeader = { leaderId: -1, leaderEpoch: -1 };
+const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
+
+/** Each partition's topic is checked when its queue is attached. */
+const authorize: Authorization<{ readonly groupId: string | null }> = {
+  group: "read",
+  topic: "read",
+  whole: ({ groupId }) => [groupResource(groupId ?? "")],
+};
+
+/**
+ * Java's client throws for most codes in a partition's response. Each passing problem is therefore
+ * reported as a change of leader, after which all clients try again.
+ */
+function resultOf(error: unknown): { errorCode: number; errorMessage: string | null } {
+  if (error === undefined) {
+    return success;
+  }
+  const problem = problemOf(error);
+  if (!isMillraceError(error)) {
+    return problem;
+  }
+  if (error.code === "UNKNOWN_TOPIC_ID") {
+    return { ...problem, errorCode: errorCode(error.code) };
+  }
+  const isPassing = error.retriable || error.code === "GROUP_ID_NOT_FOUND";
+  return isPassing ? { ...problem, errorCode: NOT_LEADER } : problem;
+}
+
+/** Returns the partition's leader if that is another broker (KIP-951). */
+function leaderOf({ nodeId, partitions }: BrokerServices, { partition, topicId }: QueuePlace) {
+  const leader = partitions.currentLeader(topicId, partition);
+  return leader === null || leader.leaderId === nodeId ? noLeader : leader;
+}
+
+/** Returns the fields that both responses share, with the partitions grouped by topic. */
+function responseOf<Fields>(
+  broker: BrokerServices,
+  { groupId, entries }: { groupId: string; entries: Iterable<readonly [QueuePlace, Fields]> },
+  call: KafkaCall,
+) {
+  const topics = new Map<
+    TopicId,
+    (Fields & { partitionIndex: number; currentLeader: typeof noLeader })[]
+  >();
+  const leaderIds = new Set<number>();
+  for (const [place, fields] of entries) {
+    const partitions = topics.get(place.topicId) ?? [];
+    const currentLeader = leaderOf(broker, place);
+    topics.set(place.topicId, partitions);
+    partitions.push({ ...fields, partitionIndex: place.partition, currentLeader });
+    leaderIds.add(currentLeader.leaderId);
+  }
+  leaderIds.delete(noLeader.leaderId);
+  const addresses = leaderIds.size === 0 ? [] : brokerAddresses(broker, call);
+  return {
+    ...success,
+    acquisitionLockTimeoutMs: new QueueSettings(groupId, broker).lockMs,
+    responses: Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions })),
+    nodeEndpoints: addresses.filter(({ nodeId }) => leaderIds.has(nodeId)),
+  };
+}
+
+const nothing = { acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
+
+export const shareAcknowledge: KafkaOperation<"shareAcknowledge"> = {
+  authorize: {
+    ...authorize,
+    whole: ({ groupId, topics }) => [groupResource(groupId ?? ""), ...topics],
+  },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
+    const session = continueSession(broker, request, call);
+    const { holder, name } = session;
+    const partitions = partitionsOf(request.topics);
+    refuseRepeats(partitions);
+    const mayRenew = request.isRenewAck;
+    const applied = await acknowledgeAll(broker, { holder, partitions, mayRenew }, call);
+    if (request.shareSessionEpoch === CLOSES) {
+      closeSession(broker, session, call);
+    }
+    const entries = await Promise.all(
+      applied.map(async (each) => [each, resultOf(await each.error)] as const),
+    );
+    return responseOf(broker, { groupId: name.groupId, entries }, call);
+  },
+  refuse: (_, problem) => ({ ...problem, ...nothing }),
+};
+
+/** Returns the request's session with its partitions brought up to date. */
+function sessionOf(broker: BrokerServices, request: Fetch, call: KafkaCall): ShareSession {
+  const named = partitionsOf(request.topics);
+  const isNew = request.shareSessionEpoch === OPENS;
+  refuseRepeats(named);
+  if (isNew && named.some(({ batches }) => batches.length > 0)) {
+    throw new MillraceError("INVALID_REQUEST", "a session's first fetch has no acknowledgements");
+  }
+  const session = (isNew ? openSession : continueSession)(broker, request, call);
+  for (const { partition, topicId } of named) {
+    session.places.set(placeKey({ topicId, partition }), { topicId, partition });
+  }
+  for (const { partitions, topicId } of request.forgottenTopicsData) {
+    for (const partition of partitions) {
+      session.places.delete(placeKey({ topicId, partition }));
+    }
+  }
+  if (session.places.size > SESSION_PARTITIONS_MAX) {
+    closeSession(broker, session, call);
+    const message = `a share session has at most ${SESSION_PARTITIONS_MAX} partitions`;
+    throw new MillraceError("INVALID_REQUEST", message);
+  }
+  return session;
+}
+
+async function poll(
+  broker: BrokerServices,
+  { holder, places }: ShareSession,
+  request: Fetch,
+  call: KafkaCall,
+): Promise<PolledPartition[]> {
+  const { maxBytes, maxRecords, maxWaitMs, shareAcquireMode } = request;
+  const limits = { maxBytes, maxRecords, isExact: shareAcquireMode === RECORD_LIMIT_MODE };
+  const polled = await pollQueues(
+    broker,
+    { holder, places: [...places.values()], maxWaitMs, ...limits },
+    call,
+  );
+  if (polled.length > 0 && polled.every(({ error }) => error !== undefined)) {
+    await broker.runtime.clock.sleep(Math.max(0, Math.min(maxWaitMs, ERROR_PAUSE_MS)));
+  }
+  return polled;
+}
+
+const emptyPartition = {
+  ...success,
+  acknowledgeErrorCode: 0,
+  acknowledgeErrorMessage: null as string | null,
+  records: [] as readonly Uint8Array[],
+  acquiredRecords: [] as { firstOffset: number; lastOffset: number; deliveryCount: number }[],
+};
+
+export const shareFetch: KafkaOperation<"shareFetch"> = {
+  authorize,
+  audit: "none",
+  quota: "fetch",
+  async handle(broker, request, call) {
+    const session = sessionOf(broker, request, call);
+    const { holder, name } = session;
+    const { isRenewAck: mayRenew, shareSessionEpoch: epoch } = request;
+    const named = partitionsOf(request.topics);
+    const partitions = named.filter(({ batches }) => batches.length > 0);
+    const applied = await acknowledgeAll(broker, { holder, partitions, mayRenew }, call);
+    const polled = epoch === CLOSES || mayRenew ? [] : await poll(broker, session, request, call);
+    if (epoch === CLOSES) {
+      closeSession(broker, session, call);
+    }
+    const entries = new Map<string, readonly [QueuePlace, object]>();
+    const add = (place: QueuePlace, fields: object): void => {
+      entries.set(placeKey(place), [place, { ...entries.get(placeKey(place))?.[1], ...fields }]);
+    };
+    for (const place of epoch === OPENS ? named : []) {
+      add(place, {});
+    }
+    for (const { acquired, batches: records, error, ...place } of polled) {
+      const acquiredRecords = acquired.map(({ attempt, first, last }) => ({
+        firstOffset: first,
+        lastOffset: last,
+        deliveryCount: Math.min(attempt, DELIVERY_COUNT_MAX),
+      }));
+      add(place, { ...resultOf(error), records, acquiredRecords });
+    }
+    for (const { error, ...place } of applied) {
+      const result = resultOf(await error);
+      add(place, {
+        acknowledgeErrorCode: result.errorCode,
+        acknowledgeErrorMessage: result.errorMessage,
+      });
+    }
+    const complete = Array.from(
+      entries.values(),
+      ([place, fields]) => [place, { ...emptyPartition, ...fields }] as const,
+    );
+    return responseOf(broker, { groupId: name.groupId, entries: complete }, call);
+  },
+  refuse: (_, problem) => ({ ...problem, ...nothing }),
+};

@@ -1,0 +1,222 @@
+// Queues (share groups) in the native protocol. Heartbeats go to the group's coordinator; fetches
+// and acknowledgements go to the leaders of the partitions.
+
+import { isHidden } from "@millrace/controller/internal";
+import type { HeartbeatRequest } from "@millrace/groups";
+import { mirroredDefaults } from "@millrace/groups/internal";
+import { EARLIEST_TIMESTAMP, errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
+import type { BrokerServices } from "../../broker-services.js";
+import type {
+  ConnectionCall,
+  ConnectionOperation,
+  NativeOperation,
+} from "../../handlers/base/handler.js";
+import { refuseRepeats } from "../../handlers/base/repeats.js";
+import { connectionOf, memberAuthorization } from "../../handlers/groups/groups.js";
+import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
+import { ofGroup } from "../../requests/authorization.js";
+import type { Call } from "../../requests/operation.js";
+import { wireErrorOf } from "../../util/wire-error.js";
+import { within } from "../../util/within.js";
+import { describeGroupQueues, describeLedQueues } from "./queue-figures.js";
+import type { QueueHolder } from "./queue-holder.js";
+import type { QueuePartition } from "./queue-partition.js";
+import { attachQueue, pollQueues } from "./queue-poll.js";
+import { QueueSettings } from "./queue-settings.js";
+
+/** How long an acknowledgement waits for the group's coordinator. */
+const STORE_TIMEOUT_MS = 10_000;
+
+/** Resolves when the queue's changes are durable. @throws MillraceError why they may not be */
+export const whenStored = ({ runtime }: BrokerServices, queue: QueuePartition): Promise<void> =>
+  within(runtime.clock, STORE_TIMEOUT_MS, queue.store());
+
+/** The heartbeat of a share group's member, in both protocols. */
+export async function shareHeartbeat(
+  broker: BrokerServices,
+  request: Omit<HeartbeatRequest, "partitions">,
+  call: ConnectionCall,
+): Promise<ResponseOf<"consumerGroupHeartbeat">> {
+  await enableQueuesAndStreams(broker);
+  const coordinator = broker.groups.of(request.groupId);
+  const { sessionTimeoutMs } = new QueueSettings(request.groupId, broker);
+  const settings = request.settings && {
+    ...request.settings,
+    sessionTimeoutMs: request.settings.sessionTimeoutMs || sessionTimeoutMs,
+  };
+  const heartbeat = { ...request, settings, partitions: null };
+  return await coordinator.heartbeat(heartbeat, connectionOf(call));
+}
+
+export const queueHeartbeat: ConnectionOperation<"queueHeartbeat"> = {
+  authorize: memberAuthorization,
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, { isolationLevel, startTimestamp, ...request }, call) {
+    const { settings } = request;
+    const startOnlyFor =
+      settings === null || startTimestamp === EARLIEST_TIMESTAMP
+        ? null
+        : broker.groups.of(request.groupId).partitionCountsFor(settings);
+    const share = { startTimestamp, isolationLevel, startOnlyFor };
+    const { memberEpoch, partitions } = await shareHeartbeat(broker, { ...request, share }, call);
+    const topics = partitions.flatMap(({ partitions: numbers, topicId }) => {
+      const name = broker.controller.image.topicsById.get(topicId)?.name;
+      return name === undefined ? [] : { name, topicId, partitions: numbers };
+    });
+    return { body: { memberEpoch, topics } };
+  },
+};
+
+function resultOf(error: unknown): { errorCode: number; errorMessage: string | null } {
+  if (error === undefined) {
+    return { errorCode: 0, errorMessage: null };
+  }
+  const { error: name, message } = wireErrorOf(error);
+  return { errorCode: errorCode(name), errorMessage: message };
+}
+
+export const queueFetch: ConnectionOperation<"queueFetch"> = {
+  authorize: { group: "read", topic: "read", whole: ofGroup },
+  audit: "none",
+  quota: "fetch",
+  async handle(broker, request, call) {
+    const { groupId, maxRecords, maxWaitMs, partitions: places } = request;
+    const maxBytes = Math.max(1, request.maxBytes);
+    refuseRepeats(places);
+    const holder = broker.queues.holder(call.caller, request);
+    holder.confirmsSuspects = request.confirmsSuspects === true;
+    holder.skipsSuspects = request.skipsSuspects === true;
+    const poll = { holder, places, maxRecords, maxBytes, maxWaitMs, isExact: true };
+    const polled = await pollQueues(broker, poll, call);
+    const { deliveryLimit, lockMs } = new QueueSettings(groupId, broker);
+    const partitions = polled.map(({ acquired, batches, error, partition, topicId }) => {
+      const recordsLength = batches.reduce((sum, { length }) => sum + length, 0);
+      return { topicId, partition, recordsLength, acquired, ...resultOf(error) };
+    });
+    return {
+      body: { lockMs, deliveryLimit, partitions },
+      records: polled.flatMap(({ batches }) => batches),
+    };
+  },
+};
+
+type Acknowledged = RequestOf<"queueAcknowledge">["partitions"][number];
+
+export const queueAcknowledge: ConnectionOperation<"queueAcknowledge"> = {
+  authorize: { group: "read", topic: "read", whole: ofGroup },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request, call) {
+    refuseRepeats(request.partitions);
+    const holder = broker.queues.holder(call.caller, request);
+    if (request.endsFetch) {
+      holder.endFetch();
+    }
+    const partitions = await Promise.all(
+      request.partitions.map(async (entry) => {
+        const { partition, topicId } = entry;
+        try {
+          const lost = await acknowledge(broker, holder, entry, call);
+          return { topicId, partition, lost, ...resultOf(undefined) };
+        } catch (error) {
+          return { topicId, partition, lost: [], ...resultOf(error) };
+        }
+      }),
+    );
+    if (request.isLeaving) {
+      broker.queues.leave(call.caller, request);
+    }
+    return { body: { partitions } };
+  },
+};
+
+/**
+ * Returns the offsets that the member has lost. A member whose lock has ended may still settle or
+ * renew a record that was not delivered since, which spares a repetition after a reconnect.
+ * Complete work counts even later: a job that outlasts each of its locks would never end otherwise.
+ */
+async function acknowledge(
+  broker: BrokerServices,
+  holder: QueueHolder,
+  entry: Acknowledged,
+  call: Call,
+): Promise<number[]> {
+  const attached = attachQueue(broker, holder, entry, call);
+  const queue = attached instanceof Promise ? await attached : attached;
+  const window = queue.openWindow();
+  const lost: number[] = [];
+  for (const { action, attempt, delayMs, isComplete, offset } of entry.records) {
+    const range = window.find(offset);
+    const finishes = action === queueActions.accept || action === queueActions.reject;
+    // A repeated request finds its record finished.
+    const isRepeated = finishes && range === undefined && offset < window.next;
+    // A Kafka client that lost one record would have all its acknowledgements refused.
+    const isLate =
+      isComplete === true &&
+      action === queueActions.accept &&
+      attempt < (range?.attempts ?? 0) &&
+      range?.holder?.isKafkaClient !== true;
+    if (isLate || (range?.attempts === attempt && (range.holder ?? holder) === holder)) {
+      queue.settle({ first: offset, last: offset }, holder, action, delayMs);
+    } else if (!isRepeated) {
+      lost.push(offset);
+    }
+  }
+  queue.wake();
+  if (entry.records.some(({ action }) => action !== queueActions.renew)) {
+    await whenStored(broker, queue);
+  }
+  return lost;
+}
+
+export const describeQueue: NativeOperation<"describeQueue"> = {
+  authorize: { group: "describe", topic: "describe", whole: ofGroup },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { groupId, partitions: places }, { access }) {
+    refuseRepeats(places ?? []);
+    access.demand(places ?? []);
+    const all = await (places === null
+      ? describeGroupQueues(broker, groupId)
+      : describeLedQueues(broker, groupId, places));
+    const partitions = all.filter(({ topicId }) => access.topicProblem(topicId) === undefined);
+    return { body: { partitions } };
+  },
+};
+
+export const queueState: NativeOperation<"queueState"> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request) {
+    // The request's bytes are lent.
+    const { position: given } = request;
+    const position = given && {
+      ...given,
+      progress: given.progress && new Uint8Array(given.progress),
+    };
+    const { groupId, partition, step, topicId } = request;
+    const groups = broker.groups.of(groupId);
+    if (
+      step === queueStateSteps.replace &&
+      position &&
+      isHidden(broker.controller.image, topicId)
+    ) {
+      // No worker has a hidden topic, so a mirror sets its state while the queue has workers.
+      const offsets = [{ ...position, partition, metadata: null }];
+      await groups.restoreOffsets({
+        groupId,
+        share: request.defaults ?? mirroredDefaults,
+        replaces: true,
+        topicId,
+        offsets,
+      });
+      return {
+        body: await groups.queueState({ ...request, step: queueStateSteps.read, position: null }),
+      };
+    }
+    return { body: await groups.queueState({ ...request, position }) };
+  },
+};

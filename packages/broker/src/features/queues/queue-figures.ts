@@ -1,0 +1,177 @@
+// The waiting, running and delayed records of a share group. The group's coordinator knows its
+// partitions, and each partition's leader counts them.
+
+import {
+  errorCode,
+  MillraceError,
+  NO_TIMESTAMP,
+  type NodeId,
+  type ResponseOf,
+} from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
+import { openRecords } from "../../coordinators/group-lags.js";
+import { BatchCursor } from "../../partitions/batch-cursor.js";
+import { COMMITTED, type Partition } from "../../partitions/partition.js";
+import { wireErrorOf } from "../../util/wire-error.js";
+import { within } from "../../util/within.js";
+import { windowOf } from "./queue-progress.js";
+import { QueueStore } from "./queue-store.js";
+import { lengthOf, type QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
+import type { QueuePlace } from "./queues.js";
+
+export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
+
+const LEADER_TIMEOUT_MS = 2_000;
+/** The longest wait for a tiered record's timestamp; less than any caller waits for the figures. */
+const DOWNLOAD_MS = 500;
+/** The most batches without records that the search for the oldest record passes. */
+const GAPS_MAX = 16;
+
+const nothing = {
+  errorCode: 0,
+  errorMessage: null,
+  startOffset: -1,
+  waiting: 0,
+  running: 0,
+  delayed: 0,
+  oldestTimestamp: NO_TIMESTAMP,
+  isFull: false,
+};
+
+function nameOf({ controller }: BrokerServices, { partition, topicId }: QueuePlace) {
+  return { topic: controller.image.topicsById.get(topicId)?.name ?? "", topicId, partition };
+}
+
+function failed(broker: BrokerServices, place: QueuePlace, cause: unknown): QueueFigures {
+  const { error, message: errorMessage } = wireErrorOf(cause);
+  return { ...nameOf(broker, place), ...nothing, errorCode: errorCode(error), errorMessage };
+}
+
+/**
+ * Describes all partitions in which the group has started. Runs on its coordinator.
+ * @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_COORDINATOR`, ...
+ */
+export async function describeGroupQueues(
+  broker: BrokerServices,
+  groupId: string,
+): Promise<QueueFigures[]> {
+  const partitions = await broker.groups.of(groupId).queuePartitions(groupId);
+  const byLeader = new Map<NodeId, QueuePlace[]>();
+  for (const { partition, topicId } of partitions) {
+    const leaderId = broker.partitions.currentLeader(topicId, partition)?.leaderId ?? broker.nodeId;
+    const places = byLeader.get(leaderId) ?? [];
+    byLeader.set(leaderId, places);
+    places.push({ topicId, partition });
+  }
+  const lists = [...byLeader].map(async ([leaderId, places]) => {
+    if (leaderId === broker.nodeId) {
+      return await describeLedQueues(broker, groupId, places);
+    }
+    const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
+    return await broker.nodes
+      .request(leaderId, "describeQueue", { groupId, partitions: places }, options)
+      .then(
+        ({ body }) => body.partitions,
+        (error: unknown) => {
+          const cause = new MillraceError("LEADER_NOT_AVAILABLE", String(error));
+          return places.map((place) => failed(broker, place, cause));
+        },
+      );
+  });
+  return (await Promise.all(lists)).flat();
+}
+
+/** Describes partitions that this node leads. */
+export function describeLedQueues(
+  broker: BrokerServices,
+  groupId: string,
+  places: readonly QueuePlace[],
+): Promise<QueueFigures[]> {
+  return Promise.all(
+    places.map(async (place) => {
+      // Nothing is thrown for an unknown partition: a request can name very many of them.
+      const lookup = broker.partitions.find(place.topicId, place.partition);
+      return lookup.ok
+        ? await describe(broker, groupId, place, lookup.partition).catch((error: unknown) =>
+            failed(broker, place, error),
+          )
+        : { ...nameOf(broker, place), ...nothing, errorCode: errorCode(lookup.error) };
+    }),
+  );
+}
+
+async function describe(
+  broker: BrokerServices,
+  groupId: string,
+  place: QueuePlace,
+  partition: Partition,
+): Promise<QueueFigures> {
+  const window = await currentWindow(broker, groupId, partition);
+  if (window === undefined) {
+    return { ...nameOf(broker, place), ...nothing };
+  }
+  const { lockedCount, next, ranges, releasedCount, start } = window;
+  const nowMs = broker.runtime.clock.monotonicMs();
+  const delayed = ranges
+    .filter(({ holder, untilMs }) => holder === undefined && untilMs > nowMs)
+    .reduce((sum, range) => sum + lengthOf(range), 0);
+  return {
+    ...nameOf(broker, place),
+    ...nothing,
+    startOffset: Math.max(start, partition.logStartOffset),
+    waiting: openRecords(partition, next).count + releasedCount - delayed,
+    running: lockedCount,
+    delayed,
+    isFull: lockedCount + releasedCount >= UNFINISHED_MAX,
+    oldestTimestamp: await oldestTimestamp(broker, partition, start),
+  };
+}
+
+/** Returns the state in memory while members use it, and else the stored one. */
+async function currentWindow(
+  broker: BrokerServices,
+  groupId: string,
+  partition: Partition,
+): Promise<QueueWindow<unknown> | undefined> {
+  const { position, stateEpoch } = await new QueueStore(broker, groupId, partition).read();
+  const used = stateEpoch < 0 ? undefined : broker.queues.find(groupId, partition)?.window;
+  return used ?? (position === null ? undefined : windowOf(position, broker.runtime.clock));
+}
+
+/**
+ * A queue's backlog matters most while the object store is away. The newest tiered record then
+ * stands in for the oldest, so the age is a lower bound.
+ */
+function oldestTimestamp(
+  broker: BrokerServices,
+  partition: Partition,
+  start: number,
+): Promise<number> {
+  const { logStartOffset, wholeLog } = partition;
+  const offset = Math.max(start, logStartOffset);
+  const timestamp = timestampFrom(broker, partition, offset);
+  return wholeLog.isRemote(offset)
+    ? within(broker.runtime.clock, DOWNLOAD_MS, timestamp).catch(
+        () => wholeLog.copy?.tier.maxTimestamp ?? NO_TIMESTAMP,
+      )
+    : timestamp;
+}
+
+/** Returns the timestamp of the first record at or behind the offset; -1 for none. */
+async function timestampFrom(
+  { runtime }: BrokerServices,
+  partition: Partition,
+  start: number,
+): Promise<number> {
+  const cursor = new BatchCursor(partition, runtime.compute, 1);
+  let offset = start;
+  for (let gaps = 0; gaps < GAPS_MAX && offset < partition.readableEnd(COMMITTED); gaps++) {
+    const batch = await cursor.get(offset, COMMITTED);
+    const record = batch.record(batch.offsets[batch.indexOf(offset)] ?? -1);
+    if (record !== undefined) {
+      return record.timestamp;
+    }
+    offset = batch.header.lastOffset + 1;
+  }
+  return NO_TIMESTAMP;
+}

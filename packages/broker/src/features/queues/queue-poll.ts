@@ -1,0 +1,187 @@
+// The long poll of a queue's member, in both protocols: locks records of its partitions in turn,
+// and waits while there are none.
+
+import type { BrokerServices } from "../../broker-services.js";
+import type { Call } from "../../requests/operation.js";
+import type { QueueHolder } from "./queue-holder.js";
+import type { QueuePartition, TakeLimits } from "./queue-partition.js";
+import type { QueuePlace } from "./queues.js";
+import type { AcquiredRange } from "./taken-records.js";
+
+export interface QueuePoll extends TakeLimits {
+  readonly holder: QueueHolder;
+  readonly places: readonly QueuePlace[];
+  readonly maxWaitMs: number;
+}
+
+/** A partition with records or with an error. */
+export interface PolledPartition extends QueuePlace {
+  readonly error?: unknown;
+  readonly acquired: readonly AcquiredRange[];
+  readonly batches: readonly Uint8Array[];
+}
+
+/** The approximate memory of one partition of a waiting request. */
+const PLACE_BYTES = 128;
+
+/** Returns the queue, if the caller may read its topic. See `Queues.attach`. */
+export function attachQueue(
+  broker: BrokerServices,
+  holder: QueueHolder,
+  place: QueuePlace,
+  { access }: Call,
+): QueuePartition | Promise<QueuePartition> {
+  const forbidden = access.topicProblem(place.topicId);
+  if (forbidden !== undefined) {
+    throw forbidden;
+  }
+  return broker.queues.attach(holder, place);
+}
+
+export async function pollQueues(
+  broker: BrokerServices,
+  poll: QueuePoll,
+  call: Call,
+): Promise<PolledPartition[]> {
+  const { clock } = broker.runtime;
+  const { holder } = poll;
+  holder.endFetch();
+  const { fetchCount } = holder;
+  const deadlineMs = clock.monotonicMs() + poll.maxWaitMs;
+  const maxRecords = call.mayRead === false || poll.maxBytes <= 0 ? 0 : poll.maxRecords;
+  const maxBytes = Math.min(
+    poll.maxBytes,
+    broker.config["fetch.max.bytes"],
+    broker.quotas.maxAnswerBytes(call.caller),
+  );
+  const limits = { maxRecords, maxBytes, isExact: poll.isExact };
+  for (;;) {
+    const { failed, queues } = await attachAll(broker, poll, call);
+    // Each fetch begins with another partition, so that none of them starves.
+    const turn = fetchCount % Math.max(1, queues.length);
+    const rotated = [...queues.slice(turn), ...queues.slice(0, turn)];
+    // A suspect comes alone, so it would starve behind the records of other partitions.
+    const withSuspect = rotated.find((queue) => queue.hasSuspectFor(holder));
+    const chosen = withSuspect === undefined ? rotated : [withSuspect];
+    const taken = await call.caller.inTurn(() => takeAll(broker, chosen, holder, limits));
+    for (const queue of queues) {
+      queue.wake();
+    }
+    const waitMs = Math.ceil(deadlineMs - clock.monotonicMs());
+    const isOver = waitMs <= 0 || maxRecords === 0 || holder.fetchCount !== fetchCount;
+    if (taken.length > 0 || failed.length > 0 || isOver) {
+      return [...taken, ...failed];
+    }
+    call.releaseRequest(poll.places.length * PLACE_BYTES);
+    const isWoken = await waitForWork(broker, { holder, queues: chosen, waitMs }, call);
+    call.startedAtMs = clock.monotonicMs();
+    if (!isWoken) {
+      return [];
+    }
+    call.access.refresh();
+    const forbidden = call.access.problem("group", holder.groupId);
+    if (forbidden !== undefined) {
+      throw forbidden;
+    }
+  }
+}
+
+const refusal = ({ partition, topicId }: QueuePlace, error: unknown): PolledPartition => ({
+  topicId,
+  partition,
+  error,
+  acquired: [],
+  batches: [],
+});
+
+async function attachAll(broker: BrokerServices, { holder, places }: QueuePoll, call: Call) {
+  const queues: QueuePartition[] = [];
+  const failed: PolledPartition[] = [];
+  const loading: Promise<unknown>[] = [];
+  for (const place of places) {
+    const fail = (error: unknown): unknown => failed.push(refusal(place, error));
+    try {
+      const queue = attachQueue(broker, holder, place, call);
+      if (queue instanceof Promise) {
+        loading.push(queue.then((loaded) => queues.push(loaded), fail));
+      } else {
+        queues.push(queue);
+      }
+    } catch (error) {
+      fail(error);
+    }
+  }
+  await Promise.all(loading);
+  return { queues, failed };
+}
+
+async function takeAll(
+  { runtime }: BrokerServices,
+  queues: readonly QueuePartition[],
+  holder: QueueHolder,
+  limits: TakeLimits,
+): Promise<PolledPartition[]> {
+  const polled: PolledPartition[] = [];
+  let { maxBytes, maxRecords } = limits;
+  for (const queue of queues) {
+    if (maxRecords > 0 && maxBytes > 0 && queue.hasWorkFor(holder)) {
+      const { partition, topicId, traffic } = queue.partition;
+      try {
+        const isFirst = maxRecords === limits.maxRecords;
+        const taken = await queue.take(holder, { ...limits, maxRecords, maxBytes, isFirst });
+        if (taken.recordCount > 0) {
+          const batches = taken.batches(runtime.compute);
+          polled.push({ topicId, partition, acquired: taken.acquired, batches });
+          traffic.fetched(taken.sizeBytes);
+          maxRecords -= taken.recordCount;
+          // The uncompressed size bounds the broker's memory.
+          maxBytes -= Math.max(taken.responseBytes, taken.sizeBytes);
+        }
+      } catch (error) {
+        polled.push(refusal(queue.partition, error));
+      }
+    }
+  }
+  return polled;
+}
+
+/** Resolves to true if a queue has work or has closed, and to false if the wait ended otherwise. */
+async function waitForWork(
+  { parkedFetches }: BrokerServices,
+  wait: { holder: QueueHolder; queues: readonly QueuePartition[]; waitMs: number },
+  { caller }: Call,
+): Promise<boolean> {
+  const { holder, queues, waitMs } = wait;
+  let isWoken = false;
+  let wake = (): void => {};
+  const parked = parkedFetches.park({
+    watched: [],
+    isolation: 0,
+    minBytes: 1,
+    maxWaitMs: waitMs,
+    onCancel(end) {
+      wake = () => {
+        isWoken = true;
+        end();
+      };
+      holder.endWait = end;
+      caller.waits.add(end);
+      for (const { waiters } of queues) {
+        waiters.set(wake, holder);
+      }
+      return () => {
+        holder.endWait = undefined;
+        caller.waits.delete(end);
+        for (const { waiters } of queues) {
+          waiters.delete(wake);
+        }
+      };
+    },
+  });
+  // Work may have arrived while another partition was being read.
+  if (queues.some((queue) => queue.hasWorkFor(holder) || queue.window === undefined)) {
+    wake();
+  }
+  await parked;
+  return isWoken;
+}

@@ -1,0 +1,244 @@
+// The unfinished records of one share group in one partition. Pure: times come in as arguments, by
+// the monotonic clock. An offset below `next` that is in no range is finished; one from `next` on
+// was never delivered.
+//
+// Two rules keep jobs, because an offset that drops out of the ranges counts as finished:
+//   1. The ranges are in order, do not overlap, and end before `next`.
+//   2. `next` passes an offset only by delivering or finishing it, or when the log has deleted it.
+
+import type { Offset } from "@millrace/protocol";
+import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
+import { assertInvariant } from "@millrace/storage/internal";
+import { firstIndexWhere } from "../../util/first-index.js";
+
+/**
+ * The most records that may be locked or released at once. Each takes up to 18 bytes of the stored
+ * progress, which holds 64 KiB.
+ */
+export const UNFINISHED_MAX = 3_500;
+
+/** The largest number that takes one byte of the stored progress. */
+const INTERRUPTIONS_MAX = 23;
+const CULPRIT_DELAY_MS = 250;
+const CULPRIT_DELAY_MAX_MS = 600_000;
+
+export interface Span {
+  readonly first: Offset;
+  readonly last: Offset;
+}
+
+/** Neighbouring unfinished records in the same state. */
+export interface QueueRange<Holder> extends Span {
+  /** How often they were delivered. */
+  readonly attempts: number;
+  /** How many of those deliveries ended without an outcome, as in a crash of the worker. */
+  readonly interruptions: number;
+  /** The owner of their lock; undefined for released records. */
+  readonly holder: Holder | undefined;
+  /** The end of the lock, or of a released record's delay. */
+  readonly untilMs: number;
+}
+
+export type RangeState<Holder> = Omit<QueueRange<Holder>, keyof Span>;
+
+/** Offsets that may be delivered now. */
+export interface Offer extends Span {
+  readonly attempts: number;
+  readonly interruptions: number;
+  /** The most records of it that may be locked. */
+  readonly room: number;
+}
+
+export const lengthOf = ({ first, last }: Span): number => last - first + 1;
+
+/** Returns the range's interruptions after one more. */
+export const interrupted = ({ interruptions }: QueueRange<unknown>): number =>
+  Math.min(interruptions + 1, INTERRUPTIONS_MAX);
+
+/**
+ * Returns how long a record waits after it has crashed a worker alone. It would otherwise be the
+ * first record of each restarted worker, and no other would ever run.
+ */
+export function culpritDelayMs(interruptions: number): number {
+  const crashes = interruptions - SUSPECT_INTERRUPTIONS;
+  return crashes <= 0 ? 0 : Math.min(CULPRIT_DELAY_MS * 2 ** (crashes - 1), CULPRIT_DELAY_MAX_MS);
+}
+
+export class QueueWindow<Holder> {
+  /** In the order of their offsets. */
+  #ranges: QueueRange<Holder>[] = [];
+  #next: Offset;
+  #unfinished = 0;
+  #locked = 0;
+
+  constructor(next: Offset, ranges: readonly QueueRange<Holder>[] = []) {
+    this.#next = next;
+    this.#replaceAll(ranges);
+  }
+
+  get ranges(): readonly QueueRange<Holder>[] {
+    return this.#ranges;
+  }
+
+  /** The first offset that was never delivered. */
+  get next(): Offset {
+    return this.#next;
+  }
+
+  /** The first unfinished offset. */
+  get start(): Offset {
+    return this.#ranges[0]?.first ?? this.#next;
+  }
+
+  get lockedCount(): number {
+    return this.#locked;
+  }
+
+  get releasedCount(): number {
+    return this.#unfinished - this.#locked;
+  }
+
+  /** Returns the oldest deliverable offsets. `end` is the end of the readable log. */
+  offer(nowMs: number, end: Offset, locksMax: number, skipsSuspects = false): Offer | undefined {
+    const room = locksMax - this.#locked;
+    const due =
+      this.releasedCount === 0
+        ? undefined
+        : this.#ranges.find(
+            ({ first, holder, interruptions, untilMs }) =>
+              holder === undefined &&
+              untilMs <= nowMs &&
+              first < end &&
+              !(skipsSuspects && interruptions >= SUSPECT_INTERRUPTIONS),
+          );
+    const offer =
+      due === undefined
+        ? {
+            first: this.#next,
+            last: end - 1,
+            attempts: 0,
+            interruptions: 0,
+            room: Math.min(room, UNFINISHED_MAX - this.#unfinished),
+          }
+        : {
+            first: due.first,
+            last: Math.min(due.last, end - 1),
+            attempts: due.attempts,
+            interruptions: due.interruptions,
+            room,
+          };
+    return offer.room > 0 && offer.first <= offer.last ? offer : undefined;
+  }
+
+  /**
+   * Returns the range that holds the offset; undefined if it is finished or was never delivered.
+   */
+  find(offset: Offset): QueueRange<Holder> | undefined {
+    const range = this.#ranges[this.#indexOf(offset)];
+    return range !== undefined && range.first <= offset ? range : undefined;
+  }
+
+  /**
+   * Gives the span a new state, or finishes it if `state` is undefined. The span lies within one
+   * range, or begins at `next`.
+   */
+  set({ first, last }: Span, state: RangeState<Holder> | undefined): void {
+    if (first > last || first > this.#next) {
+      assertInvariant(false, "a queue skips no offset", { first, last, next: this.#next });
+    }
+    const changed = state && rangeOf(first, last, state);
+    if (first === this.#next) {
+      this.#next = last + 1;
+      if (changed !== undefined) {
+        this.#append(changed);
+      }
+      return;
+    }
+    const index = this.#indexOf(first);
+    const old = this.#ranges[index];
+    if (old === undefined || old.first > first || old.last < last) {
+      throw new Error(`offsets ${first} to ${last} are in no single range of the queue`);
+    }
+    const parts = [rangeOf(old.first, first - 1, old), changed, rangeOf(last + 1, old.last, old)];
+    const kept = parts.filter((part) => part !== undefined).filter((part) => lengthOf(part) > 0);
+    this.#ranges.splice(index, 1, ...kept);
+    this.#count(old, -1);
+    for (const part of kept) {
+      this.#count(part, 1);
+    }
+  }
+
+  /** Replaces each range by what `change` returns for it; undefined finishes the range. */
+  update(change: (range: QueueRange<Holder>) => QueueRange<Holder> | undefined): void {
+    this.#replaceAll(this.#ranges.flatMap((range) => change(range) ?? []));
+  }
+
+  /** Finishes the unlocked records that the log has deleted. Returns their number. */
+  dropBefore(logStart: Offset): number {
+    if (logStart <= this.start) {
+      return 0;
+    }
+    const before = this.#unfinished + Math.max(0, logStart - this.#next);
+    this.#next = Math.max(this.#next, logStart);
+    this.update((range) => {
+      const rest = range.holder ? range : { ...range, first: Math.max(range.first, logStart) };
+      return lengthOf(rest) > 0 ? rest : undefined;
+    });
+    return before - this.#unfinished;
+  }
+
+  /** Forgets offsets that the log has lost, so that the records that replace them are delivered. */
+  truncateTo(logEnd: Offset): void {
+    this.#next = Math.min(this.#next, logEnd);
+    this.update((range) =>
+      range.first < logEnd ? { ...range, last: Math.min(range.last, logEnd - 1) } : undefined,
+    );
+  }
+
+  #replaceAll(ranges: readonly QueueRange<Holder>[]): void {
+    this.#ranges = [];
+    this.#unfinished = 0;
+    this.#locked = 0;
+    for (const range of ranges) {
+      this.#append(range);
+    }
+  }
+
+  #append(range: QueueRange<Holder>): void {
+    const previous = this.#ranges.at(-1);
+    const { first, last } = range;
+    if ((previous?.last ?? -1) >= first || first > last || last >= this.#next) {
+      const details = { previous: previous?.last, first, last, next: this.#next };
+      assertInvariant(false, "a queue's ranges are in order, and end before next", details);
+    }
+    // Suspects are locked and charged one by one.
+    const isSame =
+      (range.holder === undefined || range.interruptions < SUSPECT_INTERRUPTIONS) &&
+      previous?.last === range.first - 1 &&
+      previous.attempts === range.attempts &&
+      previous.interruptions === range.interruptions &&
+      previous.holder === range.holder &&
+      previous.untilMs === range.untilMs;
+    if (isSame) {
+      this.#ranges.pop();
+    }
+    this.#ranges.push(isSame ? rangeOf(previous.first, range.last, range) : range);
+    this.#count(range, 1);
+  }
+
+  #count(range: QueueRange<Holder>, sign: 1 | -1): void {
+    this.#unfinished += sign * lengthOf(range);
+    this.#locked += range.holder === undefined ? 0 : sign * lengthOf(range);
+  }
+
+  /** Returns the index of the first range that ends at or behind the offset. */
+  #indexOf(offset: Offset): number {
+    return firstIndexWhere(this.#ranges.length, (at) => (this.#ranges[at] as Span).last >= offset);
+  }
+}
+
+const rangeOf = <Holder>(
+  first: Offset,
+  last: Offset,
+  { attempts, holder, interruptions, untilMs }: RangeState<Holder>,
+): QueueRange<Holder> => ({ first, last, attempts, interruptions, holder, untilMs });

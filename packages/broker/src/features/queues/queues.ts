@@ -1,0 +1,170 @@
+// The queues of the partitions that this node leads, and the members that hold their locks.
+
+import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
+import type { BrokerConfig } from "../../config/broker-config.js";
+import type { Partition } from "../../partitions/partition.js";
+import { QueueHolder } from "./queue-holder.js";
+import { type QueueCounts, QueuePartition } from "./queue-partition.js";
+import { QueueSettings } from "./queue-settings.js";
+import { QueueStore, type QueueStoreServices } from "./queue-store.js";
+
+export interface QueueServices extends QueueStoreServices {
+  readonly config: BrokerConfig;
+}
+
+export interface QueuePlace {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+export interface MemberName {
+  readonly groupId: string;
+  readonly memberId: string;
+}
+
+/** The connection of a member. */
+export interface MemberConnection {
+  readonly isOpen: boolean;
+  /** True for Kafka's clients. */
+  readonly keepsSessions?: boolean;
+  whenClosed(callback: () => void): unknown;
+}
+
+const HOLDERS_PER_CONNECTION_MAX = 1_000;
+
+const keyOf = ({ groupId, memberId }: MemberName): string =>
+  `${groupId.length}/${groupId}${memberId}`;
+
+export class Queues {
+  readonly counts: QueueCounts = {
+    delivered: 0,
+    accepted: 0,
+    released: 0,
+    rejected: 0,
+    lockExpired: 0,
+    dropped: 0,
+    deleted: 0,
+  };
+  readonly #services: QueueServices;
+  /** By partition, then by group. */
+  readonly #open = new Map<Partition, Map<string, QueuePartition>>();
+  readonly #holders = new WeakMap<MemberConnection, Map<string, QueueHolder>>();
+
+  constructor(services: QueueServices) {
+    this.#services = services;
+  }
+
+  /** Returns the member's holder on this connection, if it has one. */
+  findHolder(connection: MemberConnection, name: MemberName): QueueHolder | undefined {
+    return this.#holders.get(connection)?.get(keyOf(name));
+  }
+
+  /**
+   * Returns the member's holder on this connection. Its locks end when the connection closes.
+   * @param former a connection whose holder of that name moves here, with its locks
+   * @throws MillraceError `INVALID_REQUEST` beyond the limit of members per connection
+   */
+  holder(connection: MemberConnection, name: MemberName, former?: MemberConnection): QueueHolder {
+    const key = keyOf(name);
+    const known = this.findHolder(connection, name);
+    if (known !== undefined) {
+      return known;
+    }
+    const holders = this.#holdersOf(connection);
+    if (holders.size >= HOLDERS_PER_CONNECTION_MAX) {
+      const message = `a connection serves at most ${HOLDERS_PER_CONNECTION_MAX} members of queues; close some`;
+      throw new MillraceError("INVALID_REQUEST", message);
+    }
+    const formerHolders = former && this.#holders.get(former);
+    const holder =
+      formerHolders?.get(key) ?? new QueueHolder(name.groupId, connection.keepsSessions === true);
+    formerHolders?.delete(key);
+    holders.set(key, holder);
+    if (!connection.isOpen) {
+      holder.close();
+    }
+    return holder;
+  }
+
+  /** Releases the member's locks. */
+  leave(connection: MemberConnection, name: MemberName): void {
+    this.findHolder(connection, name)?.close();
+    this.#holders.get(connection)?.delete(keyOf(name));
+  }
+
+  /**
+   * Returns the queue, ready for the holder; a promise only if the coordinator must be asked.
+   * @throws MillraceError (also as a rejection) why the queue cannot be used here at the moment
+   */
+  attach(holder: QueueHolder, place: QueuePlace): QueuePartition | Promise<QueuePartition> {
+    const attached = this.#attach(holder, place);
+    return attached instanceof Promise
+      ? attached.catch((error: unknown) => {
+          // After a reset the state is loaded again.
+          if (isMillraceError(error) && error.code === "FENCED_STATE_EPOCH") {
+            return this.#attach(holder, place);
+          }
+          throw error;
+        })
+      : attached;
+  }
+
+  /** Returns the queue if a member is using it. */
+  find(groupId: string, partition: Partition): QueuePartition | undefined {
+    return this.#open.get(partition)?.get(groupId);
+  }
+
+  close(): void {
+    for (const queue of [...this.#open.values()].flatMap((queues) => [...queues.values()])) {
+      queue.close(new MillraceError("BROKER_NOT_AVAILABLE"));
+    }
+  }
+
+  #attach(holder: QueueHolder, place: QueuePlace): QueuePartition | Promise<QueuePartition> {
+    if (holder.isClosed) {
+      throw new MillraceError("NETWORK_EXCEPTION", "the member has left");
+    }
+    const lookup = this.#services.partitions.find(place.topicId, place.partition);
+    if (!lookup.ok) {
+      throw new MillraceError(lookup.error);
+    }
+    const { groupId } = holder;
+    const queue = this.find(groupId, lookup.partition) ?? this.#create(groupId, lookup.partition);
+    return queue.attach(holder)?.then(() => queue) ?? queue;
+  }
+
+  #create(groupId: string, partition: Partition): QueuePartition {
+    const queues = this.#open.get(partition) ?? new Map<string, QueuePartition>();
+    const queue = new QueuePartition({
+      runtime: this.#services.runtime,
+      groupId,
+      partition,
+      settings: new QueueSettings(groupId, this.#services),
+      store: new QueueStore(this.#services, groupId, partition),
+      counts: this.counts,
+      onClosed: () => {
+        queues.delete(groupId);
+        if (queues.size === 0) {
+          this.#open.delete(partition);
+        }
+      },
+    });
+    this.#open.set(partition, queues.set(groupId, queue));
+    return queue;
+  }
+
+  #holdersOf(connection: MemberConnection): Map<string, QueueHolder> {
+    const known = this.#holders.get(connection);
+    if (known !== undefined) {
+      return known;
+    }
+    const holders = new Map<string, QueueHolder>();
+    this.#holders.set(connection, holders);
+    connection.whenClosed(() => {
+      for (const holder of holders.values()) {
+        holder.close();
+      }
+    });
+    return holders;
+  }
+}

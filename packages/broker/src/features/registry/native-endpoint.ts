@@ -1,0 +1,52 @@
+// Serves REST requests that arrive over a native connection, as that connection's user.
+
+import { createTextEncoder } from "@millrace/runtime";
+import { RegistryError } from "@millrace/schema-registry";
+import type { BrokerServices } from "../../broker-services.js";
+import { decodeParams, parseQuery, splitAt } from "../../http/query.js";
+import { Router } from "../../http/router.js";
+import { execute } from "../../requests/execute.js";
+import type { RegistryEndpoint } from "../../requests/feature-endpoints.js";
+import { createCall } from "../../requests/operation.js";
+import type { RegistryHost } from "./registry-host.js";
+import { registryAdapters } from "./registry-routes.js";
+
+const encoder = createTextEncoder();
+
+const failure = (status: number, code: number, message: string) => ({
+  status,
+  body: JSON.stringify({ error_code: code, message }),
+});
+
+export function nativeEndpoint(broker: BrokerServices, host: RegistryHost): RegistryEndpoint {
+  const router = new Router<ReturnType<typeof registryAdapters>[number]>();
+  for (const adapter of registryAdapters(host)) {
+    router.add(adapter.method, adapter.path, adapter);
+  }
+  return async (request, caller) => {
+    const [path, query] = splitAt(request.path, "?");
+    const match = router.find(request.method, path);
+    if (match === undefined) {
+      return failure(404, 404, "not found");
+    }
+    const { decode, name, operation } = match.target;
+    const bytes = encoder.encode(request.body ?? "");
+    const target = { params: decodeParams(match.params), query: parseQuery(query) };
+    try {
+      return await execute(broker, operation, {
+        name,
+        request: decode({ ...target, http: { headers: {} } }, bytes),
+        call: createCall(broker, caller),
+        requestBytes: bytes.length,
+        encode: (body) => ({ status: 200, body }),
+        sizeOf: ({ body }) => body.length,
+      });
+    } catch (error) {
+      // Other errors, such as a missing permission, keep their native codes.
+      if (error instanceof RegistryError) {
+        return failure(error.status, error.registryCode, error.reason);
+      }
+      throw error;
+    }
+  };
+}

@@ -1,0 +1,404 @@
+// Delivers the due records of one target partition, one batch at a time and exactly once. The lane
+// announces each batch in the schedule before it sends it as an idempotent producer. A new leader
+// repeats an announced batch that has no tombstones, and the target recognizes the repetition.
+
+import { mirroredTopics, readBarrier, readOnlyReason } from "@millrace/controller/internal";
+import {
+  type DecodedRecord,
+  isMillraceError,
+  MillraceError,
+  type Offset,
+  RECORD_BATCH_HEADER_BYTES,
+  RecordBatchBuilder,
+  type RecordInput,
+} from "@millrace/protocol";
+import { decodeEnvelope, idTokenOf, scheduleIdOf } from "@millrace/protocol/internal";
+import { isCompacted } from "@millrace/storage";
+import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
+import { InternalProducer } from "../../partitions/internal-producer.js";
+import type { InternalTopicServices } from "../../partitions/internal-topic.js";
+import type { ProducerIds } from "../../partitions/producer-ids.js";
+import { checksSchemas } from "../../partitions/schema-check.js";
+import { within } from "../../util/within.js";
+import { RefusedRecords, refusalOf, type TargetRules } from "./refused-records.js";
+import type { Delivery, ScheduleLog, Target } from "./schedule-log.js";
+import type { WaitingRecords } from "./waiting-records.js";
+
+export interface SchedulerServices extends InternalTopicServices {
+  readonly producerIds: ProducerIds;
+}
+
+/** The outcomes of delayed records, as the broker's metrics count them. */
+export type ScheduleCounts = Record<"delivered" | "cancelled" | "dropped", number>;
+
+export interface LaneContext {
+  readonly services: SchedulerServices;
+  readonly log: ScheduleLog;
+  readonly waiting: WaitingRecords;
+  readonly counts: ScheduleCounts;
+  /** Starts the lanes whose refused records are due again. */
+  wake(): void;
+}
+
+const BATCH_RECORDS_MAX = 2_000;
+const BATCH_BYTES_MAX = 1024 * 1024;
+const SEQUENCE_MODULUS = 2 ** 31;
+const SEND_TIMEOUT_MS = 20_000;
+/** The errors by which a topic refuses a batch for its content. */
+const refusals: ReadonlySet<string> = new Set([
+  "INVALID_RECORD",
+  "MESSAGE_TOO_LARGE",
+  "RECORD_LIST_TOO_LARGE",
+]);
+/** A broker of this `metadata.version` recognizes a repeated batch before it applies any rule. */
+const RECOGNIZES_FIRST_VERSION = 10;
+
+/** Returns the record in an envelope, with copies of its bytes: a view would keep a whole batch. */
+export function openEnvelope(envelope: DecodedRecord) {
+  const { key, value } = decodeEnvelope(new Uint8Array(envelope.value as Uint8Array));
+  const headers = envelope.headers.map((each) => ({
+    key: each.key,
+    value: each.value && new Uint8Array(each.value),
+  }));
+  return { envelopeKey: new Uint8Array(envelope.key as Uint8Array), key, value, headers };
+}
+
+interface Attempt {
+  readonly topic: string;
+  readonly records: ReadonlyMap<Offset, ReturnType<typeof openEnvelope>>;
+  /** The batch was announced earlier, and may have been sent. */
+  readonly isRepeated: boolean;
+}
+
+export class Lane implements Target {
+  readonly topicId: string;
+  readonly partition: number;
+  /** The number of its records in the index. */
+  waitingCount = 0;
+  /** The newest announced batch. It is unfinished while its records are in the index. */
+  last: Delivery | undefined;
+  readonly refused: RefusedRecords;
+  readonly #context: LaneContext;
+  /** The offsets of due records, in the order of delivery; those before `#dueFrom` are taken. */
+  #due: Offset[] = [];
+  #dueFrom = 0;
+  /** The records of a refused batch. Each is delivered alone, which finds the culprit. */
+  readonly #alone = new Set<Offset>();
+
+  constructor({ partition, topicId }: Target, context: LaneContext) {
+    this.topicId = topicId;
+    this.partition = partition;
+    this.refused = new RefusedRecords(context.services.runtime, context.wake);
+    this.#context = context;
+  }
+
+  get hasWork(): boolean {
+    return this.#dueFrom < this.#due.length || this.inFlight !== undefined;
+  }
+
+  /** The time of the oldest record that is due and not delivered; undefined for none. */
+  get overdueSinceMs(): number | undefined {
+    const offset = this.inFlight?.offsets[0] ?? this.#due[this.#dueFrom];
+    return this.isDormant ? undefined : this.#context.waiting.get(offset ?? -1)?.dueAtMs;
+  }
+
+  /** Whether its topic is a mirror's copy, whose source delivers the records until a promotion. */
+  get isDormant(): boolean {
+    const { image } = this.#context.services.controller;
+    const phase = mirroredTopics(image).get(this.topicId)?.phase ?? "writable";
+    return phase !== "writable" && phase !== "blocked" && image.topicsById.has(this.topicId);
+  }
+
+  /** The announced batch, while its records wait. */
+  get inFlight(): Delivery | undefined {
+    const { last } = this;
+    return this.#context.waiting.get(last?.offsets[0] ?? -1) === undefined ? undefined : last;
+  }
+
+  addDue(offset: Offset): void {
+    // A dormant lane takes none of its due records, and its mirror removes them.
+    if (this.#due.length - this.#dueFrom > 2 * this.waitingCount) {
+      const { waiting } = this.#context;
+      this.#due = this.#due.slice(this.#dueFrom).filter((it) => waiting.get(it) !== undefined);
+      this.#dueFrom = 0;
+    }
+    this.#due.push(offset);
+  }
+
+  /** Makes the refused records due again if their topic has changed. Returns whether it has. */
+  retryRefused(): boolean {
+    if (this.refused.isEmpty) {
+      return false;
+    }
+    const topic = this.#context.services.controller.image.topicsById.get(this.topicId)?.name;
+    const offsets = this.refused.takeUnless(this.#rulesOf(topic));
+    for (const offset of offsets) {
+      this.addDue(offset);
+    }
+    return offsets.length > 0;
+  }
+
+  /** Whether the record may have reached its topic already. */
+  isDelivering(offset: Offset): boolean {
+    return this.last?.offsets.includes(offset) === true;
+  }
+
+  /** Takes a record out of the index. */
+  remove(offset: Offset): void {
+    this.refused.delete(offset);
+    this.#alone.delete(offset);
+    this.waitingCount -= this.#context.waiting.remove(offset) === undefined ? 0 : 1;
+  }
+
+  /**
+   * Delivers one batch, or drops it if its topic was deleted.
+   * @throws MillraceError why it is not finished; the next call goes on with the same batch
+   */
+  async deliver(): Promise<void> {
+    const { counts, log, services } = this.#context;
+    const topic = await this.#topicName();
+    await this.#leaveForeignId();
+    const repeated = this.inFlight;
+    const delivery = repeated ?? (await this.#announceNext(topic));
+    const offsets = delivery?.offsets ?? [];
+    const records = await log.read(offsets, openEnvelope);
+    if (topic !== undefined && delivery !== undefined) {
+      const attempt = { topic, records, isRepeated: repeated !== undefined };
+      if (!(await this.#sendOrWithdraw(delivery, attempt))) {
+        return;
+      }
+    }
+    await log.finish(records);
+    for (const offset of offsets) {
+      this.remove(offset);
+    }
+    counts[topic === undefined ? "dropped" : "delivered"] += records.size;
+    if (topic === undefined && records.size > 0) {
+      const fields = { topicId: this.topicId, records: records.size };
+      services.runtime.logger.warn(fields, "delayed records are dropped: their topic was deleted");
+    }
+    if (topic === undefined && this.last !== undefined) {
+      await log.announce(this, null);
+      this.last = undefined;
+    }
+  }
+
+  /** Resolves to false if the topic has refused the batch. Its records then wait again. */
+  async #sendOrWithdraw(
+    delivery: Delivery,
+    { isRepeated, records, topic }: Attempt,
+  ): Promise<boolean> {
+    const { offsets } = delivery;
+    try {
+      await this.#send(
+        delivery,
+        offsets.flatMap((offset) => records.get(offset) ?? []),
+      );
+      return true;
+    } catch (error) {
+      if (!this.#provesUnstored(error, isRepeated)) {
+        throw error;
+      }
+      await this.#withdraw(delivery, isRepeated);
+      const [only] = records.size === 1 ? records : [];
+      if (only === undefined) {
+        this.#deliverAlone(offsets);
+      } else {
+        this.#setAside(only[0], only[1].envelopeKey, { topic, problem: error.reason });
+        this.refused.retryLater();
+      }
+      return false;
+    }
+  }
+
+  /** Whether the target has refused the batch, and has not stored it in an earlier attempt. */
+  #provesUnstored(error: unknown, isRepeated: boolean): error is MillraceError {
+    const brokers = [...this.#context.services.controller.image.brokers.values()];
+    return (
+      isMillraceError(error) &&
+      refusals.has(error.code) &&
+      (!isRepeated || brokers.every((each) => each.maxMetadataVersion >= RECOGNIZES_FIRST_VERSION))
+    );
+  }
+
+  /** Takes an announcement back, so that its records can be cancelled or sent in other batches. */
+  async #withdraw(delivery: Delivery, isRepeated: boolean): Promise<void> {
+    // An earlier attempt that is still on its way must not pass for the next batch.
+    const sender = isRepeated
+      ? { producerId: await this.#context.services.producerIds.allocate(), baseSequence: 0 }
+      : delivery;
+    await this.#announce({ ...sender, offsets: [] });
+  }
+
+  #deliverAlone(offsets: readonly Offset[]): void {
+    for (const offset of offsets) {
+      this.#alone.add(offset);
+    }
+    this.#putBack(offsets);
+  }
+
+  #putBack(offsets: readonly Offset[]): void {
+    this.#due = [...offsets, ...this.#due.slice(this.#dueFrom)];
+    this.#dueFrom = 0;
+  }
+
+  #setAside(
+    offset: Offset,
+    envelopeKey: Uint8Array,
+    { problem, topic }: { readonly problem: string; readonly topic: string },
+  ): void {
+    const { log, waiting } = this.#context;
+    const { partition } = log.partition;
+    if (waiting.get(offset) !== undefined) {
+      this.refused.add(offset, {
+        id: scheduleIdOf({ partition, offset, token: idTokenOf(envelopeKey) }),
+        rules: this.#rulesOf(topic),
+        problem: `topic ${topic} refuses it, because ${problem}`,
+      });
+    }
+  }
+
+  /** A restored schedule has the old cluster's producer ids, which every target refuses. */
+  async #leaveForeignId(): Promise<void> {
+    const { controller, producerIds } = this.#context.services;
+    const isForeign = (): boolean => {
+      const { firstProducerId, nextProducerId } = controller.image;
+      const id = this.last?.producerId;
+      return id !== undefined && (id < firstProducerId || id >= nextProducerId);
+    };
+    if (isForeign()) {
+      await readBarrier(controller);
+    }
+    if (isForeign()) {
+      const offsets = this.inFlight?.offsets ?? [];
+      await this.#announce({ producerId: await producerIds.allocate(), baseSequence: 0, offsets });
+    }
+  }
+
+  /** Returns undefined only if the topic is certainly deleted. */
+  async #topicName(): Promise<string | undefined> {
+    const { controller } = this.#context.services;
+    if (!controller.image.topicsById.has(this.topicId)) {
+      await readBarrier(controller);
+    }
+    return controller.image.topicsById.get(this.topicId)?.name;
+  }
+
+  async #announceNext(topic: string | undefined): Promise<Delivery | undefined> {
+    const { controller, partitions, producerIds } = this.#context.services;
+    // Records that wait for a read-only topic are not announced, so that they can be cancelled.
+    const readOnly = topic && readOnlyReason(controller.image, this.topicId);
+    if (readOnly !== undefined) {
+      throw new MillraceError("POLICY_VIOLATION", readOnly);
+    }
+    const { last } = this;
+    const producerId = last?.producerId ?? (await producerIds.allocate());
+    const due = this.#takeDue(Math.min(partitions.maxBatchBytes(topic ?? ""), BATCH_BYTES_MAX));
+    const accepted = await this.#withoutRefused(due, topic).catch((error: unknown) => {
+      this.#putBack(due);
+      throw error;
+    });
+    // A record may have been cancelled during the check.
+    const offsets = accepted.filter((offset) => this.#context.waiting.get(offset) !== undefined);
+    const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
+    return offsets.length === 0
+      ? undefined
+      : await this.#announce({ producerId, baseSequence, offsets });
+  }
+
+  /** Sets aside the records that the topic's settings rule out, which spares their announcement. */
+  async #withoutRefused(offsets: Offset[], topic: string | undefined): Promise<Offset[]> {
+    const { log, waiting } = this.#context;
+    const rules = this.#rulesOf(topic);
+    if (topic === undefined || rules === undefined) {
+      return offsets;
+    }
+    // An envelope is larger than its record.
+    const isSuspect = (offset: Offset): boolean =>
+      rules.requiresKey ||
+      RECORD_BATCH_HEADER_BYTES + (waiting.get(offset)?.sizeBytes ?? 0) > rules.maxBytes;
+    const suspects = await log.read(offsets.filter(isSuspect), openEnvelope);
+    for (const [offset, { envelopeKey, ...record }] of suspects) {
+      const problem = refusalOf(record, rules);
+      if (problem !== undefined) {
+        this.#setAside(offset, envelopeKey, { topic, problem });
+      }
+    }
+    return offsets.filter((offset) => !this.refused.has(offset));
+  }
+
+  #rulesOf(topic: string | undefined): TargetRules | undefined {
+    const { partitions } = this.#context.services;
+    return topic === undefined
+      ? undefined
+      : {
+          maxBytes: partitions.maxBatchBytes(topic),
+          requiresKey: isCompacted(partitions.config(topic)),
+          checksSchemas: checksSchemas(partitions.config(topic)),
+        };
+  }
+
+  async #announce(delivery: Delivery): Promise<Delivery> {
+    // From here on the records cannot be cancelled. The write fails only with the leadership.
+    this.last = delivery;
+    await this.#context.log.announce(this, delivery);
+    return delivery;
+  }
+
+  #takeDue(maxBytes: number): Offset[] {
+    // A record is due twice if its withdrawn batch was a former leader's.
+    const offsets = new Set<Offset>();
+    let bytes = RECORD_BATCH_HEADER_BYTES;
+    for (; this.#dueFrom < this.#due.length && offsets.size < BATCH_RECORDS_MAX; this.#dueFrom++) {
+      // It is missing if it was cancelled, or was part of a batch that a former leader announced.
+      const offset = this.#due[this.#dueFrom] as Offset;
+      const record = this.refused.has(offset) ? undefined : this.#context.waiting.get(offset);
+      bytes += record?.sizeBytes ?? 0;
+      const [first] = offsets;
+      if (
+        first !== undefined &&
+        (bytes > maxBytes || this.#alone.has(first) || this.#alone.has(offset))
+      ) {
+        break;
+      }
+      if (record !== undefined) {
+        offsets.add(offset);
+      }
+    }
+    if (this.#dueFrom >= this.#due.length / 2) {
+      this.#due = this.#due.slice(this.#dueFrom);
+      this.#dueFrom = 0;
+    }
+    return [...offsets];
+  }
+
+  async #send(
+    delivery: Delivery,
+    records: readonly Omit<RecordInput, "timestamp">[],
+  ): Promise<void> {
+    if (records.length === 0) {
+      return;
+    }
+    const { services } = this.#context;
+    const { clock, compute } = services.runtime;
+    const builder = new RecordBatchBuilder();
+    const timestamp = clock.nowMs();
+    for (const { headers, key, value } of records) {
+      builder.append({ key, value, headers, timestamp });
+    }
+    const { baseSequence, producerId } = delivery;
+    const producerEpoch = LASTING_PRODUCER_EPOCH;
+    const batch = builder.build({ producerId, producerEpoch, baseSequence, compute });
+    try {
+      await within(clock, SEND_TIMEOUT_MS, new InternalProducer(services).sendTo(this, batch));
+    } catch (error) {
+      // The target has lost earlier batches, so it lacks this one too. A former leader gets the
+      // same error for an old batch, but cannot announce another.
+      if (isMillraceError(error) && error.code === "OUT_OF_ORDER_SEQUENCE_NUMBER") {
+        const fresh = { producerId: await services.producerIds.allocate(), baseSequence: 0 };
+        await this.#announce({ ...delivery, ...fresh });
+      }
+      throw error;
+    }
+  }
+}

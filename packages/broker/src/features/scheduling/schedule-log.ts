@@ -1,0 +1,259 @@
+// One partition of `__millrace_scheduled`, as its leader reads and writes it. The topic is
+// compacted, and has four kinds of records:
+// - an envelope, which a producer wrote;
+// - its tombstone, once the record is delivered or cancelled, with the envelope's offset as a
+//   header;
+// - the last delivery to each target partition, which is written before it is sent;
+// - the last checkpoint.
+
+import {
+  array,
+  batchHeaders,
+  checkedItem,
+  type DecodedRecord,
+  encodeCbor,
+  encodeRecordValue,
+  type Infer,
+  integer,
+  MillraceError,
+  map,
+  type Offset,
+  openRecordValue,
+  RecordBatchBuilder,
+  type RecordInput,
+  RecordWalker,
+  readBatch,
+  readRecordHeaders,
+  type TopicId,
+  tuple,
+  uuid,
+} from "@millrace/protocol";
+import { decodeEnvelope, dueTimeOf, ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
+import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
+import { BatchCursor } from "../../partitions/batch-cursor.js";
+import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
+import { InternalProducer } from "../../partitions/internal-producer.js";
+import { COMMITTED, type Partition } from "../../partitions/partition.js";
+import { type Checkpoint, checkpointKind } from "./checkpoint.js";
+
+export interface Target {
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
+
+/** A batch for a target. Repeating it under the same producer id and sequence stores it once. */
+const deliveryKind = {
+  type: 1,
+  version: 0,
+  body: map({ producerId: integer(0), baseSequence: integer(0), offsets: array(integer(0)) }),
+};
+export type Delivery = Infer<typeof deliveryKind.body>;
+
+/** Longer than an envelope's key. */
+const deliveryKey = tuple({ topicId: uuid, partition: integer(0) });
+/** Shorter than an envelope's key. */
+const CHECKPOINT_KEY = "checkpoint";
+
+export interface ScheduledEnvelope {
+  readonly offset: Offset;
+  /** A view of the batch. */
+  readonly key: Uint8Array;
+  readonly dueAtMs: number;
+  readonly sizeBytes: number;
+}
+
+export interface ScheduleListener {
+  scheduled(target: Target, record: ScheduledEnvelope): void;
+  /** `key` is a view of the batch. */
+  finished(offset: Offset, key: Uint8Array): void;
+  delivering(target: Target, delivery: Delivery): void;
+  checkpointed(checkpoint: Checkpoint): void;
+}
+
+const OFFSET_HEADER = "offset";
+const REPLAY_BYTES = 1024 * 1024;
+const WRITE_BYTES = 512 * 1024;
+const LOOKUP_BYTES = 16 * 1024;
+const RETRY_MS = 200;
+
+const decoder = createTextDecoder();
+
+export class ScheduleLog {
+  readonly partition: Partition;
+  readonly #runtime: ServerRuntime;
+  readonly #leaderEpoch: number;
+  #isClosed = false;
+
+  constructor(partition: Partition, runtime: ServerRuntime) {
+    this.partition = partition;
+    this.#runtime = runtime;
+    this.#leaderEpoch = partition.leaderEpoch;
+  }
+
+  /** False once the leadership under which it was opened has ended. */
+  get isLed(): boolean {
+    const { isLeading, isRemoved, leaderEpoch } = this.partition;
+    return !this.#isClosed && isLeading && !isRemoved && leaderEpoch === this.#leaderEpoch;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /**
+   * Passes some committed records from `from` on to the listener. Returns where to go on.
+   * @throws MillraceError if the log cannot be read. The listener may have seen a part.
+   */
+  async replay(from: Offset, listener: ScheduleListener): Promise<Offset> {
+    const { partition } = this;
+    const offset = Math.max(from, partition.logStartOffset);
+    const range = { offset, maxBytes: REPLAY_BYTES, minOneBatch: true, isolation: COMMITTED };
+    const slice = await partition.read(range);
+    await replayBatches(slice.chunks, listener, this.#runtime.compute);
+    slice.release?.();
+    if (slice.nextOffset <= offset) {
+      throw new MillraceError("CORRUPT_MESSAGE", `the schedule cannot be read at offset ${offset}`);
+    }
+    return slice.nextOffset;
+  }
+
+  /**
+   * Reads envelopes, and passes each to `use`. One is missing only if compaction has replaced it by
+   * a copy that its producer sent twice.
+   */
+  async read<T>(
+    offsets: readonly Offset[],
+    use: (envelope: DecodedRecord) => T,
+  ): Promise<Map<Offset, T>> {
+    const cursor = new BatchCursor(this.partition, this.#runtime.compute, LOOKUP_BYTES);
+    const found = new Map<Offset, T>();
+    for (const offset of offsets.toSorted((a, b) => a - b)) {
+      const record = (await cursor.get(offset, COMMITTED)).record(offset);
+      if (record !== undefined) {
+        found.set(offset, use(record));
+      }
+    }
+    return found;
+  }
+
+  /** Stores a target's next delivery; null forgets the target. */
+  announce({ partition, topicId }: Target, delivery: Delivery | null): Promise<void> {
+    const key = encodeCbor({ topicId, partition }, deliveryKey);
+    return this.#write([{ key, value: delivery && encodeRecordValue(deliveryKind, delivery) }]);
+  }
+
+  checkpoint(checkpoint: Checkpoint): Promise<void> {
+    const value = encodeRecordValue(checkpointKind, checkpoint);
+    return this.#write([{ key: CHECKPOINT_KEY, value }]);
+  }
+
+  /** Stores the tombstones of envelopes, all or none. `keys` has their keys by offset. */
+  finish(keys: ReadonlyMap<Offset, { readonly envelopeKey: Uint8Array }>): Promise<void> {
+    return this.#write(
+      Array.from(keys, ([offset, { envelopeKey }]) => tombstone(offset, envelopeKey)),
+    );
+  }
+
+  /** Stores any number of records, in as many batches as they need. */
+  async writeAll(records: readonly Omit<RecordInput, "timestamp">[]): Promise<void> {
+    let from = 0;
+    let batchBytes = 0;
+    for (const [index, record] of records.entries()) {
+      const bytes = RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 });
+      if (batchBytes + bytes > WRITE_BYTES) {
+        await this.#write(records.slice(from, index));
+        [from, batchBytes] = [index, 0];
+      }
+      batchBytes += bytes;
+    }
+    await this.#write(records.slice(from));
+  }
+
+  /**
+   * Resolves when the records are replicated. A failed write may still take effect, so it is
+   * repeated until it is certain.
+   * @throws MillraceError `NOT_LEADER_OR_FOLLOWER`
+   */
+  async #write(records: readonly Omit<RecordInput, "timestamp">[]): Promise<void> {
+    const { clock, compute, stalls } = this.#runtime;
+    const work = { operation: "writing the schedule", subject: String(this.partition.partition) };
+    while (records.length > 0) {
+      if (!this.isLed) {
+        throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
+      }
+      const builder = new RecordBatchBuilder();
+      const timestamp = clock.nowMs();
+      for (const record of records) {
+        builder.append({ ...record, timestamp });
+      }
+      try {
+        await InternalProducer.write(this.partition, builder.build({ compute }));
+        stalls?.resolved(work);
+        return;
+      } catch (error) {
+        stalls?.retrying(work, error);
+        await clock.sleep(RETRY_MS);
+      }
+    }
+  }
+}
+
+/** Returns the record that finishes an envelope. */
+export const tombstone = (offset: Offset, key: Uint8Array): Omit<RecordInput, "timestamp"> => ({
+  key,
+  value: null,
+  headers: [{ key: OFFSET_HEADER, value: String(offset) }],
+});
+
+/** Returns the offset of the envelope that a tombstone ends. */
+export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
+  Number(decoder.decode(headers[0]?.value ?? new Uint8Array(0)));
+
+/** Passes the records of whole batches to the listener. */
+export async function replayBatches(
+  chunks: readonly Uint8Array[],
+  listener: ScheduleListener,
+  compute: Compute,
+): Promise<void> {
+  const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
+  for (const chunk of chunks) {
+    for (const { position } of batchHeaders(chunk)) {
+      const read = readBatch(chunk, position, options);
+      const { header, payload } = read instanceof Promise ? await read : read;
+      for (const record = new RecordWalker(header, payload); record.next(); ) {
+        replayRecord(record, listener);
+      }
+    }
+  }
+}
+
+function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
+  const { bytes, end, keyLength, keyStart, offset, valueLength, valueStart } = record;
+  const value = valueLength < 0 ? null : bytes.subarray(valueStart, valueStart + valueLength);
+  const key = bytes.subarray(keyStart, keyStart + keyLength);
+  if (keyLength !== ENVELOPE_KEY_BYTES) {
+    if (value !== null) {
+      replayOwnRecord(key, value, listener);
+    }
+  } else if (value === null) {
+    const headers = readRecordHeaders({ bytes, start: valueStart, end, offset });
+    listener.finished(finishedOffsetOf({ headers }), key);
+  } else {
+    const envelope = decodeEnvelope(value);
+    const dueAtMs = dueTimeOf(envelope, record.timestamp);
+    listener.scheduled(envelope, { offset, key, dueAtMs, sizeBytes: end - record.start });
+  }
+}
+
+/** Passes on a record that a leader wrote: a delivery or a checkpoint. */
+function replayOwnRecord(key: Uint8Array, value: Uint8Array, listener: ScheduleListener): void {
+  const { body, type, version } = openRecordValue(value);
+  if (type === deliveryKind.type && version <= deliveryKind.version) {
+    const target = checkedItem(key).as(deliveryKey, "target");
+    listener.delivering(target, body.as(deliveryKind.body, "delivery"));
+  } else if (type === checkpointKind.type && version <= checkpointKind.version) {
+    listener.checkpointed(body.as(checkpointKind.body, "checkpoint"));
+  } else {
+    throw new MillraceError("UNSUPPORTED_VERSION", "a newer release wrote the schedule");
+  }
+}

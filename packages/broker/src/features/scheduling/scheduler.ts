@@ -1,0 +1,405 @@
+// The delayed records of one partition of the schedule, on its leader: follows the log, keeps the
+// index, and starts the lanes whose records are due by this node's wall clock.
+
+import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
+import { copyOriginOf, idTokenOf, tokenOf } from "@millrace/protocol/internal";
+import type { Timer } from "@millrace/runtime";
+import type { Partition } from "../../partitions/partition.js";
+import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
+import { Lane, openEnvelope, type ScheduleCounts, type SchedulerServices } from "./lane.js";
+import { ScheduleCopies } from "./schedule-copies.js";
+import { type ScheduleListener, ScheduleLog, type Target } from "./schedule-log.js";
+import { type WaitingRecord, WaitingRecords } from "./waiting-records.js";
+
+/** The wall clock may jump, so it is read at least this often while records wait. */
+const LOOK_MS = 500;
+/** Records that become due in one turn of the event loop. */
+const STEP_RECORDS = 10_000;
+const RUNNING_LANES_MAX = 32;
+const RETRY_MS = 200;
+/** A checkpoint follows each tombstone within this time, long before compaction removes it. */
+const CHECKPOINT_MS = 300_000;
+/** A mirror's request waits this long for an open transaction in the schedule. */
+const READ_WAIT_MS = 4_000;
+const READ_POLL_MS = 10;
+
+export class Scheduler {
+  readonly copies: ScheduleCopies;
+  readonly #services: SchedulerServices;
+  readonly #counts: ScheduleCounts;
+  readonly #log: ScheduleLog;
+  readonly #waiting = new WaitingRecords();
+  /** A lane's number is its index plus one. */
+  readonly #lanes: Lane[] = [];
+  readonly #laneNumbers = new Map<TopicId, Map<number, number>>();
+  /** The lanes that have work and wait for their turn. */
+  readonly #ready = new Set<Lane>();
+  /** The lanes that are delivering, or pausing after a failure. */
+  readonly #busy = new Set<Lane>();
+  /** The lanes that have work and wait for a promotion. */
+  readonly #dormant = new Set<Lane>();
+  readonly #unwatch: () => void;
+  /** The log's end when this leadership began. Nothing is delivered before all of that is read. */
+  readonly #loadEnd: Offset;
+  #runningCount = 0;
+  #position: Offset = 0;
+  #newestOffset: Offset = -1;
+  #following: Promise<void> | undefined;
+  #isLoaded = false;
+  #timer: Timer | undefined;
+  #checkpointTimer: Timer | undefined;
+  /** The newest checkpoint that the load has read. */
+  #loadedCheckpoint: Checkpoint | undefined;
+
+  constructor(partition: Partition, services: SchedulerServices, counts: ScheduleCounts) {
+    this.#services = services;
+    this.#counts = counts;
+    this.#log = new ScheduleLog(partition, services.runtime);
+    this.copies = new ScheduleCopies({
+      services,
+      log: this.#log,
+      waiting: this.#waiting,
+      laneAt: (offset) => this.#laneAt(offset),
+      whenRead: () => this.#whenRead(),
+    });
+    this.#loadEnd = partition.log.logEndOffset;
+    this.#unwatch = partition.watch(() => this.#follow());
+    this.#follow();
+  }
+
+  get isLed(): boolean {
+    return this.#log.isLed;
+  }
+
+  get partition(): Partition {
+    return this.#log.partition;
+  }
+
+  /** Whether the index and the lanes know all that earlier leaders have written. */
+  get isLoaded(): boolean {
+    return this.#isLoaded;
+  }
+
+  /** The lanes, with their numbers of waiting records. */
+  get lanes(): readonly Lane[] {
+    return this.#lanes;
+  }
+
+  /**
+   * Resolves when the index has all committed records.
+   * @throws MillraceError `OFFSET_NOT_AVAILABLE` while a new leader waits for an open transaction,
+   *   or for its followers
+   */
+  async whenCurrent(): Promise<void> {
+    await this.#following;
+    if (!this.#isLoaded || !this.isLed) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "the schedule is still loading; try again");
+    }
+  }
+
+  /**
+   * Returns waiting records in the order of delivery. `use` picks what is needed of an envelope.
+   */
+  async list<T>(
+    query: {
+      readonly isWanted: (target: Target) => boolean;
+      readonly limit: number;
+      readonly after: Pick<WaitingRecord, "dueAtMs" | "offset"> | undefined;
+    },
+    use: (envelope: DecodedRecord) => T,
+  ): Promise<(WaitingRecord & { readonly content: T })[]> {
+    const wanted = this.#lanes.map(query.isWanted);
+    const records = this.#waiting.list(
+      (lane) => wanted[lane - 1] === true,
+      query.limit,
+      query.after,
+    );
+    const contents = await this.#log.read(
+      records.map(({ offset }) => offset),
+      (envelope) => (envelope.value === null ? undefined : use(envelope)),
+    );
+    return records.flatMap((record) => {
+      const content = contents.get(record.offset);
+      return content === undefined ? [] : { ...record, content };
+    });
+  }
+
+  /** Returns the tokens of the envelopes at these offsets. */
+  async tokensAt(offsets: readonly Offset[]): Promise<string[]> {
+    return [...(await this.#log.read(offsets, ({ key }) => tokenOf(key as Uint8Array))).values()];
+  }
+
+  /** Starts the lanes whose topics were promoted, altered or deleted. */
+  wake(): void {
+    for (const lane of this.#lanes.filter((each) => each.retryRefused())) {
+      this.#ready.add(lane);
+    }
+    for (const lane of this.#dormant) {
+      if (!lane.isDormant) {
+        this.#dormant.delete(lane);
+        this.#ready.add(lane);
+      }
+    }
+    this.#startLanes();
+  }
+
+  /**
+   * Resolves to true when the record will never be delivered, and to false if no such record waits.
+   * @param authorize throws if the caller may not cancel this record
+   */
+  cancel(
+    { offset, token }: { readonly offset: Offset; readonly token: string | null },
+    authorize: (target: Target, key: Uint8Array | null) => void,
+  ): Promise<boolean> {
+    return this.cancelAt(
+      this.copies.offsetOf(token ?? "") ?? offset,
+      (lane, { envelopeKey, key }) => {
+        if (!isNamedBy(envelopeKey, token)) {
+          return false;
+        }
+        authorize(lane, key);
+        if (lane.isDormant && copyOriginOf(envelopeKey) !== undefined) {
+          const message =
+            "the delayed record's topic is a read-only copy: cancel the record at the source";
+          throw new MillraceError("POLICY_VIOLATION", message);
+        }
+        return true;
+      },
+    );
+  }
+
+  /** As `cancel`, for the envelope at an offset, if `accepts` agrees. */
+  async cancelAt(
+    offset: Offset,
+    accepts: (lane: Lane, record: ReturnType<typeof openEnvelope>) => boolean,
+  ): Promise<boolean> {
+    const { lastStableOffset, highWatermark } = this.#log.partition;
+    if (offset >= Math.min(lastStableOffset, this.#position) && offset < highWatermark) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "an open transaction precedes the record");
+    }
+    const lane = this.#laneAt(offset);
+    const records = await this.#log.read(lane === undefined ? [] : [offset], openEnvelope);
+    const record = records.get(offset);
+    if (lane === undefined || record === undefined || !accepts(lane, record)) {
+      return false;
+    }
+    if (this.#laneAt(offset) === undefined || lane.isDelivering(offset)) {
+      return false;
+    }
+    lane.remove(offset);
+    await this.#log.finish(records);
+    this.#counts.cancelled += 1;
+    return true;
+  }
+
+  stop(): void {
+    this.#log.close();
+    this.#unwatch();
+    for (const { refused } of this.#lanes) {
+      refused.takeUnless(undefined);
+    }
+    this.#timer?.cancel();
+    this.#checkpointTimer?.cancel();
+  }
+
+  #laneAt(offset: Offset): Lane | undefined {
+    return this.#lanes[(this.#waiting.get(offset)?.lane ?? 0) - 1];
+  }
+
+  #numberOf(target: Target): number {
+    let numbers = this.#laneNumbers.get(target.topicId);
+    if (numbers === undefined) {
+      numbers = new Map();
+      this.#laneNumbers.set(target.topicId, numbers);
+    }
+    let number = numbers.get(target.partition);
+    if (number === undefined) {
+      const parts = {
+        log: this.#log,
+        waiting: this.#waiting,
+        counts: this.#counts,
+        wake: () => this.wake(),
+      };
+      number = this.#lanes.push(new Lane(target, { services: this.#services, ...parts }));
+      numbers.set(target.partition, number);
+    }
+    return number;
+  }
+
+  readonly #listener: ScheduleListener = {
+    scheduled: (target, { dueAtMs, key, offset, sizeBytes }) => {
+      // A read that failed half way is repeated.
+      if (offset > this.#newestOffset) {
+        const lane = this.#numberOf(target);
+        this.#newestOffset = offset;
+        this.#waiting.add({ offset, dueAtMs, sizeBytes, lane });
+        (this.#lanes[lane - 1] as Lane).waitingCount += 1;
+        this.copies.scheduled(offset, key);
+      }
+    },
+    finished: (offset, key) => {
+      this.copies.finished(offset, key);
+      this.#laneAt(offset)?.remove(offset);
+      this.#checkpointLater();
+    },
+    checkpointed: (checkpoint) => {
+      if (!this.#isLoaded) {
+        this.#loadedCheckpoint = checkpoint;
+      }
+    },
+    delivering: (target, delivery) => {
+      // Later ones are this leader's own.
+      if (!this.#isLoaded) {
+        (this.#lanes[this.#numberOf(target) - 1] as Lane).last = delivery;
+      }
+    },
+  };
+
+  #checkpointLater(): void {
+    if (this.#checkpointTimer !== undefined || !this.isLed) {
+      return;
+    }
+    this.#checkpointTimer = this.#services.runtime.clock.setTimer(CHECKPOINT_MS, () => {
+      this.#checkpointTimer = undefined;
+      if (this.#isLoaded) {
+        // The write fails only with the leadership, and the next leader reads the same tombstones.
+        this.#log.checkpoint(checkpointOf(this.#waiting, this.#position)).catch(() => undefined);
+      } else {
+        this.#checkpointLater();
+      }
+    });
+  }
+
+  #follow(): void {
+    this.#following ??= this.#readToEnd().then(() => {
+      this.#following = undefined;
+      if (this.isLed && this.#position < this.#log.partition.lastStableOffset) {
+        this.#follow();
+      } else {
+        this.#finishLoading();
+      }
+    });
+  }
+
+  async #readToEnd(): Promise<void> {
+    const { clock, stalls } = this.#services.runtime;
+    const { partition } = this.#log;
+    const work = { operation: "reading the schedule", subject: String(partition.partition) };
+    const end = partition.lastStableOffset;
+    this.#position = Math.max(this.#position, partition.logStartOffset);
+    while (this.isLed && this.#position < end) {
+      try {
+        this.#position = await this.#log.replay(this.#position, this.#listener);
+        stalls?.resolved(work);
+        this.#look();
+      } catch (error) {
+        stalls?.retrying(work, error);
+        await clock.sleep(RETRY_MS);
+      }
+    }
+    this.#finishLoading();
+  }
+
+  async #whenRead(): Promise<void> {
+    const { clock } = this.#services.runtime;
+    const untilMs = clock.monotonicMs() + READ_WAIT_MS;
+    const { logEndOffset } = this.partition.log;
+    while (this.#position < logEndOffset) {
+      if (!this.isLed || clock.monotonicMs() >= untilMs) {
+        const message = "the schedule waits for an open transaction, or for its replicas";
+        throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
+      }
+      await clock.sleep(READ_POLL_MS);
+    }
+  }
+
+  #finishLoading(): void {
+    const end = Math.min(this.#loadEnd, this.#log.partition.log.logEndOffset);
+    if (this.#isLoaded || this.#position < end) {
+      return;
+    }
+    this.#isLoaded = true;
+    const checkpoint = this.#loadedCheckpoint;
+    this.#loadedCheckpoint = undefined;
+    for (const offset of checkpoint ? finishedBy(checkpoint, this.#waiting) : []) {
+      this.#laneAt(offset)?.remove(offset);
+    }
+    const { topicsById } = this.#services.controller.image;
+    for (const lane of this.#lanes) {
+      if (lane.hasWork || !topicsById.has(lane.topicId)) {
+        this.#ready.add(lane);
+      }
+    }
+    this.#look();
+  }
+
+  /** Hands due records to their lanes, and sets the timer for the next. */
+  #look(): void {
+    if (!this.#isLoaded || !this.isLed) {
+      return;
+    }
+    const { clock } = this.#services.runtime;
+    const nowMs = clock.nowMs();
+    for (let count = 0; count < STEP_RECORDS; count++) {
+      const record = this.#waiting.takeDue(nowMs);
+      if (record === undefined) {
+        break;
+      }
+      const lane = this.#lanes[record.lane - 1] as Lane;
+      lane.addDue(record.offset);
+      if (!this.#busy.has(lane)) {
+        this.#ready.add(lane);
+      }
+    }
+    this.#startLanes();
+    this.#timer?.cancel();
+    const waitMs = Math.max(0, this.#waiting.nextDueAtMs - nowMs);
+    if (waitMs < Number.POSITIVE_INFINITY) {
+      this.#timer = clock.setTimer(Math.min(waitMs, LOOK_MS), () => this.#look());
+    }
+  }
+
+  #startLanes(): void {
+    for (const lane of this.#ready) {
+      if (this.#runningCount >= RUNNING_LANES_MAX || !this.isLed) {
+        return;
+      }
+      this.#ready.delete(lane);
+      if (lane.isDormant) {
+        this.#dormant.add(lane);
+      } else if (!this.#busy.has(lane)) {
+        void this.#deliver(lane);
+      }
+    }
+  }
+
+  async #deliver(lane: Lane): Promise<void> {
+    const { controller, runtime } = this.#services;
+    const topic = controller.image.topicsById.get(lane.topicId)?.name ?? lane.topicId;
+    const work = { operation: "delivering delayed records", subject: `${topic}-${lane.partition}` };
+    this.#busy.add(lane);
+    this.#runningCount += 1;
+    try {
+      await lane.deliver().finally(() => {
+        this.#runningCount -= 1;
+      });
+      runtime.stalls?.resolved(work);
+    } catch (error) {
+      if (!this.isLed) {
+        return;
+      }
+      runtime.stalls?.retrying(work, error);
+      this.#startLanes();
+      await runtime.clock.sleep(RETRY_MS);
+    }
+    this.#busy.delete(lane);
+    if (lane.hasWork) {
+      this.#ready.add(lane);
+    }
+    this.#startLanes();
+  }
+}
+
+/** A client that knows no tokens means the record that was sent to this cluster. */
+const isNamedBy = (key: Uint8Array, token: string | null): boolean =>
+  token === null ? copyOriginOf(key) === undefined : token === idTokenOf(key);

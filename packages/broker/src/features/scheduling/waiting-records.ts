@@ -1,0 +1,213 @@
+// The index of the delayed records in one partition of the schedule: 28 bytes each, in typed
+// arrays. The entries are in the order of their offsets, and a heap orders those that are not due
+// yet.
+
+import type { Offset, TimestampMs } from "@millrace/protocol";
+import { firstIndexWhere } from "../../util/first-index.js";
+
+export interface WaitingRecord {
+  /** The offset of its envelope. */
+  readonly offset: Offset;
+  readonly dueAtMs: TimestampMs;
+  /** The number of its target partition, from 1. */
+  readonly lane: number;
+  /** The size of its envelope. */
+  readonly sizeBytes: number;
+}
+
+type Place = Pick<WaitingRecord, "dueAtMs" | "offset">;
+
+const REMOVED = 0;
+const CAPACITY_MIN = 64;
+const GROWTH = 1.5;
+
+const precedes = (a: Place, b: Place): boolean =>
+  a.dueAtMs < b.dueAtMs || (a.dueAtMs === b.dueAtMs && a.offset < b.offset);
+
+export class WaitingRecords {
+  #offsets = new Float64Array(0);
+  #dueTimes = new Float64Array(0);
+  #lanes = new Uint32Array(0);
+  #sizes = new Uint32Array(0);
+  /** Indexes of entries, with the earliest at the root. */
+  #heap = new Uint32Array(0);
+  #heapLength = 0;
+  /** Counts removed entries too, until they are the majority. */
+  #length = 0;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The earliest time of the records that `takeDue` has not returned; infinite for none. */
+  get nextDueAtMs(): TimestampMs {
+    return this.#heapLength === 0
+      ? Number.POSITIVE_INFINITY
+      : (this.#dueTimes[this.#heap[0] as number] as number);
+  }
+
+  /** Adds a record whose offset is higher than all before. */
+  add({ dueAtMs, lane, offset, sizeBytes }: WaitingRecord): void {
+    if (this.#length === this.#offsets.length) {
+      this.#rebuild();
+    }
+    const index = this.#length++;
+    this.#offsets[index] = offset;
+    this.#dueTimes[index] = dueAtMs;
+    this.#lanes[index] = lane;
+    this.#sizes[index] = sizeBytes;
+    this.#size += 1;
+    this.#push(index);
+  }
+
+  get(offset: Offset): WaitingRecord | undefined {
+    const index = this.#indexOf(offset);
+    return index === undefined ? undefined : this.#at(index);
+  }
+
+  /** Returns the record, or undefined if there was none. */
+  remove(offset: Offset): WaitingRecord | undefined {
+    const index = this.#indexOf(offset);
+    if (index === undefined) {
+      return undefined;
+    }
+    const record = this.#at(index);
+    this.#lanes[index] = REMOVED;
+    this.#size -= 1;
+    if (this.#length > CAPACITY_MIN && this.#size < this.#length / 2) {
+      this.#rebuild();
+    }
+    return record;
+  }
+
+  /** Returns the next record that is due, once. It stays in the index until it is removed. */
+  takeDue(nowMs: TimestampMs): WaitingRecord | undefined {
+    while (this.nextDueAtMs <= nowMs) {
+      const index = this.#pop();
+      if (this.#lanes[index] !== REMOVED) {
+        return this.#at(index);
+      }
+    }
+    return undefined;
+  }
+
+  /**
+   * Returns the first `limit` records of some lanes that follow `after`, in the order of delivery.
+   */
+  list(isWanted: (lane: number) => boolean, limit: number, after?: Place): WaitingRecord[] {
+    const found: WaitingRecord[] = [];
+    const trim = (): void => {
+      found.sort((a, b) => (precedes(a, b) ? -1 : 1));
+      found.length = Math.min(found.length, limit);
+    };
+    let boundMs = Number.POSITIVE_INFINITY;
+    for (let index = 0; index < this.#length && limit > 0; index++) {
+      const lane = this.#lanes[index] as number;
+      if (lane !== REMOVED && (this.#dueTimes[index] as number) < boundMs && isWanted(lane)) {
+        const record = this.#at(index);
+        if ((after === undefined || precedes(after, record)) && found.push(record) === 2 * limit) {
+          trim();
+          boundMs = found.at(-1)?.dueAtMs ?? boundMs;
+        }
+      }
+    }
+    trim();
+    return found;
+  }
+
+  /** Iterates over the offsets of the records before `end`, in ascending order. */
+  *offsetsBefore(end: Offset): Generator<Offset> {
+    for (let index = 0; index < this.#length && (this.#offsets[index] as number) < end; index++) {
+      if (this.#lanes[index] !== REMOVED) {
+        yield this.#offsets[index] as number;
+      }
+    }
+  }
+
+  #at(index: number): WaitingRecord {
+    return {
+      offset: this.#offsets[index] as number,
+      dueAtMs: this.#dueTimes[index] as number,
+      lane: this.#lanes[index] as number,
+      sizeBytes: this.#sizes[index] as number,
+    };
+  }
+
+  #indexOf(offset: Offset): number | undefined {
+    const offsets = this.#offsets;
+    const index = firstIndexWhere(this.#length, (at) => (offsets[at] as number) >= offset);
+    const isThere = index < this.#length && offsets[index] === offset;
+    return isThere && this.#lanes[index] !== REMOVED ? index : undefined;
+  }
+
+  /** Moves the entries that are not removed into arrays of a fitting size. */
+  #rebuild(): void {
+    const capacity = Math.max(CAPACITY_MIN, Math.ceil(this.#size * GROWTH));
+    const isInHeap = new Uint8Array(this.#length);
+    for (const index of this.#heap.subarray(0, this.#heapLength)) {
+      isInHeap[index] = 1;
+    }
+    const [offsets, dueTimes, lanes, sizes] = [
+      this.#offsets,
+      this.#dueTimes,
+      this.#lanes,
+      this.#sizes,
+    ];
+    this.#offsets = new Float64Array(capacity);
+    this.#dueTimes = new Float64Array(capacity);
+    this.#lanes = new Uint32Array(capacity);
+    this.#sizes = new Uint32Array(capacity);
+    this.#heap = new Uint32Array(capacity);
+    this.#heapLength = 0;
+    this.#length = 0;
+    for (let from = 0; from < isInHeap.length; from++) {
+      if (lanes[from] !== REMOVED) {
+        const to = this.#length++;
+        this.#offsets[to] = offsets[from] as number;
+        this.#dueTimes[to] = dueTimes[from] as number;
+        this.#lanes[to] = lanes[from] as number;
+        this.#sizes[to] = sizes[from] as number;
+        if (isInHeap[from] === 1) {
+          this.#push(to);
+        }
+      }
+    }
+  }
+
+  /** Compares two entries; of equal times the lower offset is earlier. */
+  #isEarlier(a: number, b: number): boolean {
+    const difference = (this.#dueTimes[a] as number) - (this.#dueTimes[b] as number);
+    return difference < 0 || (difference === 0 && a < b);
+  }
+
+  #push(index: number): void {
+    const heap = this.#heap;
+    let at = this.#heapLength++;
+    while (at > 0 && this.#isEarlier(index, heap[(at - 1) >> 1] as number)) {
+      heap[at] = heap[(at - 1) >> 1] as number;
+      at = (at - 1) >> 1;
+    }
+    heap[at] = index;
+  }
+
+  #pop(): number {
+    const heap = this.#heap;
+    const root = heap[0] as number;
+    const length = --this.#heapLength;
+    const moved = heap[length] as number;
+    let at = 0;
+    for (let child = 1; child < length; child = 2 * at + 1) {
+      if (child + 1 < length && this.#isEarlier(heap[child + 1] as number, heap[child] as number)) {
+        child += 1;
+      }
+      if (!this.#isEarlier(heap[child] as number, moved)) {
+        break;
+      }
+      heap[at] = heap[child] as number;
+      at = child;
+    }
+    heap[at] = moved;
+    return root;
+  }
+}

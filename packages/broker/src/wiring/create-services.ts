@@ -1,0 +1,161 @@
+import { randomUuid } from "@millrace/runtime";
+import { Audit } from "../audit/audit.js";
+import type { MonitoredOptions } from "../broker-options.js";
+import type { BrokerServices } from "../broker-services.js";
+import { GroupCoordinators } from "../coordinators/group-coordinators.js";
+import { ShardHosts } from "../coordinators/shard-hosts.js";
+import { LocalCuts } from "../cuts/local-cuts.js";
+import { Queues } from "../features/queues/queues.js";
+import { Schedulers } from "../features/scheduling/schedulers.js";
+import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "../fetching/fetch-session.js";
+import { ParkedFetches } from "../fetching/parked-fetches.js";
+import { EncodedTopics } from "../handlers/cluster/metadata.js";
+import { BrokerMetrics, unknownProcess } from "../monitoring/broker-metrics.js";
+import { ClusterStalls } from "../monitoring/cluster-stalls.js";
+import { NodeStats } from "../monitoring/node-stats.js";
+import type { Connections } from "../network/connections.js";
+import { BrokerWatch } from "../nodes/broker-watch.js";
+import { FreshMetadata } from "../nodes/fresh-metadata.js";
+import { noNodes } from "../nodes/node-requests.js";
+import { RefusedNodes } from "../nodes/refused-nodes.js";
+import { missingLogs, Registration } from "../nodes/registration.js";
+import { PartitionSet } from "../partitions/partition-set.js";
+import { ProducerIds } from "../partitions/producer-ids.js";
+import { Replication } from "../replication/replication.js";
+import { ByteBudget } from "../requests/byte-budget.js";
+import { FeatureEndpoints } from "../requests/feature-endpoints.js";
+import { Callers } from "../security/access.js";
+import { Logins } from "../security/logins.js";
+import { Quotas } from "../security/quotas.js";
+
+export interface Registered {
+  readonly partitions: PartitionSet;
+  readonly registration: Registration;
+}
+
+/** The parts of the broker that are built after its services. */
+export interface ServiceHooks {
+  connections(): Connections;
+  maxFrameBytes(): number;
+}
+
+/** Registers the broker with the controller, and opens the logs of its partitions. */
+export async function register(options: MonitoredOptions): Promise<Registered> {
+  const { logs, controller, config, nodes, runtime } = options;
+  const incarnationId = randomUuid(runtime.random);
+  const registration = new Registration({
+    clock: runtime.clock,
+    controller,
+    nodes: options.nodes ?? noNodes,
+    logger: runtime.logger,
+    stalls: runtime.stalls,
+    sessionTimeoutMs: config["broker.session.timeout.ms"],
+    createRequest: () => ({
+      nodeId: logs.nodeId,
+      incarnationId,
+      directoryId: logs.directoryId,
+      url: options.advertisedUrl ?? null,
+      nodeUrl: options.listener.secured(
+        options.nodeUrl ?? controller.image.brokers.get(logs.nodeId)?.nodeUrl ?? null,
+      ),
+      takesPlain: options.listener.takesPlain,
+      listeners: options.listener.namedUrls,
+      rack: options.rack ?? null,
+      hostId: options.hostId ?? null,
+      softwareVersion: options.softwareVersion,
+      isAfterUncleanStop: !logs.wasCleanShutdown,
+      isDiskFull: controller.image.brokers.size > 1 && logs.isDiskFull,
+      missingLogs: missingLogs(controller, logs),
+    }),
+  });
+  await registration.begin();
+  const lagMaxMs = config["replica.lag.time.max.ms"];
+  const replication =
+    nodes && new Replication({ runtime, controller, nodes, incarnationId, lagMaxMs });
+  const partitions = await PartitionSet.open({
+    runtime,
+    logs,
+    controller,
+    replication,
+    topicDefaults: config.topicDefaults,
+  });
+  return { partitions, registration };
+}
+
+export function createServices(
+  options: MonitoredOptions,
+  { partitions, registration }: Registered,
+  hooks: ServiceHooks,
+): BrokerServices {
+  const { runtime, config, controller, logs, listener, nodes = noNodes } = options;
+  const figures = options.figures ?? new BrokerMetrics();
+  const responses = new ByteBudget(config["queued.max.response.bytes"]);
+  const freshMetadata = new FreshMetadata(runtime.clock, controller);
+  const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
+  const shards = new ShardHosts({ runtime, controller, partitions, nodes });
+  const producerIds = new ProducerIds(controller);
+  const groups = new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards });
+  const schedulers = new Schedulers({ runtime, controller, partitions, nodes, producerIds });
+  const stats = new NodeStats(
+    {
+      figures,
+      traffic: partitions.traffic,
+      readProcess: options.readProcess ?? (() => unknownProcess),
+      levels: () => ({
+        connections: listener.connectionCount,
+        requestQueueBytes: hooks.connections().queuedBytes,
+        responseQueueBytes: responses.usedBytes,
+      }),
+    },
+    runtime.clock.monotonicMs(),
+  );
+  return {
+    runtime,
+    nodeId: logs.nodeId,
+    clusterId: logs.clusterId,
+    softwareVersion: options.softwareVersion,
+    config,
+    controller,
+    freshMetadata,
+    partitions,
+    registration,
+    refusedNodes: new RefusedNodes(runtime.clock),
+    stalls: new ClusterStalls({
+      clock: runtime.clock,
+      monitor: runtime.stalls,
+      controller,
+      nodes,
+    }),
+    sessions: new FetchSessions({
+      maxSessions: config["max.incremental.fetch.session.cache.slots"],
+      maxPartitions: ALL_SESSIONS_PARTITIONS_MAX,
+      evictionMs: config["min.incremental.fetch.session.eviction.ms"],
+    }),
+    replicaSessions: new WeakMap(),
+    newestReplicaSession: { number: 0 },
+    parkedFetches: new ParkedFetches(runtime.clock),
+    producerIds,
+    groups,
+    shards,
+    queues: new Queues({ runtime, controller, partitions, nodes, config, groups }),
+    schedulers,
+    cuts: new LocalCuts(runtime.clock, partitions, schedulers),
+    endpoints: new FeatureEndpoints(),
+    responses,
+    figures,
+    stats,
+    clients: hooks.connections,
+    encodedTopics: new EncodedTopics({ controller, partitions }),
+    advertisedUrl: ({ host, security }) =>
+      listener.advertisedUrl(host, { isEncrypted: security !== undefined }),
+    callers: new Callers(controller),
+    quotas: new Quotas(runtime.clock, controller),
+    logins: new Logins({ ...options, figures, freshMetadata, watch: audit }),
+    audit,
+    clusterSecret: options.clusterSecret,
+    nodes,
+    controllerLink: options.controllerLink,
+    brokerWatch: options.controllerLink && new BrokerWatch({ runtime, controller }),
+    maxFrameBytes: hooks.maxFrameBytes,
+  };
+}
