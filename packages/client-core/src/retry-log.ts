@@ -3,6 +3,7 @@
 
 import { isMillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
+import type { RetryReport } from "@millrace/runtime/internal";
 import { RateLimit } from "./connection/connection-log.js";
 import { describeError } from "./error-text.js";
 
@@ -51,6 +52,11 @@ export function logRetry(
     const fields = { ...subject, error: describeError(error), stalledMs: Math.round(forMs) };
     runtime.logger.warn(fields, `${operation} keeps failing; retrying`);
   }
+}
+
+/** Returns the report of a client's `retry` loop. */
+export function retryLog(runtime: Runtime, work: RetriedWork): RetryReport {
+  return { retrying: (error, forMs) => logRetry(runtime, work, { error, forMs }) };
 }
 
 function limitOf(runtime: Runtime, key: string): RateLimit {

@@ -1,13 +1,13 @@
 // One pass over a table's topic: loads it from the first record to the end, then follows it.
 
 import type { Consumer, ConsumerRecord } from "@millrace/client-consumer";
+import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
-import type { Clock } from "@millrace/runtime";
+import type { ClientRuntime } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import { OffsetWaits } from "./offset-waits.js";
 import type { IdentifiedRow } from "./row-decoder.js";
 import { dropTombstones, loadRow, type Row } from "./rows.js";
-
-const RETRY_MS = 200;
 
 export interface TableContent<Key, Value> {
   readonly rows: ReadonlyMap<string, Row<Key, Value>>;
@@ -34,7 +34,7 @@ export class TableReader<Key, Value> {
   hasAskedForEnds = false;
   readonly #waits: OffsetWaits;
   readonly #consumer: Consumer;
-  readonly #clock: Clock;
+  readonly #runtime: ClientRuntime;
   readonly #hooks: TableReaderHooks<Key, Value>;
   readonly #rows = new Map<string, Row<Key, Value>>();
   readonly #errors = new Map<string, MillraceError>();
@@ -43,11 +43,11 @@ export class TableReader<Key, Value> {
   #isLoaded = false;
   #isClosed = false;
 
-  constructor(consumer: Consumer, clock: Clock, hooks: TableReaderHooks<Key, Value>) {
+  constructor(consumer: Consumer, runtime: ClientRuntime, hooks: TableReaderHooks<Key, Value>) {
     this.#consumer = consumer;
-    this.#clock = clock;
+    this.#runtime = runtime;
     this.#hooks = hooks;
-    this.#waits = new OffsetWaits(consumer, clock);
+    this.#waits = new OffsetWaits(consumer, runtime.clock);
     consumer.on("gap", () => this.#isClosed || hooks.onGap());
     const fail = (error: unknown): void => void (this.#isClosed || hooks.onError(error));
     this.#follow().catch(fail);
@@ -91,17 +91,16 @@ export class TableReader<Key, Value> {
   }
 
   /** Repeats the attempt after a retriable error, until the reader closes. */
-  async #persist(attempt: () => Promise<void>): Promise<void> {
-    while (!this.#isClosed) {
-      try {
-        return await attempt();
-      } catch (error) {
-        if (!(this.#isClosed || (isMillraceError(error) && error.retriable && !error.fatal))) {
-          throw error;
-        }
-        await this.#clock.sleep(this.#isClosed ? 0 : RETRY_MS);
-      }
-    }
+  #persist(attempt: () => Promise<void>): Promise<void> {
+    return retry(
+      {
+        clock: this.#runtime.clock,
+        report: retryLog(this.#runtime, { operation: "loading a table" }),
+        isRetriable: (error) => isMillraceError(error) && error.retriable && !error.fatal,
+        isOver: () => this.#isClosed,
+      },
+      attempt,
+    );
   }
 
   /** Records of an added partition may be older than the rows, and only a load compares them. */

@@ -225,7 +225,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       from: "earliest",
       onOutOfRange: "earliest",
     });
-    return new TableReader(consumer, this.#runtime.clock, {
+    return new TableReader(consumer, this.#runtime, {
       decode: (record) => decodeRow(record, this.#types, this.#onInvalid),
       countPartitions: async () => {
         await this.#metadata.refresh([this.name]);

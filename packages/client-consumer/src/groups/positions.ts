@@ -14,8 +14,9 @@ import {
   type TopicPartition,
 } from "@millrace/protocol";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import type { GroupConfig } from "../group-options.js";
-import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
+import { FetchHealth, type FetchProblem, isRetriable } from "../partitions/contact.js";
 import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { GroupJournal, RunUnderWay } from "../processing/group-journal.js";
 import type { ResultsOutlet } from "../processing/results-outlet.js";
@@ -24,7 +25,6 @@ import type { Delivery } from "../reading/delivery.js";
 import { type Commit, type CommittedPosition, Committer } from "./committer.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import type { Member, OwnedPartition } from "./member.js";
-import { persist } from "./persist.js";
 import type { TakenPartitions } from "./taken-partitions.js";
 
 /** How long results wait for others that the same commit takes along. */
@@ -298,9 +298,15 @@ export class Positions implements GroupJournal {
     const { backoff, runtime } = this.#options;
     const { clock } = runtime;
     const untilMs = clock.monotonicMs() + withinMs;
-    const isOver = (): boolean => clock.monotonicMs() >= untilMs;
-    const onRetry = (error: unknown): void => this.#retrying(error);
-    const done = persist({ clock, backoff, isOver, onRetry }, () => this.#commitOnce(commits));
+    const done = retry(
+      {
+        clock,
+        pause: backoff,
+        isRetriable: (error) => isRetriable(error) && clock.monotonicMs() < untilMs,
+        report: { retrying: (error) => this.#retrying(error) },
+      },
+      () => this.#commitOnce(commits),
+    );
     if (!this.#options.config.autoCommit) {
       // No commit follows by itself, so the trouble ends with this one.
       done.catch(() => this.#contact.succeeded());

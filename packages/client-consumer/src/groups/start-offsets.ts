@@ -3,17 +3,17 @@
 
 import type { Backoff } from "@millrace/client-core";
 import { decodeOffsetProgress, MillraceError, type ResponseOf } from "@millrace/protocol";
+import { retry } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { GroupConfig } from "../group-options.js";
-import { FetchHealth } from "../partitions/contact.js";
+import { FetchHealth, isRetriable } from "../partitions/contact.js";
 import { partitionKey } from "../partitions/partition-state.js";
 import { FoundProgress } from "../processing/run-progress.js";
 import type { CoordinatorLink } from "./coordinator-link.js";
 import { FirstStart } from "./first-start.js";
 import { GroupTopics } from "./group-topics.js";
 import type { Member, OwnedPartition } from "./member.js";
-import { persist } from "./persist.js";
 import type { Positions } from "./positions.js";
 import type { TakenPartitions } from "./taken-partitions.js";
 
@@ -155,14 +155,18 @@ export class StartOffsets {
       operation: "looking up the group's positions",
       group: this.#options.member.groupId,
     };
-    const onRetry = (error: unknown): void => {
+    const retrying = (error: unknown): void => {
       this.#lookups.add(contact);
       contact.retrying(error, runtime, work);
     };
-    const isOver = (): boolean => this.#options.isClosed();
     try {
-      return await persist(
-        { clock: runtime.clock, backoff: this.#options.backoff, isOver, onRetry },
+      return await retry(
+        {
+          clock: runtime.clock,
+          pause: this.#options.backoff,
+          isRetriable: (error) => isRetriable(error) && !this.#options.isClosed(),
+          report: { retrying },
+        },
         attempt,
       );
     } finally {

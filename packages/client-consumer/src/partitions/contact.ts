@@ -3,7 +3,7 @@
 
 import { Backoff } from "@millrace/client-core";
 import { logRetry, type RetriedWork } from "@millrace/client-core/internal";
-import { MillraceError } from "@millrace/protocol";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 import { asMillraceError } from "./partition-failure.js";
@@ -83,6 +83,9 @@ export class FetchHealth {
     return { error, forMs: lateMs };
   }
 }
+
+/** Returns whether a repetition of the failed request may succeed. */
+export const isRetriable = (error: unknown): boolean => isMillraceError(error) && error.retriable;
 
 /** How long to rest between attempts, as the consumer's options say. */
 export function retryBackoff(

@@ -3,6 +3,7 @@
 import type { Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import type { ConsumerRecord } from "../consumer-record.js";
 import { FetchHealth, type FetchProblem } from "../partitions/contact.js";
 import type { PartitionState } from "../partitions/partition-state.js";
@@ -52,25 +53,25 @@ export class DeadLetterWriter {
   async prepare(topic: string, sources: readonly string[]): Promise<void> {
     const { backoff, outlet, runtime, signal } = this.#options;
     const { clock, logger } = runtime;
-    for (let count = 0; !signal.aborted; count++) {
-      try {
-        await outlet.prepare(topic, sources);
-        this.#preparation.succeeded();
-        return;
-      } catch (error) {
-        // By its code: the one who threw it has given up for its own part.
-        if (!isMillraceError(error) || !new MillraceError(error.code).retriable) {
-          throw error;
-        }
-        const work = { operation: "creating the dead-letter topic", topic };
-        this.#preparation.retrying(error, runtime, work);
-        if (count === 0) {
-          const fields = { topic, error: String(error) };
-          logger.warn(fields, "reading begins when the dead-letter topic can be created");
-        }
-        await clock.sleep(pauseMs(backoff, count), signal).catch(() => undefined);
+    const work = { operation: "creating the dead-letter topic", topic };
+    const retrying = (error: unknown): void => {
+      if (this.#preparation.retrying(error, runtime, work) === 0) {
+        const fields = { topic, error: String(error) };
+        logger.warn(fields, "reading begins when the dead-letter topic can be created");
       }
-    }
+    };
+    await retry(
+      {
+        clock,
+        signal,
+        isOver: () => signal.aborted,
+        pause: { delayMs: (count) => pauseMs(backoff, count) },
+        // The code decides, because a call that has given up marks its own error as final.
+        isRetriable: (error) => isMillraceError(error) && new MillraceError(error.code).retriable,
+        report: { retrying, resolved: () => this.#preparation.succeeded() },
+      },
+      () => outlet.prepare(topic, sources),
+    );
   }
 
   /**

@@ -3,6 +3,7 @@
 
 import { AbortSource } from "@millrace/client-core";
 import type { MillraceError, ResponseOf } from "@millrace/protocol";
+import { retry } from "@millrace/runtime/internal";
 import { isolationLevels } from "../consumer-config.js";
 import { CoordinatorLink } from "../groups/coordinator-link.js";
 import { FetchHealth } from "../partitions/contact.js";
@@ -38,25 +39,31 @@ export class QueueMember {
   async run(): Promise<void> {
     const { backoff, client, name } = this.#link;
     const { signal } = this.#stop;
+    const work = { operation: "joining a queue", group: name.groupId };
+    const options = {
+      clock: client.runtime.clock,
+      signal,
+      isOver: () => signal.aborted,
+      pause: backoff,
+      isRetriable: (cause: unknown) => {
+        const { code, retriable } = asMillraceError(cause);
+        return retriable && code !== "UNKNOWN_MEMBER_ID";
+      },
+      report: {
+        retrying: (error: unknown) => this.health.retrying(error, client.runtime, work),
+        resolved: () => this.health.succeeded(),
+      },
+    };
     while (!signal.aborted) {
       try {
-        await this.#heartbeat();
-        this.health.succeeded();
+        await retry(options, () => this.#heartbeat());
       } catch (cause) {
         const error = asMillraceError(cause);
-        if (signal.aborted) {
-          return;
-        }
-        if (error.code === "UNKNOWN_MEMBER_ID") {
-          this.#epoch = 0;
-        } else if (error.retriable) {
-          const work = { operation: "joining a queue", group: name.groupId };
-          const delayMs = backoff.delayMs(this.health.retrying(error, client.runtime, work));
-          await client.runtime.clock.sleep(delayMs, signal).catch(() => undefined);
-        } else {
+        if (error.code !== "UNKNOWN_MEMBER_ID") {
           this.#listener.onFatal(error);
           return;
         }
+        this.#epoch = 0;
       }
     }
   }

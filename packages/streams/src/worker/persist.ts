@@ -1,12 +1,10 @@
 // Repeats cluster operations through an outage of any length.
 
-import { throwIfAborted } from "@millrace/client-core";
-import { describeError } from "@millrace/client-core/internal";
+import { abortedError } from "@millrace/client-core";
+import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
-
-const PAUSE_MS = 200;
-const ATTEMPTS_PER_WARNING = 50;
+import { retry } from "@millrace/runtime/internal";
 
 /**
  * Decides by the code, because a call that has given up marks its own error as final. The errors of
@@ -21,22 +19,14 @@ const isTransient = (error: unknown): boolean =>
 
 /** @throws the first error that is not transient; MillraceError `ABORTED` */
 export async function persist<T>(
-  { clock, logger }: ClientRuntime,
+  runtime: ClientRuntime,
   { operation, signal }: { readonly operation: string; readonly signal: AbortSignalLike },
   attempt: () => Promise<T>,
 ): Promise<T> {
-  for (let count = 0; ; count++) {
-    throwIfAborted(signal);
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!isTransient(error)) {
-        throw error;
-      }
-      if (count % ATTEMPTS_PER_WARNING === 0) {
-        logger.warn({ error: describeError(error) }, `${operation} failed; retrying`);
-      }
-      await clock.sleep(PAUSE_MS, signal).catch(() => undefined);
-    }
+  const report = retryLog(runtime, { operation });
+  try {
+    return await retry({ clock: runtime.clock, report, signal, isRetriable: isTransient }, attempt);
+  } catch (error) {
+    throw signal.aborted && error === signal.reason ? abortedError(signal) : error;
   }
 }
