@@ -137,11 +137,8 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
    */
   async submit(request: Request): Promise<Response> {
     const { commands, topic } = this.#definition;
-    const { controller, nodes } = this.#services;
+    const { nodes } = this.#services;
     const leader = await this.locate((count) => commands.partitionOf(request, count));
-    if (leader === controller.nodeId) {
-      return await this.#execute(request);
-    }
     const command = encodeCbor(request, commands.request);
     const { body } = await nodes
       .request(leader, "coordinateTxn", { topic, command }, { channel: "control" })
@@ -152,13 +149,14 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
   }
 
   /**
-   * Executes a command that another node has forwarded.
+   * Executes a command that a node has submitted.
    * @throws MillraceError `INVALID_REQUEST` naming the field, the machine's refusal, or as `local`
    */
   async serve(command: Uint8Array): Promise<Uint8Array> {
     const { commands } = this.#definition;
     const request = decodeChecked(command, commands.request);
-    return encodeCbor(await this.#execute(request), commands.response(request));
+    const machines = this.local((count) => commands.partitionOf(request, count));
+    return encodeCbor(await commands.execute(machines, request), commands.response(request));
   }
 
   /** Refuses new commands. Resolves when the accepted ones have their responses. */
@@ -169,12 +167,6 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
       stopAll(machines);
     }
     await Promise.all(led.map(({ shard }) => shard.close()));
-  }
-
-  #execute(request: Request): Promise<Response> {
-    const { commands } = this.#definition;
-    const machines = this.local((count) => commands.partitionOf(request, count));
-    return commands.execute(machines, request);
   }
 
   #ledFor(choose: PartitionChoice): Led<Machines> {

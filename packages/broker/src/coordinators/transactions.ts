@@ -61,15 +61,12 @@ export class Transactions {
       return;
     }
     const leader = topic.partitions[partition]?.leader ?? -1;
-    if (leader === controller.nodeId) {
-      await this.markHere({ partition, topicId }, marker);
-    } else if (leader < 0) {
+    if (leader < 0) {
       throw new MillraceError("LEADER_NOT_AVAILABLE");
-    } else {
-      const { epoch: producerEpoch, isCommit: committed, ...rest } = marker;
-      const request = { ...rest, producerEpoch, committed, partition, topicId };
-      await nodes.request(leader, "writeTxnMarkers", request, { channel: "control" });
     }
+    const { epoch: producerEpoch, isCommit: committed, ...rest } = marker;
+    const request = { ...rest, producerEpoch, committed, partition, topicId };
+    await nodes.request(leader, "writeTxnMarkers", request, { channel: "control" });
   }
 
   /** As `mark`, when this node leads the partition. */

@@ -114,16 +114,13 @@ export class Cut {
     step: RequestOf<"takeCut">["step"],
     timeoutMs = RESPONSE_MS,
   ): Promise<Map<NodeId, readonly Mark[]>> {
-    const { cuts, nodeId: self, nodes } = this.#broker;
+    const { nodes } = this.#broker;
     const request = { cutId: this.id, step, topicIds: step === "pause" ? this.#topicIds : null };
     const options = { channel: "control", timeoutMs } as const;
     const responses = new Map<NodeId, readonly Mark[]>();
     const ask = async (nodeId: NodeId): Promise<void> => {
-      const marks =
-        nodeId === self
-          ? cuts.step(request)
-          : (await nodes.request(nodeId, "takeCut", request, options)).body.marks;
-      responses.set(nodeId, marks);
+      const { body } = await nodes.request(nodeId, "takeCut", request, options);
+      responses.set(nodeId, body.marks);
     };
     await Promise.allSettled(this.#nodeIds.map(ask));
     return responses;

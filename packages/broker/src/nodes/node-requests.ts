@@ -1,4 +1,4 @@
-// How one node asks another.
+// How a node asks any node of its cluster.
 
 import type { Answer } from "@millrace/client-core";
 import { type ApiName, MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
@@ -24,7 +24,10 @@ export interface NodeRequestOptions {
    * response.
    */
   readonly records?: Uint8Array | undefined;
-  /** From the call to the response, connecting included. Default 30 s. */
+  /**
+   * From the call to the response, connecting included. Default 30 s. A request to this node has
+   * no limit, because its response cannot be lost.
+   */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -32,6 +35,7 @@ export interface NodeRequestOptions {
 export interface NodeRequests {
   /**
    * One attempt. Requests of one channel to one node are sent in the order of the calls.
+   * A broker's `nodes` also accepts its own id, and then starts the handler synchronously.
    * @throws MillraceError `CONNECTION_FAILED` (never sent), `NETWORK_EXCEPTION` and
    *   `REQUEST_TIMED_OUT` (the outcome is unknown), `BROKER_NOT_AVAILABLE` (no such node),
    *   `ABORTED`, `CLOSED`, or the error that the node answered with.

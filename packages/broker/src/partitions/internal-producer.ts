@@ -8,7 +8,6 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import type { AppendOutcome, FlushWaiter } from "@millrace/storage";
-import { NODE_PRINCIPAL } from "../security/access.js";
 import {
   createInternalTopic,
   type InternalTopic,
@@ -16,7 +15,6 @@ import {
   takenByUser,
 } from "./internal-topic.js";
 import type { Partition } from "./partition.js";
-import { Sender } from "./sender.js";
 
 const ALL_REPLICAS = -1;
 const TIMEOUT_MS = 10_000;
@@ -97,10 +95,6 @@ export class InternalProducer {
   ): Promise<void> {
     const { controller, nodes } = this.#services;
     const leader = controller.image.topicsById.get(topicId)?.partitions[partition]?.leader ?? -1;
-    if (leader === controller.nodeId) {
-      await this.#sendHere(topicId, partition, batch);
-      return;
-    }
     const request = {
       acks: ALL_REPLICAS,
       timeoutMs: TIMEOUT_MS,
@@ -111,26 +105,5 @@ export class InternalProducer {
     if (produced !== undefined && produced.errorCode !== 0) {
       throw new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
     }
-  }
-
-  /** Applies the same checks as the `produce` request to another leader. */
-  async #sendHere(topicId: TopicId, partition: number, batch: Uint8Array): Promise<void> {
-    const { partitions, runtime } = this.#services;
-    const lookup = partitions.find(topicId, partition);
-    if (!lookup.ok) {
-      throw new MillraceError(lookup.error);
-    }
-    const outcome = await lookup.partition.append({
-      batch,
-      isBorrowed: false,
-      acks: ALL_REPLICAS,
-      nowMs: runtime.clock.nowMs(),
-      sender: new Sender(),
-      writer: NODE_PRINCIPAL,
-    });
-    if (!outcome.ok) {
-      throw new MillraceError(outcome.error, outcome.message);
-    }
-    await InternalProducer.whenReplicated(lookup.partition, outcome.lastOffset);
   }
 }

@@ -14,6 +14,7 @@ import { BrokerMetrics, unknownProcess } from "../monitoring/broker-metrics.js";
 import { ClusterStalls } from "../monitoring/cluster-stalls.js";
 import { NodeStats } from "../monitoring/node-stats.js";
 import type { Connections } from "../network/connections.js";
+import { AllNodes } from "../network/own-node.js";
 import { BrokerWatch } from "../nodes/broker-watch.js";
 import { FreshMetadata } from "../nodes/fresh-metadata.js";
 import { noNodes } from "../nodes/node-requests.js";
@@ -87,7 +88,8 @@ export function createServices(
   { partitions, registration }: Registered,
   hooks: ServiceHooks,
 ): BrokerServices {
-  const { runtime, config, controller, logs, listener, nodes = noNodes } = options;
+  const { runtime, config, controller, logs, listener } = options;
+  const nodes = new AllNodes(logs.nodeId, options.nodes ?? noNodes, () => services);
   const figures = options.figures ?? new BrokerMetrics();
   const responses = new ByteBudget(config["queued.max.response.bytes"]);
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
@@ -109,7 +111,7 @@ export function createServices(
     },
     runtime.clock.monotonicMs(),
   );
-  return {
+  const services: BrokerServices = {
     runtime,
     nodeId: logs.nodeId,
     clusterId: logs.clusterId,
@@ -158,4 +160,5 @@ export function createServices(
     brokerWatch: options.controllerLink && new BrokerWatch({ runtime, controller }),
     maxFrameBytes: hooks.maxFrameBytes,
   };
+  return services;
 }

@@ -7,19 +7,11 @@ import {
   MillraceError,
   type NodeId,
   type RequestOf,
-  type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
-import { joined } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import type { FetchedPartition } from "../../fetching/fetch-session.js";
-import type { NativeOperation } from "../../handlers/base/handler.js";
-import { checkPositions } from "../../handlers/records/check-positions.js";
-import { longPoll, releaseAll } from "../../handlers/records/fetch.js";
-import { listOffsets } from "../../handlers/records/list-offsets.js";
 import { COMMITTED } from "../../partitions/partition.js";
-import { createCaller } from "../../requests/caller.js";
-import { type Call, createCall } from "../../requests/operation.js";
 import type { Position } from "./cursor.js";
 
 export interface Place {
@@ -35,27 +27,7 @@ export interface Fetched {
 
 /** The time that another node may take beyond the wait that it was asked for. */
 const TRAVEL_MS = 3_000;
-
-function nodeCall(broker: BrokerServices): Call {
-  const caller = { ...createCaller(broker, { user: undefined, remoteAddress: "" }), isNode: true };
-  return { ...createCall(broker, caller), access: broker.callers.access(caller, {}) };
-}
-
-async function askLeader<Api extends "checkPositions" | "listOffsets">(
-  broker: BrokerServices,
-  leader: NodeId,
-  [api, operation]: readonly [Api, NativeOperation<Api>],
-  request: RequestOf<Api>,
-): Promise<ResponseOf<Api>> {
-  const { body } =
-    leader === broker.nodeId
-      ? await operation.handle(broker, request, nodeCall(broker))
-      : await broker.nodes.request(leader, api, request, {
-          channel: "clients",
-          timeoutMs: TRAVEL_MS,
-        });
-  return body;
-}
+const AT_ONCE = { channel: "clients", timeoutMs: TRAVEL_MS } as const;
 
 /**
  * Returns one entry for each position, in order.
@@ -76,28 +48,10 @@ export async function fetchAt(
     flushedOffset: -1,
     logStartOffset: -1,
   }));
-  const limits = { minBytes: 1, maxBytes, maxWaitMs };
-  if (leader === broker.nodeId) {
-    const { answers, slices } = await longPoll(
-      broker,
-      {
-        ...limits,
-        wanted,
-        isolation: COMMITTED,
-        session: undefined,
-        read: (partition, range) => partition.read(range),
-      },
-      nodeCall(broker),
-    );
-    const fetched = answers.map((answer) => ({
-      answer,
-      batches: joined(slices.get(answer)?.chunks ?? []),
-    }));
-    releaseAll(slices);
-    return fetched;
-  }
   const request: RequestOf<"fetch"> = {
-    ...limits,
+    minBytes: 1,
+    maxBytes,
+    maxWaitMs,
     replicaId: -1,
     isolationLevel: COMMITTED,
     sessionId: 0,
@@ -141,7 +95,7 @@ export async function checkAt(
     })),
   };
   try {
-    const body = await askLeader(broker, leader, ["checkPositions", checkPositions], request);
+    const { body } = await broker.nodes.request(leader, "checkPositions", request, AT_ONCE);
     return body.positions.map(({ leaderEpoch: epoch, offset, partition }) => ({
       partition,
       offset,
@@ -177,7 +131,7 @@ export async function listAt(
       currentLeaderEpoch: -1,
     })),
   };
-  const body = await askLeader(broker, leader, ["listOffsets", listOffsets], request);
+  const { body } = await broker.nodes.request(leader, "listOffsets", request, AT_ONCE);
   return body.partitions.map(({ errorCode, errorMessage, offset, partition }) => {
     if (errorCode !== 0) {
       throw new MillraceError(errorName(errorCode), errorMessage ?? undefined);

@@ -4,6 +4,7 @@ import { type Answer, errorFromItem } from "@millrace/client-core";
 import type { TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror } from "@millrace/controller/internal";
 import {
+  type ApiName,
   batchHeaders,
   EARLIEST_TIMESTAMP,
   type NodeId,
@@ -11,31 +12,15 @@ import {
   type ResponseOf,
   type TopicId,
 } from "@millrace/protocol";
-import { joined, queueStateSteps } from "@millrace/protocol/internal";
+import { queueStateSteps } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../../broker-services.js";
-import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
-import { nativeOperations } from "../../handlers/native-operations.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Isolation } from "../../partitions/partition.js";
-import { type Caller, createCaller } from "../../requests/caller.js";
-import { createCall } from "../../requests/operation.js";
 import type { QueueDefaults } from "../queues/queue-settings.js";
 
 const TIMEOUT_MS = 5_000;
 const READ_BYTES = 1024 * 1024;
-
-type OwnApi =
-  | "deleteGroups"
-  | "deleteRecords"
-  | "fetch"
-  | "followSchedule"
-  | "listGroups"
-  | "listOffsets"
-  | "mirrorProgress"
-  | "offsetCommit"
-  | "offsetFetch"
-  | "queueState";
 
 export type MirrorProgress = ResponseOf<"mirrorProgress">["mirrors"][number];
 export type PartitionProgress = MirrorProgress["partitions"][number];
@@ -61,14 +46,10 @@ export function demandSuccess(
 }
 
 export class OwnCluster {
-  /** This broker as the caller of its own operations. */
-  readonly caller: Caller;
   readonly #broker: BrokerServices;
 
   constructor(broker: BrokerServices) {
     this.#broker = broker;
-    const caller = createCaller(broker, { user: undefined, remoteAddress: "mirror" });
-    this.caller = Object.assign(caller, { isNode: true, number: 0 });
   }
 
   get liveBrokers(): NodeId[] {
@@ -76,19 +57,9 @@ export class OwnCluster {
     return brokers.filter(({ isFenced }) => !isFenced).map(({ nodeId }) => nodeId);
   }
 
-  async request<N extends OwnApi>(nodeId: NodeId, api: N, body: RequestOf<N>): Promise<Answer<N>> {
-    const broker = this.#broker;
-    if (nodeId !== broker.nodeId) {
-      const channel = api === "fetch" || api === "followSchedule" ? "catch-up" : "control";
-      return await broker.nodes.request(nodeId, api, body, { channel, timeoutMs: TIMEOUT_MS });
-    }
-    const access = broker.callers.access(this.caller, {});
-    const call = { ...createCall(broker, this.caller), access } as ConnectionCall;
-    const operation = nativeOperations[api] as unknown as ConnectionOperation<N>;
-    const answer = await operation.handle(broker, body, call);
-    const records = joined(answer.records ?? []);
-    answer.release?.();
-    return { body: answer.body, records };
+  request<N extends ApiName>(nodeId: NodeId, api: N, body: RequestOf<N>): Promise<Answer<N>> {
+    const channel = api === "fetch" || api === "followSchedule" ? "catch-up" : "control";
+    return this.#broker.nodes.request(nodeId, api, body, { channel, timeoutMs: TIMEOUT_MS });
   }
 
   /** Returns the reports of all brokers that respond. The others' partitions are missing. */

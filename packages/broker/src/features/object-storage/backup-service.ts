@@ -147,7 +147,7 @@ export class BackupService {
     try {
       await readBarrier(controller);
       const before = roundsOf(controller.image);
-      const round = new Round(this.#context, this.uploader, before);
+      const round = new Round(this.#context, before);
       const problem = await this.#context
         .openArchive()
         .then((archive) => round.run(archive))

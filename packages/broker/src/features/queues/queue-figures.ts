@@ -64,9 +64,6 @@ export async function describeGroupQueues(
     places.push({ topicId, partition });
   }
   const lists = [...byLeader].map(async ([leaderId, places]) => {
-    if (leaderId === broker.nodeId) {
-      return await describeLedQueues(broker, groupId, places);
-    }
     const options = { channel: "control", timeoutMs: LEADER_TIMEOUT_MS } as const;
     return await broker.nodes
       .request(leaderId, "describeQueue", { groupId, partitions: places }, options)

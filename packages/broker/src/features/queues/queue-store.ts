@@ -132,14 +132,11 @@ export class QueueStore {
   }
 
   async #ask(step: number, position: QueuePosition | null): Promise<Stored> {
-    const { controller, groups, nodes } = this.#services;
+    const { groups, nodes } = this.#services;
     const { groupId } = this.#name;
     const epochs = { stateEpoch: this.#stateEpoch, sequence: this.#sequence };
     const request = { ...this.#name, ...epochs, step, position };
     const nodeId = await groups.locate(groupId);
-    if (nodeId === controller.nodeId) {
-      return await groups.of(groupId).queueState(request);
-    }
     try {
       const options = { channel: "control", timeoutMs: REQUEST_TIMEOUT_MS } as const;
       return (await nodes.request(nodeId, "queueState", request, options)).body;

@@ -91,12 +91,21 @@ export class RegistryHost {
    * @throws RegistryError the registry's refusal
    * @throws MillraceError a retriable error while the topic has no leader
    */
-  async execute(request: SchemaRequest, caller: Requester): Promise<string> {
+  execute(request: SchemaRequest, caller: Requester): Promise<string> {
+    return this.#execute(request, caller);
+  }
+
+  /** Like `execute`, for the broker's own work, to which no ACL applies. */
+  executeAsNode(request: SchemaRequest): Promise<string> {
+    return this.#execute(request, undefined);
+  }
+
+  async #execute(request: SchemaRequest, caller: Requester | undefined): Promise<string> {
     const { errorCode, text: body } = await this.#answer(caller, {
       ...request,
       parameters: Array.from(request.parameters, ([name, value]) => ({ name, value })),
-      user: forwardedUserOf(caller.credentials.user),
-      isNode: caller.isNode,
+      user: forwardedUserOf(caller?.credentials.user),
+      isNode: caller?.isNode ?? true,
     });
     if (errorCode !== 0) {
       throw new RegistryError(errorCode, body);
@@ -104,7 +113,7 @@ export class RegistryHost {
     return body;
   }
 
-  async #answer(caller: Requester, given: Command): Promise<RegistryResponse> {
+  async #answer(caller: Requester | undefined, given: Command): Promise<RegistryResponse> {
     const { controller, freshMetadata, runtime } = this.#broker;
     const topic = () => controller.image.topicsByName.get(SCHEMAS_TOPIC);
     if (topic() === undefined) {
@@ -126,7 +135,7 @@ export class RegistryHost {
     return await this.#host.submit(given);
   }
 
-  async #submitPatiently(caller: Requester, given: Command): Promise<RegistryResponse> {
+  async #submitPatiently(caller: Requester | undefined, given: Command): Promise<RegistryResponse> {
     const { clock } = this.#broker.runtime;
     const deadlineMs = clock.monotonicMs() + FAILOVER_WAIT_MS;
     for (;;) {
@@ -134,7 +143,7 @@ export class RegistryHost {
         return await this.#host.submit(given);
       } catch (error) {
         const isRetriable = isMillraceError(error) && error.retriable;
-        if (!isRetriable || !caller.isOpen || clock.monotonicMs() >= deadlineMs) {
+        if (!isRetriable || caller?.isOpen === false || clock.monotonicMs() >= deadlineMs) {
           throw error;
         }
         await clock.sleep(RETRY_MS);

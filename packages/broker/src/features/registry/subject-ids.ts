@@ -16,8 +16,6 @@ const FRESH_MS = 2_000;
 const REFRESH_TIMEOUT_MS = 200;
 const KNOWN_MAX = 10_000;
 
-const brokerItself = { isNode: true, isOpen: true, credentials: { user: undefined } } as const;
-
 const parameterOf = (id: SchemaId): [string, string] =>
   typeof id === "number"
     ? ["id", String(id)]
@@ -69,7 +67,7 @@ export class SubjectIds implements SubjectLookup {
     const parameters = new Map([parameterOf(id), ["deleted", "true"]]);
     const request = { operation: "listSchemaSubjects", subject: "", parameters, body: "" } as const;
     try {
-      return JSON.parse(await this.#registry.execute(request, brokerItself));
+      return JSON.parse(await this.#registry.executeAsNode(request));
     } catch (error) {
       if (error instanceof RegistryError && error.status === 404) {
         return [];

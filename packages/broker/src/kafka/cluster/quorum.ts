@@ -17,7 +17,7 @@ async function quorumOf(
   call: KafkaCall,
 ): Promise<ResponseOf<"describeQuorum">> {
   const { body: own } = await describeNatively.handle(broker, {}, call);
-  if (own.controllerId < 0 || own.controllerId === broker.nodeId) {
+  if (own.controllerId < 0) {
     return own;
   }
   return await broker.nodes

@@ -6,7 +6,6 @@ import { errorCode } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
 import type { BrokerServices } from "../../broker-services.js";
 import { commitOffsets as commitNatively } from "../../handlers/groups/groups.js";
-import { listOffsets } from "../../handlers/records/list-offsets.js";
 import { namedTopic, ofGroup } from "../../requests/authorization.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "../translation/handler.js";
@@ -24,7 +23,6 @@ type Committed = RequestOf<"offsetCommit">["topics"][number];
 async function definite(
   broker: BrokerServices,
   { name, partitions }: Committed,
-  call: KafkaCall,
 ): Promise<Committed> {
   const topic = topicOf(broker, name);
   const resolve = async (entry: Committed["partitions"][number]): Promise<typeof entry> => {
@@ -39,10 +37,9 @@ async function definite(
       currentLeaderEpoch: -1,
     };
     const request = { isolationLevel: 0, partitions: [wanted] };
-    const { body } =
-      leader === broker.nodeId
-        ? await listOffsets.handle(broker, request, call)
-        : await broker.nodes.request(leader, "listOffsets", request, { channel: "control" });
+    const { body } = await broker.nodes.request(leader, "listOffsets", request, {
+      channel: "control",
+    });
     return { ...entry, committedOffset: body.partitions[0]?.offset ?? entry.committedOffset };
   };
   return { name, partitions: await Promise.all(partitions.map(resolve)) };
@@ -80,7 +77,7 @@ export async function commitOffsets(
   const member = memberId === "" ? {} : { memberId, instanceId: groupInstanceId };
   const topics = request.topics.every(isDefinite)
     ? request.topics
-    : await Promise.all(request.topics.map((topic) => definite(broker, topic, call)));
+    : await Promise.all(request.topics.map((topic) => definite(broker, topic)));
   return await translated(broker, topics, {
     ask: (topicId, { partitionIndex: partition, ...committed }) => ({
       topicId,

@@ -36,7 +36,7 @@ async function allVersions(
 export const sourceVersions = (registry: SourceRegistry): Promise<Version[]> =>
   allVersions((query) => registry.get(`/schemas?${query.map((pair) => pair.join("=")).join("&")}`));
 
-export const ownVersions = ({ own, registry }: MirrorServices): Promise<Version[]> =>
+export const ownVersions = ({ registry }: MirrorServices): Promise<Version[]> =>
   allVersions(async (query) => {
     const request = {
       operation: "listSchemas",
@@ -44,7 +44,7 @@ export const ownVersions = ({ own, registry }: MirrorServices): Promise<Version[
       parameters: new Map(query),
       body: "",
     } as const;
-    return JSON.parse(await registry.execute(request, own.caller));
+    return JSON.parse(await registry.executeAsNode(request));
   });
 
 export const versionEntry = (value: Version): Entry => [
@@ -54,7 +54,7 @@ export const versionEntry = (value: Version): Entry => [
 
 /** Returns the registry's reason if it refuses the entries. */
 export async function importEntries(
-  { broker, own, registry }: MirrorServices,
+  { broker, registry }: MirrorServices,
   entries: readonly Entry[],
 ): Promise<string | undefined> {
   const collected = new SchemaImport(broker.runtime.compute);
@@ -69,7 +69,7 @@ export async function importEntries(
         parameters: new Map(),
         body,
       } as const;
-      await registry.execute(request, own.caller);
+      await registry.executeAsNode(request);
     }
     return undefined;
   } catch (error) {

@@ -6,7 +6,7 @@ import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import { UPLOADED_PARTITIONS_MAX } from "@millrace/protocol/internal";
 import { randomUuid } from "@millrace/runtime";
 import type { SnapshotPartition } from "./formats.js";
-import { type BackupContext, problemText, type Uploader } from "./uploader.js";
+import { type BackupContext, problemText } from "./uploader.js";
 
 /** A partition that fails this often is named in the snapshot, with its previous copy. */
 const ATTEMPTS = 3;
@@ -22,11 +22,9 @@ interface Task {
 
 export class RoundUploads {
   readonly #context: BackupContext;
-  readonly #uploader: Uploader;
 
-  constructor(context: BackupContext, uploader: Uploader) {
+  constructor(context: BackupContext) {
     this.#context = context;
-    this.#uploader = uploader;
   }
 
   /** Returns each partition's copy after its upload, and why it is not up to date. */
@@ -90,10 +88,8 @@ export class RoundUploads {
     const options = { channel: "client-waits", signal } as const;
     for (;;) {
       this.assertController();
-      const { problems } =
-        nodeId === broker.nodeId
-          ? await this.#uploader.upload(job)
-          : (await broker.nodes.request(nodeId, "uploadPartitions", job, options)).body;
+      const { problems } = (await broker.nodes.request(nodeId, "uploadPartitions", job, options))
+        .body;
       if (problems !== null) {
         return problems;
       }

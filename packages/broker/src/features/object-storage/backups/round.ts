@@ -16,7 +16,7 @@ import { recoverGeneration, tiersOf } from "../tiers.js";
 import { type Archive, vanishedDirectory } from "./archive.js";
 import type { SnapshotPartition } from "./formats.js";
 import { RoundUploads } from "./round-uploads.js";
-import type { BackupContext, Uploader } from "./uploader.js";
+import type { BackupContext } from "./uploader.js";
 
 /** The last attempt makes a backup even if its cut lacks partitions, and names those. */
 const CUT_ATTEMPTS = 5;
@@ -50,9 +50,9 @@ export class Round {
   readonly #uploads: RoundUploads;
   #isFull: boolean;
 
-  constructor(context: BackupContext, uploader: Uploader, before: BackupRounds) {
+  constructor(context: BackupContext, before: BackupRounds) {
     this.#context = context;
-    this.#uploads = new RoundUploads(context, uploader);
+    this.#uploads = new RoundUploads(context);
     this.#isFull = before.fullRequested > before.served;
     this.claimed = before.claimed;
     this.timeMs = context.broker.runtime.clock.nowMs();
