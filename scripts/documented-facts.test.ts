@@ -1,15 +1,37 @@
 // Facts that the docs repeat from the code.
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { NEWEST_KNOWN } from "../packages/controller/src/image/metadata-version.js";
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), "utf8");
 
+const layout = JSON.parse(read("scripts/dependency-rules.json")).folders["@millrace/broker"];
+const featureFolders: string[] = layout.nested.features.order;
+
+const foldersIn = (path: string) =>
+  readdirSync(new URL(`../${path}`, import.meta.url), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && !["internal", "testing"].includes(entry.name))
+    .map(({ name }) => name)
+    .sort();
+
+it("the broker's folder rule names exactly its folders", () => {
+  expect(foldersIn("packages/broker/src")).toEqual(layout.order.toSorted());
+  expect(foldersIn("packages/broker/src/features")).toEqual(featureFolders.toSorted());
+});
+
 it("the broker's README lists its folders in the order of their imports", () => {
-  const { order } = JSON.parse(read("scripts/dependency-rules.json")).folders["@millrace/broker"];
-  const rows = read("packages/broker/README.md").matchAll(/^\| `([a-z-]+)\/` \|/gm);
-  expect(Array.from(rows, ([, folder]) => folder)).toEqual(order);
+  const rows = read("packages/broker/README.md").matchAll(/^\| `([a-z/-]+)\/` \|/gm);
+  const features = featureFolders.map((folder) => `features/${folder}`);
+  expect(Array.from(rows, ([, folder]) => folder)).toEqual([...layout.order, ...features]);
+});
+
+it("the architecture's picture shows the broker's folders in the order of their imports", () => {
+  const [, picture = ""] =
+    /^packages\/broker\/src\n(.*?)```/ms.exec(read("docs/architecture.md")) ?? [];
+  const [features, ...others] = layout.order;
+  const shown = Array.from(picture.matchAll(/([a-z-]+)\//g), ([, folder]) => folder);
+  expect(shown).toEqual([features, ...featureFolders, ...others]);
 });
 
 it("the page on formats has a row for each metadata.version", () => {

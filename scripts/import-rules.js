@@ -19,13 +19,18 @@ export function folderProblem(layout, from, to) {
   }
   const folderOf = (path) => (path.includes("/") ? path.split("/")[0] : undefined);
   const [source, target] = [folderOf(from), folderOf(to)];
+  const isOpen = layout?.open.includes(from.replace(/\.ts$/, "")) === true;
+  if (isOpen && layout.hiddenFromOpen?.includes(target)) {
+    return `${to}: every folder may import ${from}, so it must not import from ${target}/`;
+  }
   // The entry `/internal` re-exports from every folder, as the index does.
   const isEntry = source === undefined || source === "internal";
   if (layout === undefined || isEntry || TEST_FOLDERS.has(source)) {
     return undefined;
   }
-  if (layout.importFeatures?.includes(from) && target === "features") {
-    return undefined;
+  const nested = layout.nested?.[source];
+  if (nested !== undefined && source === target) {
+    return folderProblem({ ...nested, within: source }, from, to);
   }
   const place = layout.order.indexOf(source);
   if (place < 0) {

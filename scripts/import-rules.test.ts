@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { folderProblem, importCycles } from "./import-rules.js";
 
@@ -20,4 +21,19 @@ it("applies a folder rule within one folder of a package", () => {
   expect(isRefused("node/tls/tls-dial.ts", "node/node-runtime.js")).toBe(true);
   expect(isRefused("node/tls/tls-dial.ts", "network.js")).toBe(false);
   expect(isRefused("sim/pipe.ts", "sim/prng.js")).toBe(false);
+});
+
+it("keeps features out of the broker's core, and orders them among each other", () => {
+  const rules = readFileSync(new URL("dependency-rules.json", import.meta.url), "utf8");
+  const layout = JSON.parse(rules).folders["@millrace/broker"];
+  const isRefused = (from: string, to: string) => folderProblem(layout, from, to) !== undefined;
+  for (const folder of layout.order.filter((each: string) => each !== "features")) {
+    expect(isRefused(`${folder}/any.ts`, "features/queues/queues.js"), folder).toBe(true);
+  }
+  expect(isRefused("broker-services.ts", "features/queues/queues.js")).toBe(true);
+  expect(isRefused("broker.ts", "features/start-features.js")).toBe(false);
+  expect(isRefused("features/queues/queues.ts", "partitions/partition.js")).toBe(false);
+  expect(isRefused("features/mirrors/topics.ts", "features/queues/queues.js")).toBe(false);
+  expect(isRefused("features/queues/queues.ts", "features/mirrors/topics.js")).toBe(true);
+  expect(isRefused("features/queues/queues.ts", "features/list.js")).toBe(true);
 });

@@ -8,8 +8,7 @@ import type { BrokerConfig } from "./config/broker-config.js";
 import type { GroupCoordinators } from "./coordinators/group-coordinators.js";
 import type { ShardHosts } from "./coordinators/shard-hosts.js";
 import type { LocalCuts } from "./cuts/local-cuts.js";
-import type { Queues } from "./features/queues/queues.js";
-import type { Schedulers } from "./features/scheduling/schedulers.js";
+import type { Extensions } from "./extensions.js";
 import type { FetchSessions } from "./fetching/fetch-session.js";
 import type { ParkedFetches } from "./fetching/parked-fetches.js";
 import type { NewestSession, ReplicaSession } from "./fetching/replica-session.js";
@@ -25,7 +24,6 @@ import type { Registration } from "./nodes/registration.js";
 import type { PartitionSet } from "./partitions/partition-set.js";
 import type { ProducerIds } from "./partitions/producer-ids.js";
 import type { ByteBudget } from "./requests/byte-budget.js";
-import type { FeatureEndpoints } from "./requests/feature-endpoints.js";
 import type { Callers } from "./security/access.js";
 import type { ClusterSecret } from "./security/cluster-secret.js";
 import type { Logins } from "./security/logins.js";
@@ -61,12 +59,8 @@ export interface BrokerServices {
   readonly groups: GroupCoordinators;
   /** The hosts of all replicated state machines. */
   readonly shards: ShardHosts;
-  /** The share groups in the partitions that this node leads. */
-  readonly queues: Queues;
-  /** The delayed records that this node delivers. */
-  readonly schedulers: Schedulers;
   readonly cuts: LocalCuts;
-  readonly endpoints: FeatureEndpoints;
+  readonly extensions: Extensions;
   readonly responses: ByteBudget;
   readonly figures: BrokerMetrics;
   readonly stats: NodeStats;

@@ -9,34 +9,27 @@ import type { Log } from "@millrace/storage";
 import type { BrokerOptions, MonitoredOptions } from "./broker-options.js";
 import type { BrokerServices } from "./broker-services.js";
 import { effectiveBrokerConfig } from "./config/broker-config.js";
-import { httpApiFeature } from "./features/http-api/feature.js";
-import { mirrorsFeature } from "./features/mirrors/feature.js";
-import { backupsFeature } from "./features/object-storage/feature.js";
-import { queuesFeature } from "./features/queues/feature.js";
-import { schemaRegistryFeature } from "./features/registry/feature.js";
-import { RegistryHost } from "./features/registry/registry-host.js";
-import { schedulingFeature } from "./features/scheduling/feature.js";
+import { type StartedFeatures, startFeatures } from "./features/start-features.js";
 import { problemsOf } from "./handlers/cluster/describe-cluster.js";
 import { KafkaConnection } from "./kafka/connection.js";
 import { CaughtUp } from "./monitoring/caught-up.js";
 import { describeStall } from "./monitoring/cluster-stalls.js";
 import type { BrokerStatus, Health } from "./monitoring/health.js";
 import { MetricsText } from "./monitoring/metrics-text.js";
-import { ClientConnection } from "./network/connection.js";
 import { Connections } from "./network/connections.js";
 import { clientUrls } from "./nodes/node-url.js";
 import { within } from "./util/within.js";
-import { auditFeature } from "./wiring/audit.js";
-import { clientsFeature } from "./wiring/clients.js";
+import { auditPart } from "./wiring/audit.js";
+import { clientsPart } from "./wiring/clients.js";
 import { createServices, type Registered, register } from "./wiring/create-services.js";
-import type { Feature, WaitFor } from "./wiring/feature.js";
-import { groupsFeature } from "./wiring/groups.js";
+import { groupsPart } from "./wiring/groups.js";
 import { Housekeeping } from "./wiring/housekeeping.js";
-import { membershipFeature } from "./wiring/membership.js";
-import { monitoringFeature } from "./wiring/monitoring.js";
-import { partitionsFeature } from "./wiring/partitions.js";
-import { shardsFeature } from "./wiring/shards.js";
-import { storageFeature } from "./wiring/storage.js";
+import { membershipPart } from "./wiring/membership.js";
+import { monitoringPart } from "./wiring/monitoring.js";
+import type { Part, WaitFor } from "./wiring/part.js";
+import { partitionsPart } from "./wiring/partitions.js";
+import { shardsPart } from "./wiring/shards.js";
+import { storagePart } from "./wiring/storage.js";
 
 /** The time that connections get to read their last responses. */
 const CLOSE_GRACE_MS = 1000;
@@ -49,7 +42,8 @@ export class Broker {
   readonly #services: BrokerServices;
   readonly #housekeeping: Housekeeping;
   readonly #connections: Connections;
-  readonly #features: readonly Feature[];
+  readonly #parts: readonly Part[];
+  readonly #features: StartedFeatures;
   readonly #startedAtMs: number;
   #currentStatus: BrokerStatus = "starting";
   /** The broker has handed its leaderships to other brokers, if there are any. */
@@ -67,30 +61,29 @@ export class Broker {
     this.#housekeeping = new Housekeeping({ ...runtime, logger: this.#logger });
     this.#services = createServices(options, registered, {
       connections: () => this.#connections,
+      operations: () => this.#features.operations,
       maxFrameBytes: () => this.#maxFrameBytes,
     });
+    const context = { ...this.#services, logs, status: () => this.#currentStatus };
+    const features = startFeatures({ ...context, servesHttpApi: options.servesHttpApi ?? true });
+    Object.assign(registered.extensions, features.extensions);
+    this.#features = features;
     this.#connections = new Connections({
       broker: this.#services,
+      operations: features.operations,
       logger: this.#logger,
       isStopping: () => !this.#isServing,
     });
-    const context = { ...this.#services, logs, status: () => this.#currentStatus };
-    const registry = new RegistryHost(context);
-    this.#features = [
-      clientsFeature(context, this.#connections, listener),
-      mirrorsFeature(context, registry),
-      backupsFeature(context, registry),
-      groupsFeature(context),
-      schemaRegistryFeature(context, registry),
-      queuesFeature(context),
-      schedulingFeature(context),
-      httpApiFeature(context, registry.encoders, options.servesHttpApi ?? true),
-      shardsFeature(context),
-      auditFeature(context),
-      storageFeature(context),
-      membershipFeature(context),
-      partitionsFeature(context),
-      monitoringFeature(context),
+    this.#parts = [
+      clientsPart(context, this.#connections, listener),
+      ...features.parts,
+      groupsPart(context),
+      shardsPart(context),
+      auditPart(context),
+      storagePart(context),
+      membershipPart(context),
+      partitionsPart(context),
+      monitoringPart(context),
     ];
     this.failed = logs.failed.then((failure) => this.#fail(failure));
   }
@@ -162,8 +155,8 @@ export class Broker {
   /** Returns this node's metrics in Prometheus' text format. */
   async metrics(withPartitions: boolean): Promise<string> {
     const text = new MetricsText();
-    for (const feature of this.#features) {
-      await feature.metrics?.(text, { withPartitions });
+    for (const part of this.#parts) {
+      await part.metrics?.(text, { withPartitions });
     }
     return text.toString();
   }
@@ -171,17 +164,20 @@ export class Broker {
   #run(): void {
     this.#adjustFrameLimit();
     this.#services.partitions.onChange(() => this.#adjustFrameLimit());
-    for (const task of this.#features.flatMap(({ timers = [] }) => timers)) {
+    for (const task of this.#parts.flatMap(({ timers = [] }) => timers)) {
       this.#housekeeping.start(task);
     }
     this.#currentStatus = "running";
     this.#services.logins.warnOfGaps();
     const { listener, siblings } = this.#options;
     listener.serve({
-      onConnection: (connection, name) =>
-        this.#connections.accept(connection, ClientConnection, name),
+      onConnection: (connection, name) => this.#connections.accept(connection, name),
       onKafkaConnection: (connection, name) =>
-        this.#connections.accept(connection, KafkaConnection, name),
+        this.#connections.accept(
+          connection,
+          name,
+          (options) => new KafkaConnection(options, this.#features.kafkaApis),
+        ),
       hasSeat: () => this.#connections.hasSeat,
       queuedBytes: () => this.#connections.queuedBytes,
       health: () => siblings?.health(this.health()) ?? this.health(),
@@ -190,7 +186,7 @@ export class Broker {
         return (await siblings?.metrics(own, withPartitions)) ?? own;
       },
       guards: this.#services,
-      routes: this.#features.flatMap(({ routes = [] }) => routes),
+      routes: this.#parts.flatMap(({ routes = [] }) => routes),
       otherUrls: (name) => clientUrls(this.#options.controller.image, name),
     });
   }
@@ -220,15 +216,15 @@ export class Broker {
       this.#hasResigned = true;
     }
     await listener.stopAccepting();
-    for (const feature of this.#features) {
-      feature.drain?.();
+    for (const part of this.#parts) {
+      part.drain?.();
     }
     const waitFor: WaitFor = (work, problem) =>
       within(runtime.clock, timeoutMs, work).catch(() => this.#logger.warn({}, problem));
     await waitFor(this.#connections.whenIdle(), "timed out waiting for the requests in flight");
     await listener.close(hasFailed ? 0 : CLOSE_GRACE_MS);
-    for (const feature of this.#features) {
-      await feature.close?.(waitFor);
+    for (const part of this.#parts) {
+      await part.close?.(waitFor);
     }
     await this.#housekeeping.stop();
     this.#services.registration.stop();

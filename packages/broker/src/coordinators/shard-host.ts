@@ -1,7 +1,7 @@
 // Runs state machines on the partitions of an internal topic: creates the topic, loads a shard for
 // each partition that this node leads, resigns with the leadership, and forwards commands.
 
-import type { MetadataRecord, TopicImage } from "@millrace/controller";
+import type { TopicImage } from "@millrace/controller";
 import { Shard } from "@millrace/coordinator";
 import {
   encodeCbor,
@@ -19,6 +19,7 @@ import {
   type InternalTopicServices,
   takenByUser,
 } from "../partitions/internal-topic.js";
+import type { Leaderships, LeaderWork } from "../partitions/leaderships.js";
 import type { Partition } from "../partitions/partition.js";
 import { PartitionLog } from "./partition-log.js";
 import type { HostedMachines, PartitionChoice, ShardDefinition } from "./shard-definition.js";
@@ -33,7 +34,7 @@ const topicConfig = {
   "segment.bytes": String(100 * 1024 * 1024),
 };
 
-interface Led<Machines> {
+interface Led<Machines> extends LeaderWork {
   readonly log: PartitionLog;
   readonly shard: Shard;
   readonly machines: Machines;
@@ -56,11 +57,12 @@ function stopAll(machines: HostedMachines): void {
 export class ShardHost<Machines extends HostedMachines, Request, Response> {
   readonly #definition: ShardDefinition<Machines, Request, Response>;
   readonly #services: InternalTopicServices;
-  readonly #led = new Map<Partition, Led<Machines>>();
-  readonly #unsubscribe: () => void;
+  readonly #led: Leaderships<Led<Machines>>;
   #creation: Promise<void> | undefined;
   /** The id of a user's topic that has this topic's name and holds the user's records. */
   #takenTopicId: TopicId | undefined;
+  /** The topic at the last use. A user's new topic with this name is loaded only when it is used. */
+  #usedTopicId: TopicId | undefined;
 
   /** Begins to load the shards that this node leads. */
   constructor(
@@ -69,18 +71,23 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
   ) {
     this.#definition = definition;
     this.#services = services;
-    this.#unsubscribe = services.controller.subscribe((records) => this.#followLeaders(records));
-    this.#leadAll();
+    this.#usedTopicId = this.#topic()?.topicId;
+    this.#led = services.partitions.whileLeading(
+      ({ topic, topicId }) =>
+        topic === definition.topic &&
+        (topicId === this.#usedTopicId || this.#topic()?.isInternal === true),
+      (partition) => this.#lead(partition),
+    );
   }
 
   /** Returns the machines of the shards that are loaded or loading. */
   opened(): readonly Machines[] {
-    return Array.from(this.#led.values(), ({ machines }) => machines);
+    return this.#led.all().map(({ machines }) => machines);
   }
 
   /** Returns the machines of all partitions that this node leads, and opens missing shards. */
   all(): readonly Machines[] {
-    this.#leadAll();
+    this.#use();
     return this.opened();
   }
 
@@ -161,8 +168,8 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
 
   /** Refuses new commands. Resolves when the accepted ones have their responses. */
   async close(): Promise<void> {
-    this.#unsubscribe();
-    const led = [...this.#led.values()];
+    this.#led.detach();
+    const led = this.#led.all();
     for (const { machines } of led) {
       stopAll(machines);
     }
@@ -186,7 +193,12 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
             `${topic.name}-${number} cannot be used at the moment: ${lookup.error}`,
           );
     }
-    return this.#lead(lookup.partition);
+    this.#use();
+    const led = this.#led.get(lookup.partition);
+    if (led === undefined) {
+      throw new MillraceError("COORDINATOR_NOT_AVAILABLE", "the broker is stopping");
+    }
+    return led;
   }
 
   #assertOurs(): void {
@@ -203,52 +215,18 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
     const { partitions, topic: name } = this.#definition;
     const config = { ...topicConfig, ...this.#definition.config };
     await createInternalTopic({ name, partitions, config }, this.#services);
-    this.#leadAll();
+    this.#use();
   }
 
-  #followLeaders(records: readonly MetadataRecord[]): void {
+  #use(): void {
     const topicId = this.#topic()?.topicId;
-    const hasMoved = records.some(
-      ({ kind, body }) =>
-        (kind === "partitionChange" && body.topicId === topicId) ||
-        (kind === "removeTopic" && body.topicId === this.#takenTopicId),
-    );
-    if (hasMoved) {
-      for (const [partition, led] of this.#led) {
-        if (
-          !partition.isLeading ||
-          partition.topicId !== topicId ||
-          partition.leaderEpoch !== led.log.epoch
-        ) {
-          this.#resign(partition, led);
-        }
-      }
-      this.#leadAll();
-    }
-  }
-
-  #resign(partition: Partition, { log, machines }: Led<Machines>): void {
-    this.#led.delete(partition);
-    this.#services.runtime.stalls?.resolved(this.#loadingOf(partition));
-    stopAll(machines);
-    log.lose();
-  }
-
-  #leadAll(): void {
-    const topic = this.#topic();
-    for (const { partition } of topic?.partitions ?? []) {
-      const lookup = this.#services.partitions.find(topic?.topicId ?? "", partition);
-      if (lookup.ok) {
-        this.#lead(lookup.partition);
-      }
+    if (topicId !== this.#usedTopicId) {
+      this.#usedTopicId = topicId;
+      this.#led.refresh();
     }
   }
 
   #lead(partition: Partition): Led<Machines> {
-    const known = this.#led.get(partition);
-    if (known !== undefined) {
-      return known;
-    }
     const log = new PartitionLog(partition);
     const shard = new Shard({
       runtime: this.#services.runtime,
@@ -260,14 +238,17 @@ export class ShardHost<Machines extends HostedMachines, Request, Response> {
       maxWaiting: WAITING_MAX,
     });
     const parts = { log, shard, machines: this.#definition.machines(shard, log.epoch) };
-    const led = { ...parts, loaded: this.#load(partition, parts) };
-    this.#led.set(partition, led);
-    return led;
+    const stop = (): void => {
+      this.#services.runtime.stalls?.resolved(this.#loadingOf(partition));
+      stopAll(parts.machines);
+      log.lose();
+    };
+    return { ...parts, stop, loaded: this.#load(partition, parts) };
   }
 
   async #load(
     partition: Partition,
-    { log, machines, shard }: Omit<Led<Machines>, "loaded">,
+    { log, machines, shard }: Omit<Led<Machines>, "loaded" | "stop">,
   ): Promise<void> {
     try {
       await log.whenFlushed();

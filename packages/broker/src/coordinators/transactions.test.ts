@@ -158,7 +158,7 @@ it("has its client try again when the coordinator's node cannot be reached", asy
   const topic = { partitions: [{ partition: 0, leader: 2 }] };
   const services = {
     controller: { nodeId: 1, image: { topicsByName: { get: () => topic } }, subscribe: () => {} },
-    partitions: { find: () => ({ ok: false }) },
+    partitions: { whileLeading: () => {} },
     nodes: { request: () => Promise.reject(unreachable) },
   } as unknown as GroupCoordinatorsOptions;
   const { transactions } = new GroupCoordinators({ ...services, shards: new ShardHosts(services) });

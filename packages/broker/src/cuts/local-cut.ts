@@ -3,10 +3,9 @@
 
 import type { ResponseOf } from "@millrace/protocol";
 import type { Clock, Timer } from "@millrace/runtime";
-import type { Scheduler } from "../features/scheduling/scheduler.js";
 import type { LogHold } from "../partitions/log-holds.js";
 import type { Partition } from "../partitions/partition.js";
-import { type UnfinishedWork, unfinishedWork } from "./unfinished-work.js";
+import { type CutScheduler, type UnfinishedWork, unfinishedWork } from "./unfinished-work.js";
 
 export type Mark = ResponseOf<"takeCut">["marks"][number];
 
@@ -24,7 +23,7 @@ export interface LocalCutOptions {
   readonly clock: Clock;
   /** null: all topics, for a backup. */
   readonly topicIds: ReadonlySet<string> | null;
-  readonly schedulers: readonly Scheduler[];
+  readonly schedulers: readonly CutScheduler[];
 }
 
 export class LocalCut {

@@ -2,9 +2,9 @@
 
 import type { RequestOf } from "@millrace/protocol";
 import type { Clock } from "@millrace/runtime";
-import type { Schedulers } from "../features/scheduling/schedulers.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import { LocalCut, type Mark } from "./local-cut.js";
+import type { CutScheduler } from "./unfinished-work.js";
 
 /** Cuts that are never released must not pile up. */
 const CUTS_MAX = 64;
@@ -14,10 +14,10 @@ const RETENTION_WAIT_MS = 60_000;
 export class LocalCuts {
   readonly #clock: Clock;
   readonly #partitions: PartitionSet;
-  readonly #schedulers: Schedulers;
+  readonly #schedulers: () => readonly CutScheduler[];
   readonly #cuts = new Map<string, LocalCut>();
 
-  constructor(clock: Clock, partitions: PartitionSet, schedulers: Schedulers) {
+  constructor(clock: Clock, partitions: PartitionSet, schedulers: () => readonly CutScheduler[]) {
     this.#schedulers = schedulers;
     this.#clock = clock;
     this.#partitions = partitions;
@@ -57,7 +57,7 @@ export class LocalCuts {
     const isBackup = topicIds === null;
     // A cluster makes one backup at a time, so an earlier one has lost its controller.
     this.#abandon((cut) => (cut.isBackup ? isBackup : this.#cuts.size >= CUTS_MAX));
-    const options = { clock: this.#clock, topicIds, schedulers: this.#schedulers.all() };
+    const options = { clock: this.#clock, topicIds, schedulers: this.#schedulers() };
     this.#cuts.set(cutId, new LocalCut([...this.#partitions], options));
   }
 

@@ -3,22 +3,36 @@
 
 import type { Offset, ResponseOf } from "@millrace/protocol";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
-import type { Scheduler } from "../features/scheduling/scheduler.js";
 import type { Partition } from "../partitions/partition.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
 type DeliveryName = Reading["delivered"][number];
 
+/** The scheduler of one partition of the delayed records, as a cut sees it. */
+export interface CutScheduler {
+  readonly partition: Partition;
+  /** Whether the lanes know all that earlier leaders have written. */
+  readonly isLoaded: boolean;
+  readonly lanes: readonly (Pick<DeliveryName, "topicId" | "partition"> & {
+    readonly inFlight:
+      | (Pick<DeliveryName, "producerId" | "baseSequence"> & {
+          readonly offsets: readonly Offset[];
+        })
+      | undefined;
+  })[];
+  tokensAt(offsets: readonly Offset[]): Promise<string[]>;
+}
+
 export interface UnfinishedWork extends Pick<Reading, "delivered" | "open"> {
   readonly deliveries: readonly (DeliveryName & {
-    readonly scheduler: Scheduler;
+    readonly scheduler: CutScheduler;
     readonly offsets: readonly Offset[];
   })[];
 }
 
 export function unfinishedWork(
   partitions: readonly Partition[],
-  schedulers: readonly Scheduler[],
+  schedulers: readonly CutScheduler[],
 ): UnfinishedWork {
   const topicIds = new Set(partitions.map(({ topicId }) => topicId));
   return {

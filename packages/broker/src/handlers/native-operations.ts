@@ -1,12 +1,9 @@
-// The operations of the native protocol. Each module exports its operations under their API names.
-// An API of the protocol without an operation does not compile.
+// The operations of the native protocol. Each module of the core exports its operations under their
+// API names, and the features add theirs.
 
 import { type ApiName, apis } from "@millrace/protocol";
-import * as mirrors from "../features/mirrors/operations.js";
-import * as backups from "../features/object-storage/operations.js";
-import * as queues from "../features/queues/operations.js";
-import * as schemaRegistry from "../features/registry/operations.js";
-import * as scheduling from "../features/scheduling/operations.js";
+import type { BrokerServices } from "../broker-services.js";
+import { missingFeature } from "../util/missing-feature.js";
 import * as alterConfigs from "./admin/alter-configs.js";
 import * as createPartitions from "./admin/create-partitions.js";
 import * as createTopics from "./admin/create-topics.js";
@@ -39,47 +36,63 @@ import * as users from "./security/users.js";
 import * as initProducerId from "./transactions/init-producer-id.js";
 import * as transactions from "./transactions/transactions.js";
 
-type Operations = { readonly [N in ApiName]: ConnectionOperation<N> };
+export type NativeOperations = { readonly [N in ApiName]: ConnectionOperation<N, BrokerServices> };
 
-const exported: Operations = {
-  ...acls,
-  ...alterConfigs,
-  ...authenticate,
-  ...checkPositions,
-  ...createPartitions,
-  ...createTopics,
-  ...cuts,
-  ...deleteRecords,
-  ...deleteTopics,
-  ...describeCluster,
-  ...describeConfigs,
-  ...describeStats,
-  ...describeTopics,
-  ...fetch,
-  ...followers,
-  ...forwardProduce,
-  ...groups,
-  ...hello,
-  ...initProducerId,
-  ...listOffsets,
-  ...metadata,
-  ...mirrors,
-  ...backups,
-  ...nodes,
-  ...produce,
-  ...queues,
-  ...quorum,
-  ...quotas,
-  ...replicas,
-  ...scheduling,
-  ...schemaRegistry,
-  ...stalls,
-  ...tokens,
-  ...transactions,
-  ...users,
-};
+const modules = [
+  acls,
+  alterConfigs,
+  authenticate,
+  checkPositions,
+  createPartitions,
+  createTopics,
+  cuts,
+  deleteRecords,
+  deleteTopics,
+  describeCluster,
+  describeConfigs,
+  describeStats,
+  describeTopics,
+  fetch,
+  followers,
+  forwardProduce,
+  groups,
+  hello,
+  initProducerId,
+  listOffsets,
+  metadata,
+  nodes,
+  produce,
+  quorum,
+  quotas,
+  replicas,
+  stalls,
+  tokens,
+  transactions,
+  users,
+] as const satisfies readonly Partial<NativeOperations>[];
 
-/** The operations by API name, without the other exports of their modules. */
-export const nativeOperations = Object.fromEntries(
-  (Object.keys(apis) as ApiName[]).map((name) => [name, exported[name]]),
-) as Operations;
+type Module = (typeof modules)[number];
+type NamesIn<Exports> = Exports extends unknown ? keyof Exports : never;
+export type CoreApiName = ApiName & NamesIn<Module>;
+
+/** The core's operations by API name. */
+export const coreOperations: {
+  readonly [N in CoreApiName]: Extract<Module, Record<N, unknown>>[N];
+} = Object.assign({}, ...modules);
+
+const unserved = (name: ApiName): ConnectionOperation<ApiName, unknown> => ({
+  authorize: apis[name].caller === "node" ? { callers: "nodes" } : {},
+  audit: "none",
+  quota: "time",
+  handle() {
+    throw missingFeature(name);
+  },
+});
+
+/** Returns an operation for every API. An API whose feature is missing gets one that says so. */
+export function nativeOperations(ofFeatures: Partial<NativeOperations>): NativeOperations {
+  const served: Partial<NativeOperations> = { ...coreOperations, ...ofFeatures };
+  return Object.fromEntries(
+    (Object.keys(apis) as ApiName[]).map((name) => [name, served[name] ?? unserved(name)]),
+  ) as NativeOperations;
+}

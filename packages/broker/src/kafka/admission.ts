@@ -3,7 +3,8 @@
 
 import { type ApiName, type RequestHeader, readRequestHeader } from "@millrace/kafka-protocol";
 import { wireErrorOf } from "../util/wire-error.js";
-import { apiOfKey, needsNoLogin, servedApi } from "./dispatch.js";
+import { servedApi } from "./dispatch.js";
+import type { KafkaApis } from "./kafka-operations.js";
 import { unservedReason } from "./unserved.js";
 
 export interface Admitted {
@@ -17,7 +18,11 @@ export interface Refused {
 }
 
 /** Returns the request's API and header, or the reason to close the connection. */
-export function admit(message: Uint8Array, mustAuthenticate: boolean): Admitted | Refused {
+export function admit(
+  served: KafkaApis,
+  message: Uint8Array,
+  mustAuthenticate: boolean,
+): Admitted | Refused {
   let header: RequestHeader;
   try {
     header = readRequestHeader(message);
@@ -26,12 +31,12 @@ export function admit(message: Uint8Array, mustAuthenticate: boolean): Admitted 
       reason: `${wireErrorOf(error).message}: check that the client speaks Kafka's protocol`,
     };
   }
-  const name = servedApi(header);
+  const name = servedApi(served, header);
   if (name === undefined) {
-    const api = apiOfKey(header.apiKey);
+    const api = served.nameOf(header.apiKey);
     return { reason: unservedReason(header, api), api };
   }
-  if (mustAuthenticate && !needsNoLogin(name)) {
+  if (mustAuthenticate && !served.needsNoLogin(name)) {
     const remedy = "give the client SASL, with the mechanism SCRAM-SHA-256";
     return { reason: `${name} before a login: ${remedy}`, api: name };
   }

@@ -17,6 +17,7 @@ import type { Held } from "../network/outstanding.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import { type Admitted, admit } from "./admission.js";
 import { type Answered, serve } from "./dispatch.js";
+import type { KafkaApis } from "./kafka-operations.js";
 import { loginStep } from "./security/sasl.js";
 import type { KafkaCall } from "./translation/handler.js";
 import { cut, NAME_LENGTH_MAX } from "./translation/text-limits.js";
@@ -52,6 +53,7 @@ interface Received extends Admitted, Held {
 
 export class KafkaConnection extends BaseConnection {
   readonly keepsSessions = true;
+  readonly #apis: KafkaApis;
   readonly #logger: Logger;
   /** Requests that cannot be served yet. */
   readonly #waiting: Received[] = [];
@@ -66,8 +68,9 @@ export class KafkaConnection extends BaseConnection {
   #hasLoggedRefusal = false;
   #expectsBareTokens = false;
 
-  constructor(options: ConnectionOptions) {
+  constructor(options: ConnectionOptions, apis: KafkaApis) {
     super(options, NO_LIMITS);
+    this.#apis = apis;
     const { config, runtime } = options.broker;
     this.#logger = options.logger.child({ remoteAddress: this.remoteAddress, protocol: "kafka" });
     if (this.credentials.mustAuthenticate) {
@@ -86,7 +89,7 @@ export class KafkaConnection extends BaseConnection {
     const atMs = this.noteArrival(message);
     const admitted = this.#expectsBareTokens
       ? BARE_LOGIN
-      : admit(message, this.credentials.mustAuthenticate);
+      : admit(this.#apis, message, this.credentials.mustAuthenticate);
     if ("reason" in admitted) {
       this.clientId ??= decoder.decode(clientIdBytes(message).subarray(0, NAME_LENGTH_MAX));
       this.#refuse(admitted.reason, admitted.api);
@@ -194,7 +197,7 @@ export class KafkaConnection extends BaseConnection {
       const answer =
         header === BARE_TOKEN
           ? this.#serveBareToken(message)
-          : serve(this.options.broker, { name, header, message, createCall });
+          : serve(this.options.broker, this.#apis, { name, header, message, createCall });
       if (answer instanceof Promise) {
         answer.then(finish).catch((error: unknown) => {
           this.#logger.error({ error }, "a response could not be sent");

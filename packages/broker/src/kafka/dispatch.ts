@@ -11,17 +11,10 @@ import { errorCode, isMillraceError } from "@millrace/protocol";
 import type { BrokerServices } from "../broker-services.js";
 import { sizeOf } from "../network/dispatch.js";
 import { execute } from "../requests/execute.js";
-import { withEntryChecks } from "./allowed-entries.js";
-import { kafkaOperations } from "./kafka-operations.js";
+import type { KafkaApis } from "./kafka-operations.js";
 import { problemOf } from "./translation/errors.js";
 import type { KafkaAnswer, KafkaCall, KafkaOperation } from "./translation/handler.js";
 import { identifierProblem } from "./translation/text-limits.js";
-
-const names = Object.keys(kafkaOperations) as ApiName[];
-const namesByKey = new Map(names.map((name) => [apis[name].key, name]));
-const operations = Object.fromEntries(
-  names.map(<N extends ApiName>(name: N) => [name, withEntryChecks<N>(kafkaOperations[name])]),
-) as typeof kafkaOperations;
 
 export interface Answered {
   /** The response to send; undefined when the client expects none. */
@@ -37,19 +30,15 @@ const isInRange = (name: ApiName, version: number): boolean =>
  * The API, when it is served in this version; else the connection is closed, as Kafka does: there
  * is no error to send. ApiVersions is served in every version (KIP-511).
  */
-export function servedApi({ apiKey, apiVersion }: RequestHeader): ApiName | undefined {
-  const name = namesByKey.get(apiKey);
+export function servedApi(
+  served: KafkaApis,
+  { apiKey, apiVersion }: RequestHeader,
+): ApiName | undefined {
+  const name = served.nameOf(apiKey);
   return name === "apiVersions" || (name !== undefined && isInRange(name, apiVersion))
     ? name
     : undefined;
 }
-
-/** Returns the API of this key, in whatever versions it is served. */
-export const apiOfKey = (apiKey: number): ApiName | undefined => namesByKey.get(apiKey);
-
-/** Whether the API is served before a required login. */
-export const needsNoLogin = (name: ApiName): boolean =>
-  operations[name].authorize.callers === "anyone";
 
 export interface KafkaRequest<N extends ApiName> {
   readonly name: N;
@@ -64,13 +53,14 @@ export interface KafkaRequest<N extends ApiName> {
  */
 export function serve<N extends ApiName>(
   broker: BrokerServices,
+  served: KafkaApis,
   { name, header, message, createCall }: KafkaRequest<N>,
 ): Answered | Promise<Answered> {
   if (!isInRange(name, header.apiVersion)) {
     return { chunks: unknownVersion(header) };
   }
   const { clientId, body: request } = decodeRequest(name, header.apiVersion, message);
-  const operation: KafkaOperation<N> = operations[name];
+  const operation: KafkaOperation<N> = served.operation(name);
   type Reply = Answered & { readonly body: KafkaAnswer<N> };
   const encode = (body: KafkaAnswer<N>): Reply => ({
     body,

@@ -1,16 +1,13 @@
-// The operations of Kafka's protocol. ApiVersions advertises exactly these.
+// The operations of Kafka's protocol: the core's, and those that the features add. ApiVersions
+// advertises exactly these.
 
-import type { ApiName } from "@millrace/kafka-protocol";
-import { shareAcknowledge, shareFetch } from "../features/queues/kafka/share-fetch.js";
-import { shareGroupDescribe, shareGroupHeartbeat } from "../features/queues/kafka/share-groups.js";
-import {
-  alterShareGroupOffsets,
-  deleteShareGroupOffsets,
-  describeShareGroupOffsets,
-} from "../features/queues/kafka/share-offsets.js";
+import { type ApiName, apis } from "@millrace/kafka-protocol";
+import type { BrokerServices } from "../broker-services.js";
+import { demandFeature } from "../util/missing-feature.js";
 import { alterConfigs, incrementalAlterConfigs } from "./admin/alter-configs.js";
 import { describeConfigs } from "./admin/describe-configs.js";
 import { createPartitions, createTopics, deleteTopics } from "./admin/topic-admin.js";
+import { withEntryChecks } from "./allowed-entries.js";
 import { apiVersions } from "./cluster/api-versions.js";
 import { describeCluster } from "./cluster/cluster.js";
 import { alterReplicaLogDirs, describeLogDirs } from "./cluster/log-directories.js";
@@ -53,7 +50,9 @@ import {
 } from "./transactions/transactions.js";
 import type { KafkaOperation } from "./translation/handler.js";
 
-export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N> } = {
+export type KafkaOperations = { readonly [N in ApiName]: KafkaOperation<N, BrokerServices> };
+
+export const coreKafkaOperations = {
   produce,
   fetch,
   listOffsets,
@@ -68,7 +67,6 @@ export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N> } = {
   describeGroups,
   listGroups,
   saslHandshake,
-  apiVersions: apiVersions(() => Object.keys(kafkaOperations)),
   createTopics,
   deleteTopics,
   deleteRecords,
@@ -100,15 +98,47 @@ export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N> } = {
   listTransactions,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
-  shareGroupHeartbeat,
-  shareGroupDescribe,
-  shareFetch,
-  shareAcknowledge,
-  describeShareGroupOffsets,
-  alterShareGroupOffsets,
-  deleteShareGroupOffsets,
   describeClientQuotas,
   alterClientQuotas,
   describeUserScramCredentials,
   alterUserScramCredentials,
-};
+} satisfies Partial<KafkaOperations>;
+
+export type CoreKafkaApiName = keyof typeof coreKafkaOperations | "apiVersions";
+
+/** The APIs that one broker serves. */
+export class KafkaApis {
+  readonly #operations: Partial<KafkaOperations>;
+  readonly #namesByKey: ReadonlyMap<number, ApiName>;
+
+  constructor(ofFeatures: Partial<KafkaOperations>) {
+    const served: Partial<KafkaOperations> = {
+      ...coreKafkaOperations,
+      ...ofFeatures,
+      apiVersions: apiVersions(() => names),
+    };
+    const names = (Object.keys(served) as ApiName[]).sort((a, b) => apis[a].key - apis[b].key);
+    this.#namesByKey = new Map(names.map((name) => [apis[name].key, name]));
+    this.#operations = Object.fromEntries(
+      names.map(<N extends ApiName>(name: N) => [
+        name,
+        withEntryChecks<N>(served[name] as KafkaOperations[N]),
+      ]),
+    );
+  }
+
+  /** Returns the API of this key, in whatever versions it is served. */
+  nameOf(apiKey: number): ApiName | undefined {
+    return this.#namesByKey.get(apiKey);
+  }
+
+  /** Returns the operation of an API that `nameOf` has returned. */
+  operation<N extends ApiName>(name: N): KafkaOperations[N] {
+    return demandFeature<KafkaOperations[N]>(this.#operations[name], name);
+  }
+
+  /** Whether the API is served before a required login. */
+  needsNoLogin(name: ApiName): boolean {
+    return this.#operations[name]?.authorize.callers === "anyone";
+  }
+}

@@ -11,6 +11,7 @@ import type {
 } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { CallConnection } from "../handlers/base/handler.js";
+import type { NativeOperations } from "../handlers/native-operations.js";
 import { Sender } from "../partitions/sender.js";
 import type { ByteBudget, ConnectionBudgets } from "../requests/byte-budget.js";
 import type { Steps } from "../requests/caller.js";
@@ -25,6 +26,7 @@ export interface ConnectionOptions {
   readonly number: number;
   readonly connection: AcceptedConnection;
   readonly broker: BrokerServices;
+  readonly operations: NativeOperations;
   readonly budgets: ConnectionBudgets;
   /** The budgets of the cluster's nodes, separate so that clients cannot delay them. */
   readonly nodeBudgets: ConnectionBudgets;

@@ -238,7 +238,7 @@ export class ClientConnection extends BaseConnection {
       }
     };
     try {
-      const answer = dispatch(this.options.broker, { api, correlationId, body, call });
+      const answer = dispatch(this.options, { api, correlationId, body, call });
       if (answer instanceof Promise) {
         answer.then(finish, refuse).catch((error: unknown) => {
           this.#logger.error({ api, error }, "a response could not be sent");

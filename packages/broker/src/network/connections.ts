@@ -8,6 +8,7 @@ import { changesUser, endsToken } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { AcceptedConnection, ConnectionEvents, Logger } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
+import type { NativeOperations } from "../handlers/native-operations.js";
 import { ByteBudget, type ConnectionBudgets } from "../requests/byte-budget.js";
 import type { User } from "../security/login.js";
 import { RepeatedWarnings, UnauthenticatedLogger } from "../util/repeated-warnings.js";
@@ -25,6 +26,7 @@ const LAST_ANSWER_MS = 100;
 
 export interface ConnectionsOptions {
   readonly broker: BrokerServices;
+  readonly operations: NativeOperations;
   readonly logger: Logger;
   /** While true requests are answered with BROKER_NOT_AVAILABLE. */
   readonly isStopping: () => boolean;
@@ -91,19 +93,20 @@ export class Connections {
     );
   }
 
+  /** `createKafkaClient` is present for a client that speaks Kafka's protocol. */
   accept(
     connection: AcceptedConnection,
-    Client: new (options: ConnectionOptions) => BaseConnection,
-    listenerName?: string,
+    listenerName: string | undefined,
+    createKafkaClient?: (options: ConnectionOptions) => BaseConnection,
   ): ConnectionEvents {
-    const { broker, isStopping, logger } = this.#options;
+    const { broker, isStopping, logger, operations } = this.#options;
     broker.figures.openedConnections += 1;
     const { hasSeat } = this;
     const { certified, refusal } = hasSeat ? this.#certified(connection) : {};
     const mustAuthenticate =
       !hasSeat || refusal !== undefined || (broker.logins.isRequired && certified === undefined);
     // That protocol cannot say why a connection is closed, so its clients come again and again.
-    const speaksKafka = Client !== ClientConnection;
+    const speaksKafka = createKafkaClient !== undefined;
     // Without a free slot only a node may connect, and no node speaks Kafka's protocol. That
     // protocol also has no response for a bad certificate.
     if (speaksKafka && (!hasSeat || refusal !== undefined)) {
@@ -128,10 +131,12 @@ export class Connections {
         client.becomeKnown();
       },
     });
-    const client: BaseConnection = new Client({
+    const create = createKafkaClient ?? ((options) => new ClientConnection(options));
+    const client: BaseConnection = create({
       number: ++this.#acceptedCount,
       connection,
       broker,
+      operations,
       budgets: this.#budgets,
       nodeBudgets: this.#nodeBudgets,
       turns: this.#turns,

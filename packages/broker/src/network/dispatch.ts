@@ -13,7 +13,7 @@ import {
 import { type Logger, printable } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { Answer, ConnectionCall, ConnectionOperation } from "../handlers/base/handler.js";
-import { nativeOperations } from "../handlers/native-operations.js";
+import type { NativeOperations } from "../handlers/native-operations.js";
 import { execute } from "../requests/execute.js";
 import { wireErrorOf } from "../util/wire-error.js";
 
@@ -46,10 +46,13 @@ export const sizeOf = ({
  * @throws MillraceError (also as a rejection) the error to answer with
  */
 export function dispatch<N extends ApiName>(
-  broker: BrokerServices,
+  {
+    broker,
+    operations,
+  }: { readonly broker: BrokerServices; readonly operations: NativeOperations },
   { api, body, call, correlationId }: Dispatched<N>,
 ): Reply | Promise<Reply> {
-  const operation: ConnectionOperation<N> = nativeOperations[api];
+  const operation: ConnectionOperation<N> = operations[api];
   const request = body.as(apis[api].request, "body") as RequestOf<N>;
   const encode = ({ body, items, records, release }: Answer<N>): Reply => {
     broker.figures.answered(api, broker.runtime.clock.monotonicMs() - call.startedAtMs);

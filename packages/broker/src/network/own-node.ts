@@ -13,7 +13,7 @@ import {
 import { joined } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../broker-services.js";
 import type { Answer, CallConnection, ConnectionOperation } from "../handlers/base/handler.js";
-import { nativeOperations } from "../handlers/native-operations.js";
+import type { NativeOperations } from "../handlers/native-operations.js";
 import type { NodeRequestOptions, NodeRequests } from "../nodes/node-requests.js";
 import { createCaller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
@@ -22,18 +22,23 @@ import { Peer } from "./peer.js";
 
 const ignore = (): void => {};
 
+interface Server {
+  readonly broker: BrokerServices;
+  readonly operations: NativeOperations;
+}
+
 /** Sends requests to every node of the cluster, and serves those for this node itself. */
 export class AllNodes implements NodeRequests {
   readonly #nodeId: NodeId;
   readonly #others: NodeRequests;
-  readonly #broker: () => BrokerServices;
+  readonly #server: () => Server;
   #caller: CallConnection | undefined;
 
-  /** @param broker returns the services, which are built after this object because they use it */
-  constructor(nodeId: NodeId, others: NodeRequests, broker: () => BrokerServices) {
+  /** @param server returns the parts that are built after this object, because they use it */
+  constructor(nodeId: NodeId, others: NodeRequests, server: () => Server) {
     this.#nodeId = nodeId;
     this.#others = others;
-    this.#broker = broker;
+    this.#server = server;
   }
 
   request<Name extends ApiName>(
@@ -56,10 +61,10 @@ export class AllNodes implements NodeRequests {
     request: RequestOf<Name>,
     records: Uint8Array | undefined,
   ): Promise<Received<Name>> {
-    const broker = this.#broker();
+    const { broker, operations } = this.#server();
     this.#caller ??= nodeCaller(broker);
     const caller = this.#caller;
-    const operation: ConnectionOperation<Name> = nativeOperations[api];
+    const operation: ConnectionOperation<Name> = operations[api];
     // The records are lent, as those of a connection are: the sender may reuse them afterwards.
     const call = { ...createCall(broker, caller, records), caller, releaseRecords: ignore };
     try {

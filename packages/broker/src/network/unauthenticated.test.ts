@@ -8,7 +8,7 @@ import {
 } from "@millrace/kafka-protocol";
 import { type ApiName, apis } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import { needsNoLogin } from "../kafka/dispatch.js";
+import { kafkaOperations } from "../testing/declared-operations.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import { BROKER_URL, type RunningBroker, World } from "../testing/simulated-broker.js";
 import { WireClient } from "../testing/wire-client.js";
@@ -78,6 +78,8 @@ describe("an unauthenticated client", () => {
   it("is served no API of Kafka's protocol but those that let it in", () =>
     run(async ({ world }) => {
       const names = Object.keys(kafkaApis) as KafkaApiName[];
+      const needsNoLogin = (name: KafkaApiName) =>
+        kafkaOperations[name].authorize.callers === "anyone";
       expect(names.filter(needsNoLogin).sort()).toEqual([
         "apiVersions",
         "saslAuthenticate",

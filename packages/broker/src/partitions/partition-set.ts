@@ -25,6 +25,7 @@ import { ConfirmedLogs } from "./confirmed-logs.js";
 import { mayBeOfEarlierLife } from "./earlier-life.js";
 import { ExpiredBatches } from "./expired-batches.js";
 import { inParallel } from "./in-parallel.js";
+import { Leaderships, type LeaderWork } from "./leaderships.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
 import { type BatchChecks, Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
@@ -32,12 +33,19 @@ import type { SubjectLookup } from "./schema-check.js";
 import { Traffic } from "./traffic.js";
 import type { Tiering } from "./whole-log.js";
 
+/** The calls from partitions into features. */
+export interface PartitionExtensions {
+  readonly subjects?: SubjectLookup;
+  readonly remoteLogs?: Tiering["remote"];
+}
+
 export interface PartitionSetOptions {
   readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "diagnostics" | "logger" | "stalls">;
   readonly logs: LogManager;
   readonly controller: ClusterMetadata;
   /** Absent on a node that is alone. */
   readonly replication?: Replication | undefined;
+  readonly extensions?: PartitionExtensions;
   readonly topicDefaults: Readonly<Record<string, string>>;
 }
 
@@ -76,9 +84,7 @@ const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
-  readonly tiering: Tiering;
-  /** The schema registry sets `subjects` when it starts. */
-  readonly schemas: { subjects?: SubjectLookup } = {};
+  readonly #tiering: Tiering;
   readonly #expiredBatches: ExpiredBatches;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
@@ -88,11 +94,15 @@ export class PartitionSet {
   readonly #removals: LogRemovals;
   readonly #confirmed: ConfirmedLogs;
   readonly #configListeners = new Set<() => void>();
+  readonly #leaderships = new Set<Leaderships<LeaderWork>>();
+  /** The partitions whose changes the leaderships have yet to follow. */
+  readonly #changed = new Set<Partition>();
   readonly #unsubscribe: () => void;
 
   private constructor(options: PartitionSetOptions) {
     this.#options = options;
-    this.tiering = { runtime: options.runtime, controller: options.controller, remote: undefined };
+    const { controller, extensions, runtime } = options;
+    this.#tiering = { runtime, controller, remote: () => extensions?.remoteLogs?.() };
     this.#logger = options.runtime.logger.child({ component: "partitions" });
     this.#expiredBatches = new ExpiredBatches(options.runtime.clock, this.#logger);
     this.#contents = new CompressedContents(options.runtime);
@@ -228,6 +238,27 @@ export class PartitionSet {
     this.#configListeners.add(listener);
   }
 
+  /**
+   * Calls `start` for each partition that this node leads and that passes `filter`, now and later,
+   * and stops that work when either ends. The filter runs again when a partition's role or
+   * configuration changes. Neither function may throw.
+   */
+  whileLeading<Work extends LeaderWork>(
+    filter: (partition: Partition) => boolean,
+    start: (partition: Partition) => Work,
+  ): Leaderships<Work> {
+    const leaderships: Leaderships<Work> = new Leaderships({
+      nodeId: this.#options.controller.nodeId,
+      hosted: this,
+      filter,
+      start,
+      onDetached: () => this.#leaderships.delete(leaderships),
+    });
+    this.#leaderships.add(leaderships);
+    leaderships.refresh();
+    return leaderships;
+  }
+
   /** Tries again what failed before (a full disk, say). */
   retryMissing(): void {
     for (const [topicId, topic] of this.#topics) {
@@ -283,8 +314,23 @@ export class PartitionSet {
     for (const name of reconfigured) {
       this.#reconfigure(name);
     }
+    this.#announceChanges();
+  }
+
+  /** Runs after a whole batch of records, so that new work sees all of them applied. */
+  #announceChanges(): void {
+    for (const partition of this.#changed) {
+      this.#changed.delete(partition);
+      this.#followLeadership(partition);
+    }
     for (const listener of this.#configListeners) {
       listener();
+    }
+  }
+
+  #followLeadership(partition: Partition): void {
+    for (const leaderships of this.#leaderships) {
+      leaderships.follow(partition);
     }
   }
 
@@ -297,6 +343,7 @@ export class PartitionSet {
     if (partition === undefined || hosted === undefined) {
       return isReplica ? "missing" : undefined;
     }
+    this.#changed.add(hosted);
     if (isReplica) {
       hosted.update(partition);
     } else if (topic !== undefined) {
@@ -313,8 +360,9 @@ export class PartitionSet {
     const hosted = image && this.#topics.get(image.topicId);
     if (hosted !== undefined) {
       const config = this.config(name);
-      for (const partition of hosted.partitions) {
-        partition?.updateConfig(config);
+      for (const partition of hosted.partitions.filter((each) => each !== undefined)) {
+        partition.updateConfig(config);
+        this.#changed.add(partition);
       }
     }
   }
@@ -380,19 +428,22 @@ export class PartitionSet {
       compute: runtime.compute,
       contents: this.#contents,
       producers: this.#producers,
-      schemas: this.schemas,
+      schemas: this.#options.extensions ?? {},
       expired: this.#expiredBatches,
       readOnlyReason: (id) => readOnlyReason(controller.image, id),
     };
     const { replication } = this.#options;
     const { traffic } = hosted;
-    hosted.partitions[image.partition] = new Partition(log, current, {
+    const partition = new Partition(log, current, {
       checks,
       replication,
       traffic,
-      tiering: this.tiering,
+      tiering: this.#tiering,
       changes: runtime.diagnostics.channel("millrace:partition"),
+      onSuspension: (changed) => this.#followLeadership(changed),
     });
+    hosted.partitions[image.partition] = partition;
+    this.#followLeadership(partition);
   }
 
   async #openLog(
@@ -410,8 +461,9 @@ export class PartitionSet {
       return;
     }
     this.#topics.delete(topicId);
-    for (const partition of topic.partitions) {
-      partition?.remove();
+    for (const partition of topic.partitions.filter((each) => each !== undefined)) {
+      partition.remove();
+      this.#changed.add(partition);
     }
     const logs = topic.pending.then(() =>
       topic.partitions.flatMap((partition) => (partition === undefined ? [] : [partition.log])),

@@ -87,6 +87,8 @@ export interface PartitionOptions {
   readonly tiering?: Tiering;
   /** The diagnostics channel for changes of the role and the offsets. */
   readonly changes?: DiagnosticsChannel | undefined;
+  /** Runs when a truncation suspends the role, and when it ends. */
+  readonly onSuspension?: (partition: Partition) => void;
 }
 
 /** The dependencies that a partition needs to validate a batch. */
@@ -126,6 +128,7 @@ export class Partition {
   /** Undefined on a node that is alone, which takes a cut within one turn of its event loop. */
   readonly #pause: WatermarkPause | undefined;
   readonly #checks: BatchChecks;
+  readonly #onSuspension: PartitionOptions["onSuspension"];
   #changes: DiagnosticsChannel | undefined;
   readonly #role: PartitionRole;
   #image: PartitionImage;
@@ -136,7 +139,14 @@ export class Partition {
   constructor(
     log: Log,
     image: PartitionImage,
-    { changes, checks, replication, tiering, traffic = new Traffic() }: PartitionOptions,
+    {
+      changes,
+      checks,
+      onSuspension,
+      replication,
+      tiering,
+      traffic = new Traffic(),
+    }: PartitionOptions,
   ) {
     this.topic = log.topic;
     this.topicId = log.topicId;
@@ -145,6 +155,7 @@ export class Partition {
     this.traffic = traffic;
     this.#image = image;
     this.#checks = checks;
+    this.#onSuspension = onSuspension;
     this.#pause = replication && new WatermarkPause();
     const leaderEpoch = (): number => this.leaderEpoch;
     this.wholeLog = new WholeLog(log, { tiering, leaderEpoch, notify: () => this.#notify() });
@@ -254,6 +265,7 @@ export class Partition {
 
   async #whileSuspended(truncate: () => Promise<void>): Promise<void> {
     this.#role.suspend();
+    this.#onSuspension?.(this);
     try {
       await truncate();
     } finally {
@@ -261,6 +273,7 @@ export class Partition {
         this.#role.resume(this.#image);
         this.#align();
         this.#notify();
+        this.#onSuspension?.(this);
       }
     }
   }

@@ -2,9 +2,10 @@
 // behind the id is not decoded.
 
 import { textBytes } from "@millrace/client-core";
-import { MillraceError, ProtocolError } from "@millrace/protocol";
+import { ProtocolError } from "@millrace/protocol";
 import type { VisitedRecord } from "@millrace/protocol/internal";
 import type { LogConfig } from "@millrace/storage";
+import { demandFeature } from "../util/missing-feature.js";
 import { idHeaders, idOf, type SchemaId } from "./schema-ids.js";
 
 type Part = keyof typeof idHeaders;
@@ -69,12 +70,10 @@ export class SchemaCheck {
 
   /** @throws MillraceError `INVALID_RECORD`, or a retriable error */
   async confirm(subjects: SubjectLookup | undefined): Promise<void> {
-    if (subjects === undefined) {
-      throw new MillraceError("LEADER_NOT_AVAILABLE", "the broker is starting");
-    }
+    const registry = demandFeature(subjects, "schemas");
     for (const [part, ids] of this.#ids) {
       for (const [id, index] of ids) {
-        if (!(await subjects.has(`${this.#topic}-${part}`, id))) {
+        if (!(await registry.has(`${this.#topic}-${part}`, id))) {
           throw this.#refusal(part, index, `has the schema id ${id}`);
         }
       }

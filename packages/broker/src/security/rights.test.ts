@@ -18,11 +18,12 @@ import {
 } from "@millrace/protocol";
 import { describe, expect, it, vi } from "vitest";
 import { loadMirrors } from "../features/mirrors/feature.js";
-import { nativeOperations } from "../handlers/native-operations.js";
-import { kafkaOperations } from "../kafka/kafka-operations.js";
+import type { ConnectionOptions } from "../network/base-connection.js";
+import { ClientConnection } from "../network/connection.js";
 import { createCaller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
 import { createCall } from "../requests/operation.js";
+import { kafkaOperations, nativeOperations } from "../testing/declared-operations.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import {
   BROKER_URL,
@@ -625,23 +626,22 @@ describe("the rights of the native protocol", () => {
 async function withoutConnection(world: World, username: string) {
   const client = await WireClient.open(world.clientRuntime.network, BROKER_URL);
   await logIn(world, client, username);
-  // The broker shows its services to handlers only.
-  const handle = vi.spyOn(nativeOperations.metadata, "handle");
+  // The broker shows its services and operations to connections only.
+  const onMessage = vi.spyOn(ClientConnection.prototype, "onMessage");
   await client.request("metadata", { topics: [], topicIds: [] });
-  const [broker, , { caller: connection }] = handle.mock.calls[0] as Parameters<
-    typeof nativeOperations.metadata.handle
-  >;
-  handle.mockRestore();
+  const connection = onMessage.mock.contexts[0] as { options: ConnectionOptions };
+  const { broker, credentials, operations } = connection.options;
+  onMessage.mockRestore();
   return async (
     name: ApiName,
     request: unknown,
     { isLoggedIn = true, records = new Uint8Array(0) as Uint8Array } = {},
   ) => {
-    const user = isLoggedIn ? connection.credentials.user : undefined;
+    const user = isLoggedIn ? credentials.user : undefined;
     const caller = createCaller(broker, { user, remoteAddress: "client:1" });
     return await execute<unknown, { body: unknown }, { error: string; body?: unknown }>(
       broker,
-      nativeOperations[name] as never,
+      operations[name] as never,
       {
         name,
         request,

@@ -1,7 +1,7 @@
 // The audit log: its last entries are written before the partitions close.
 
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
-export const auditFeature = ({ audit }: FeatureContext): Feature => ({
+export const auditPart = ({ audit }: PartContext): Part => ({
   close: (waitFor) => waitFor(audit.close(), "timed out flushing the audit log"),
 });

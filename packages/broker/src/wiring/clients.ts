@@ -5,15 +5,15 @@ import type { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Connections } from "../network/connections.js";
 import type { BrokerListener } from "../network/listener.js";
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
 const SWEEP_INTERVAL_MS = 10_000;
 
-export function clientsFeature(
-  broker: FeatureContext,
+export function clientsPart(
+  broker: PartContext,
   connections: Connections,
   listener: BrokerListener,
-): Feature {
+): Part {
   const { config, figures, responses, runtime } = broker;
   return {
     timers: [
@@ -34,7 +34,7 @@ export function clientsFeature(
   };
 }
 
-function addTraffic(text: MetricsText, { figures, quotas }: FeatureContext): void {
+function addTraffic(text: MetricsText, { figures, quotas }: PartContext): void {
   text.add("millrace_connections_opened_total", figures.openedConnections);
   text.add("millrace_failed_logins_total", figures.failedLogins);
   for (const { clientId: client_id, ms, user } of quotas.waits.values()) {

@@ -5,11 +5,11 @@ import type { BrokerServices } from "../broker-services.js";
 import { GroupCoordinators } from "../coordinators/group-coordinators.js";
 import { ShardHosts } from "../coordinators/shard-hosts.js";
 import { LocalCuts } from "../cuts/local-cuts.js";
-import { Queues } from "../features/queues/queues.js";
-import { Schedulers } from "../features/scheduling/schedulers.js";
+import type { Extensions } from "../extensions.js";
 import { ALL_SESSIONS_PARTITIONS_MAX, FetchSessions } from "../fetching/fetch-session.js";
 import { ParkedFetches } from "../fetching/parked-fetches.js";
 import { EncodedTopics } from "../handlers/cluster/metadata.js";
+import type { NativeOperations } from "../handlers/native-operations.js";
 import { BrokerMetrics, unknownProcess } from "../monitoring/broker-metrics.js";
 import { ClusterStalls } from "../monitoring/cluster-stalls.js";
 import { NodeStats } from "../monitoring/node-stats.js";
@@ -24,12 +24,13 @@ import { PartitionSet } from "../partitions/partition-set.js";
 import { ProducerIds } from "../partitions/producer-ids.js";
 import { Replication } from "../replication/replication.js";
 import { ByteBudget } from "../requests/byte-budget.js";
-import { FeatureEndpoints } from "../requests/feature-endpoints.js";
 import { Callers } from "../security/access.js";
 import { Logins } from "../security/logins.js";
 import { Quotas } from "../security/quotas.js";
 
 export interface Registered {
+  /** Empty until the features have started, which is before the broker serves. */
+  readonly extensions: Extensions;
   readonly partitions: PartitionSet;
   readonly registration: Registration;
 }
@@ -37,6 +38,7 @@ export interface Registered {
 /** The parts of the broker that are built after its services. */
 export interface ServiceHooks {
   connections(): Connections;
+  operations(): NativeOperations;
   maxFrameBytes(): number;
 }
 
@@ -73,31 +75,34 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
   const lagMaxMs = config["replica.lag.time.max.ms"];
   const replication =
     nodes && new Replication({ runtime, controller, nodes, incarnationId, lagMaxMs });
+  const extensions: Extensions = {};
   const partitions = await PartitionSet.open({
     runtime,
     logs,
     controller,
     replication,
+    extensions,
     topicDefaults: config.topicDefaults,
   });
-  return { partitions, registration };
+  return { extensions, partitions, registration };
 }
 
 export function createServices(
   options: MonitoredOptions,
-  { partitions, registration }: Registered,
+  { extensions, partitions, registration }: Registered,
   hooks: ServiceHooks,
 ): BrokerServices {
   const { runtime, config, controller, logs, listener } = options;
-  const nodes = new AllNodes(logs.nodeId, options.nodes ?? noNodes, () => services);
+  const nodes = new AllNodes(logs.nodeId, options.nodes ?? noNodes, () => ({
+    broker: services,
+    operations: hooks.operations(),
+  }));
   const figures = options.figures ?? new BrokerMetrics();
   const responses = new ByteBudget(config["queued.max.response.bytes"]);
   const freshMetadata = new FreshMetadata(runtime.clock, controller);
   const audit = new Audit({ ...options, nodeId: logs.nodeId, partitions, nodes });
   const shards = new ShardHosts({ runtime, controller, partitions, nodes });
-  const producerIds = new ProducerIds(controller);
   const groups = new GroupCoordinators({ runtime, controller, partitions, config, nodes, shards });
-  const schedulers = new Schedulers({ runtime, controller, partitions, nodes, producerIds });
   const stats = new NodeStats(
     {
       figures,
@@ -136,13 +141,11 @@ export function createServices(
     replicaSessions: new WeakMap(),
     newestReplicaSession: { number: 0 },
     parkedFetches: new ParkedFetches(runtime.clock),
-    producerIds,
+    producerIds: new ProducerIds(controller),
     groups,
     shards,
-    queues: new Queues({ runtime, controller, partitions, nodes, config, groups }),
-    schedulers,
-    cuts: new LocalCuts(runtime.clock, partitions, schedulers),
-    endpoints: new FeatureEndpoints(),
+    cuts: new LocalCuts(runtime.clock, partitions, () => extensions.schedule?.schedulers() ?? []),
+    extensions,
     responses,
     figures,
     stats,

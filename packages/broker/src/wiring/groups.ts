@@ -2,7 +2,7 @@
 
 import { GroupAges } from "../coordinators/group-ages.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
 /** The metrics of one consumer group. */
 interface GroupFigures {
@@ -22,7 +22,7 @@ interface GroupFigures {
 
 const groupStates = ["empty", "assigning", "reconciling", "stable"] as const;
 
-export function groupsFeature(broker: FeatureContext): Feature {
+export function groupsPart(broker: PartContext): Part {
   const ages = new GroupAges();
   return {
     metrics: async (text) => addGroups(text, await ages.figures(broker)),

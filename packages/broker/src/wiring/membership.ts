@@ -2,12 +2,12 @@
 
 import type { ClusterMetadata } from "@millrace/controller";
 import type { MetricsText } from "../monitoring/metrics-text.js";
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
 const REGISTRATION_INTERVAL_MS = 2_000;
 const DISK_INTERVAL_MS = 1_000;
 
-export function membershipFeature({ controller, logs, registration }: FeatureContext): Feature {
+export function membershipPart({ controller, logs, registration }: PartContext): Part {
   const register = {
     name: "registration",
     intervalMs: REGISTRATION_INTERVAL_MS,

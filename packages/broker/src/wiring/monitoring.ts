@@ -3,11 +3,11 @@
 import type { BrokerMetrics } from "../monitoring/broker-metrics.js";
 import { STALL_REPORT_INTERVAL_MS } from "../monitoring/cluster-stalls.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
 const STATS_INTERVAL_MS = 1_000;
 
-export function monitoringFeature(broker: FeatureContext): Feature {
+export function monitoringPart(broker: PartContext): Part {
   const { figures, runtime, softwareVersion: version, stalls, stats } = broker;
   return {
     timers: [

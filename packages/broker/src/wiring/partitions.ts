@@ -5,12 +5,12 @@ import { logFaultReporter } from "../monitoring/log-faults.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
 const RETRY_INTERVAL_MS = 2_000;
 const partitionStates = ["online", "quarantined", "offline"] as const;
 
-export const partitionsFeature = (broker: FeatureContext): Feature => ({
+export const partitionsPart = (broker: PartContext): Part => ({
   timers: [
     {
       name: "missing logs",
@@ -33,7 +33,7 @@ export const partitionsFeature = (broker: FeatureContext): Feature => ({
   },
 });
 
-function addTopics(text: MetricsText, { config, controller, partitions }: FeatureContext): void {
+function addTopics(text: MetricsText, { config, controller, partitions }: PartContext): void {
   const topics = [...controller.image.topicsById.values()];
   const areShown = topics.length <= config["metrics.topics.max"];
   text.add("millrace_metrics_topics_omitted", areShown ? 0 : topics.length);
@@ -66,7 +66,7 @@ function addTopics(text: MetricsText, { config, controller, partitions }: Featur
   }
 }
 
-function addReplicas(text: MetricsText, { controller, partitions }: FeatureContext): void {
+function addReplicas(text: MetricsText, { controller, partitions }: PartContext): void {
   const states = { online: 0, quarantined: 0, offline: 0 };
   for (const { log } of partitions) {
     states[log.state] += 1;
@@ -91,7 +91,7 @@ function addReplicas(text: MetricsText, { controller, partitions }: FeatureConte
   text.add("millrace_leaderless_partitions", images.filter(({ leader }) => leader < 0).length);
 }
 
-function addFollowers(text: MetricsText, { controller, partitions }: FeatureContext): void {
+function addFollowers(text: MetricsText, { controller, partitions }: PartContext): void {
   const { changes, image, nodeId: self } = controller;
   text.add("millrace_isr_changes_total", changes.isrShrinks, { change: "shrink" });
   text.add("millrace_isr_changes_total", changes.isrExpansions, { change: "expand" });

@@ -1,8 +1,8 @@
 // The shutdown of all replicated state machines.
 
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
-export function shardsFeature({ shards }: FeatureContext): Feature {
+export function shardsPart({ shards }: PartContext): Part {
   let closed = Promise.resolve();
   return {
     drain() {

@@ -3,9 +3,9 @@
 import type { Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
-import type { Feature, FeatureContext } from "./feature.js";
+import type { Part, PartContext } from "./part.js";
 
-export function storageFeature(broker: FeatureContext): Feature {
+export function storagePart(broker: PartContext): Part {
   const { config, cuts, logs, runtime } = broker;
   return {
     timers: [
@@ -43,7 +43,7 @@ export function storageFeature(broker: FeatureContext): Feature {
  * the metadata.
  */
 function offsetsByLog(
-  { partitions }: FeatureContext,
+  { partitions }: PartContext,
   stableOffsetOf: (partition: Partition) => number,
 ): (log: Log) => number {
   const stable = new Map<Log, number>();
@@ -53,7 +53,7 @@ function offsetsByLog(
   return (log) => stable.get(log) ?? log.logStartOffset;
 }
 
-function addStorage(text: MetricsText, { figures, logs }: FeatureContext): void {
+function addStorage(text: MetricsText, { figures, logs }: PartContext): void {
   for (const [way, histogram] of Object.entries(figures.commits)) {
     text.addDurations("millrace_commit_duration_seconds", histogram, { way });
   }

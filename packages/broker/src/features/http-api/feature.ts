@@ -2,10 +2,11 @@
 
 import { failure } from "../../http/responses.js";
 import type { Route } from "../../http/route.js";
-import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import { missingFeature } from "../../util/missing-feature.js";
+import type { FeatureContext, RunningFeature } from "../feature.js";
+import type { JsonEncoding } from "../registry/json-encoding.js";
 import { EventStreams } from "./event-streams.js";
 import { httpApiRoutes } from "./routes.js";
-import type { JsonEncoding } from "./schema-encoding.js";
 import { SharedReads } from "./shared-reads.js";
 
 const TRIM_INTERVAL_MS = 10_000;
@@ -19,15 +20,17 @@ const refusals = (["GET", "POST"] as const).map(
   }),
 );
 
-export function httpApiFeature(
-  broker: FeatureContext,
-  encoding: JsonEncoding,
-  isOn: boolean,
-): Feature {
+const refuseSchemas = (): Promise<never> => Promise.reject(missingFeature("schemas"));
+const withoutRegistry: JsonEncoding = { load: refuseSchemas, run: refuseSchemas };
+
+export function httpApi(broker: FeatureContext): RunningFeature {
+  const encoding = broker.jsonEncoding ?? withoutRegistry;
   const shared = new SharedReads(broker);
   const streams = new EventStreams(broker.runtime.clock, shared);
   return {
-    routes: isOn ? httpApiRoutes(broker, { encoding, shared, streams }) : refusals,
+    operations: {},
+    kafkaOperations: {},
+    routes: broker.servesHttpApi ? httpApiRoutes(broker, { encoding, shared, streams }) : refusals,
     timers: [
       { name: "batches of HTTP readers", intervalMs: TRIM_INTERVAL_MS, run: () => shared.trim() },
     ],

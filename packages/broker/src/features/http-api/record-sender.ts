@@ -14,8 +14,9 @@ import { provesNotAppended } from "@millrace/protocol/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
+import type { JsonEncoding } from "../registry/json-encoding.js";
 import { invalid } from "./parameters.js";
-import { encodedRecords, type JsonEncoding } from "./schema-encoding.js";
+import { encodedRecords } from "./schema-encoding.js";
 import type { SendRequest } from "./send-request.js";
 import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 

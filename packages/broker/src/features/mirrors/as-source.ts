@@ -10,10 +10,10 @@ import {
   SCHEMAS_TOPIC,
 } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import { historyOf } from "../../history/topic-history.js";
 import type { Access } from "../../security/access.js";
 import { OwnSchedule } from "./cuts/own-schedule.js";
+import type { MirrorBroker } from "./services.js";
 import {
   blankEntry,
   blankMirror,
@@ -28,7 +28,7 @@ import type { MirrorServices } from "./worker.js";
 type Description = ResponseOf<"describeMirrorSource">;
 
 export function describeSource(
-  broker: BrokerServices,
+  broker: MirrorBroker,
   { pattern, withGroups }: RequestOf<"describeMirrorSource">,
   access: Access,
 ): Description {
@@ -36,7 +36,8 @@ export function describeSource(
   const schemas = image.topicsByName.get(SCHEMAS_TOPIC);
   const [schemasLog] = schemas === undefined ? [] : ledPartitions(broker, schemas);
   const delayed = new Map<string, number>();
-  for (const { topicId, waitingCount } of broker.schedulers.all().flatMap(({ lanes }) => lanes)) {
+  const schedulers = broker.schedulers?.all() ?? [];
+  for (const { topicId, waitingCount } of schedulers.flatMap(({ lanes }) => lanes)) {
     delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
   }
   return {
@@ -60,7 +61,7 @@ const groupConfigs = (image: MetadataImage, access: Access): Description["groupC
     .map((groupId) => ({ groupId, config: Object.fromEntries(groupConfig(image, groupId) ?? []) }));
 
 function describeTopic(
-  broker: BrokerServices,
+  broker: MirrorBroker,
   topic: TopicImage,
 ): Omit<Description["topics"][number], "delayedRecords"> {
   const { image } = broker.controller;

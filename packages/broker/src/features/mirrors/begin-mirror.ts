@@ -10,11 +10,11 @@ import {
   type ResponseOf,
   reasonOf,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import { copyWarnings, storedNotes, tieringNotes } from "./notes.js";
 import { reversedHistory } from "./plan/follow-history.js";
 import { allPartitions, checkNewTopic } from "./plan/follow-topics.js";
 import { causeOf } from "./problems.js";
+import type { MirrorBroker } from "./services.js";
 import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
 import { checkRemote, invalid, isKafka } from "./sources/settings.js";
@@ -43,7 +43,7 @@ const refusal = (message: string): MillraceError => new MillraceError("POLICY_VI
  * @throws MillraceError `INVALID_REQUEST` for any failure there, so that the client does not take
  *   it for one of its own connection or login
  */
-export async function describeRemote(broker: BrokerServices, mirror: Mirror): Promise<SourceView> {
+export async function describeRemote(broker: MirrorBroker, mirror: Mirror): Promise<SourceView> {
   checkRemote(mirror);
   let view: SourceView;
   let remote: KafkaCluster | ReturnType<typeof openSource> | undefined;

@@ -2,9 +2,9 @@
 
 import { mirrorsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
-import type { Feature, FeatureContext } from "../../wiring/feature.js";
-import type { RegistryHost } from "../registry/registry-host.js";
+import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import type { MirrorService } from "./mirror-service.js";
+import * as operations from "./operations.js";
 
 let Service: typeof MirrorService | undefined;
 
@@ -14,8 +14,8 @@ export async function loadMirrors(): Promise<typeof MirrorService> {
   return Service;
 }
 
-export function mirrorsFeature(broker: FeatureContext, registry: RegistryHost): Feature {
-  const { controller, runtime } = broker;
+export function mirrors(broker: FeatureContext): RunningFeature<keyof typeof operations> {
+  const { controller, freshMetadata, runtime } = broker;
   let service: MirrorService | undefined;
   let isClosed = false;
   const load = async (): Promise<MirrorService> => {
@@ -23,7 +23,7 @@ export function mirrorsFeature(broker: FeatureContext, registry: RegistryHost): 
     if (isClosed) {
       throw new MillraceError("BROKER_NOT_AVAILABLE", "the broker is stopping");
     }
-    service ??= new Loaded(broker, registry);
+    service ??= new Loaded(broker);
     return service;
   };
   const startIfUsed = (): void => {
@@ -31,10 +31,11 @@ export function mirrorsFeature(broker: FeatureContext, registry: RegistryHost): 
       load().catch((error: unknown) => runtime.stalls?.blocked({ operation: "mirrors" }, error));
     }
   };
-  broker.endpoints.set("mirrors", load);
   const unsubscribe = controller.subscribe(startIfUsed);
   startIfUsed();
   return {
+    operations: withServices({ controller, freshMetadata, load }, operations),
+    kafkaOperations: {},
     metrics: (text) => service?.addMetrics(text),
     async close(waitFor) {
       isClosed = true;

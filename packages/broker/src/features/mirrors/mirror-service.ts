@@ -2,11 +2,8 @@
 
 import { mirrorsOf } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
-import type { MirrorEndpoint } from "../../requests/feature-endpoints.js";
 import type { Access } from "../../security/access.js";
-import type { RegistryHost } from "../registry/registry-host.js";
 import { alterMirror } from "./alter-mirror.js";
 import { blockSource, describeSource } from "./as-source.js";
 import { CutStore } from "./cuts/cut-store.js";
@@ -14,17 +11,18 @@ import { SourceCuts } from "./cuts/source-cuts.js";
 import { addMirrorMetrics, describeMirror } from "./describe-mirrors.js";
 import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
 import { OwnCluster } from "./own-cluster.js";
+import type { MirrorBroker } from "./services.js";
 import type { MirrorServices } from "./worker.js";
 
-export class MirrorService implements MirrorEndpoint {
+export class MirrorService {
   readonly sourceCuts: SourceCuts;
   readonly #services: MirrorServices;
   readonly #runners = new Map<string, MirrorRunner>();
   readonly #stopping = new Set<Promise<void>>();
   readonly #unsubscribe: () => void;
 
-  constructor(broker: BrokerServices, registry: RegistryHost) {
-    this.#services = { broker, registry, own: new OwnCluster(broker), cuts: new CutStore(broker) };
+  constructor(broker: MirrorBroker) {
+    this.#services = { broker, own: new OwnCluster(broker), cuts: new CutStore(broker) };
     this.sourceCuts = new SourceCuts(broker);
     this.#unsubscribe = broker.controller.subscribe(() => this.#followMetadata());
     this.#followMetadata();

@@ -1,9 +1,9 @@
 // The remarks on a mirror that are no faults: differences from the source that stop nothing.
 
 import type { Mirror } from "@millrace/controller/internal";
-import type { BrokerServices } from "../../broker-services.js";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
 import { isTieredSource } from "./plan/topic-settings.js";
+import type { MirrorBroker } from "./services.js";
 import type { SourceView } from "./sources/source.js";
 
 const NOTES_MAX = 20;
@@ -16,7 +16,7 @@ export function emptySelection({ isOutbound, pattern }: Mirror): string {
   return `${topics} matches ${pattern}, so nothing is copied${hint}`;
 }
 
-export const tieringNotes = (broker: BrokerServices, { topics }: SourceView): string[] =>
+export const tieringNotes = (broker: MirrorBroker, { topics }: SourceView): string[] =>
   [...topics.values()]
     .filter((topic) => isTieredSource(topic) && remoteStorageUrl(broker.config) === undefined)
     .map(
@@ -25,7 +25,7 @@ export const tieringNotes = (broker: BrokerServices, { topics }: SourceView): st
     );
 
 /** Returns the ways in which a single copy differs from its source. */
-export function copyWarnings(broker: BrokerServices, view: SourceView): string[] {
+export function copyWarnings(broker: MirrorBroker, view: SourceView): string[] {
   const delayed = [...view.topics.values()]
     .filter(({ delayedRecords }) => delayedRecords > 0)
     .map(

@@ -1,13 +1,15 @@
-// Mirrors. The work is in ../mirrors, which a broker loads when it is first needed.
+// The operations of mirrors. `MirrorService` does the work, and is loaded when it is first needed.
 
 import { mirrorsOf } from "@millrace/controller/internal";
-import type { BrokerServices } from "../../broker-services.js";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { onCluster } from "../../requests/authorization.js";
-import type { MirrorEndpoint } from "../../requests/feature-endpoints.js";
+import type { MirrorService } from "./mirror-service.js";
+import type { MirrorBroker } from "./services.js";
 
-const endpointOf = ({ endpoints }: BrokerServices): Promise<MirrorEndpoint> =>
-  endpoints.get("mirrors")();
+type Services = Pick<MirrorBroker, "controller" | "freshMetadata"> & {
+  /** Loads the code of mirrors at the first call. */
+  readonly load: () => Promise<MirrorService>;
+};
 
 /** A wildcard covers only the topics that the caller may read. */
 const readsPattern: NativeOperation<"takeMirrorCut">["authorize"] = {
@@ -15,18 +17,18 @@ const readsPattern: NativeOperation<"takeMirrorCut">["authorize"] = {
   whole: ({ pattern }) => (/[*?]/.test(pattern) ? [] : [{ type: "topic", name: pattern }]),
 };
 
-export const describeMirrors: NativeOperation<"describeMirrors"> = {
+export const describeMirrors: NativeOperation<"describeMirrors", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
   async handle(broker) {
     await broker.freshMetadata.whenCurrent();
     const isUsed = mirrorsOf(broker.controller.image).size > 0;
-    return { body: isUsed ? await (await endpointOf(broker)).describe() : { mirrors: [] } };
+    return { body: isUsed ? await (await broker.load()).describe() : { mirrors: [] } };
   },
 };
 
-export const alterMirror: NativeOperation<"alterMirror"> = {
+export const alterMirror: NativeOperation<"alterMirror", Services> = {
   authorize: onCluster("alter"),
   // A refused address may hold a password in front of its host.
   audit: ({ action, address, name }) => [
@@ -34,51 +36,51 @@ export const alterMirror: NativeOperation<"alterMirror"> = {
   ],
   quota: "time",
   async handle(broker, request) {
-    return { body: await (await endpointOf(broker)).alter(request) };
+    return { body: await (await broker.load()).alter(request) };
   },
 };
 
-export const describeMirrorSource: NativeOperation<"describeMirrorSource"> = {
+export const describeMirrorSource: NativeOperation<"describeMirrorSource", Services> = {
   authorize: readsPattern,
   audit: "none",
   quota: "time",
   handle: async (broker, request, { access }) => ({
-    body: (await endpointOf(broker)).describeSource(request, access),
+    body: (await broker.load()).describeSource(request, access),
   }),
 };
 
-export const takeMirrorCut: NativeOperation<"takeMirrorCut"> = {
+export const takeMirrorCut: NativeOperation<"takeMirrorCut", Services> = {
   authorize: readsPattern,
   audit: "none",
   quota: "time",
   handle: async (broker, { pattern }, { access }) => ({
-    body: await (await endpointOf(broker)).sourceCuts.take(pattern, access),
+    body: await (await broker.load()).sourceCuts.take(pattern, access),
   }),
 };
 
-export const readMirrorCut: NativeOperation<"readMirrorCut"> = {
+export const readMirrorCut: NativeOperation<"readMirrorCut", Services> = {
   // Only the caller of `takeMirrorCut` knows the id, and the response leaves out what ACLs hide.
   authorize: {},
   audit: "none",
   quota: "time",
   handle: async (broker, request, { access }) => ({
-    body: await (await endpointOf(broker)).sourceCuts.read(request, access),
+    body: await (await broker.load()).sourceCuts.read(request, access),
   }),
 };
 
-export const blockMirrorSource: NativeOperation<"blockMirrorSource"> = {
+export const blockMirrorSource: NativeOperation<"blockMirrorSource", Services> = {
   authorize: onCluster("alter"),
   audit: ({ name, topicIds }) => [`mirror:${name} ${topicIds.length > 0 ? "block" : "unblock"}`],
   quota: "time",
   async handle(broker, request) {
-    await (await endpointOf(broker)).blockSource(request);
+    await (await broker.load()).blockSource(request);
     return { body: {} };
   },
 };
 
-export const mirrorProgress: NativeOperation<"mirrorProgress"> = {
+export const mirrorProgress: NativeOperation<"mirrorProgress", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  handle: async (broker) => ({ body: (await endpointOf(broker)).progress() }),
+  handle: async (broker) => ({ body: (await broker.load()).progress() }),
 };

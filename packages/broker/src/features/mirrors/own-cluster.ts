@@ -13,11 +13,11 @@ import {
   type TopicId,
 } from "@millrace/protocol";
 import { queueStateSteps } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../broker-services.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { inParallel } from "../../partitions/in-parallel.js";
 import type { Isolation } from "../../partitions/partition.js";
 import type { QueueDefaults } from "../queues/queue-settings.js";
+import type { MirrorBroker } from "./services.js";
 
 const TIMEOUT_MS = 5_000;
 const READ_BYTES = 1024 * 1024;
@@ -46,9 +46,9 @@ export function demandSuccess(
 }
 
 export class OwnCluster {
-  readonly #broker: BrokerServices;
+  readonly #broker: MirrorBroker;
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: MirrorBroker) {
     this.#broker = broker;
   }
 

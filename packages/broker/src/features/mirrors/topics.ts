@@ -8,11 +8,11 @@ import {
   mirroredTopics,
 } from "@millrace/controller/internal";
 import { matchesTopicPattern } from "@millrace/groups/internal";
-import type { BrokerServices } from "../../broker-services.js";
 import { NO_HISTORY } from "../../history/topic-history.js";
 import type { Partition } from "../../partitions/partition.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { fault } from "./problems.js";
+import type { MirrorBroker } from "./services.js";
 
 export const TIERING_KEY = "remote.storage.enable";
 export const tieringKeys: readonly string[] = [
@@ -43,7 +43,7 @@ export const copiedKeys: readonly string[] = [
 ];
 
 /** Returns the effective values of the copied settings; for a missing topic, the defaults. */
-export const copiedConfig = (broker: BrokerServices, topic: string): Record<string, string> =>
+export const copiedConfig = (broker: MirrorBroker, topic: string): Record<string, string> =>
   Object.fromEntries(
     topicConfigValues(broker, topic)
       .filter(({ key }) => copiedKeys.includes(key))
@@ -94,7 +94,7 @@ export const isReversing = (image: MetadataImage, mirror: Mirror): boolean =>
   topicsOf(image, mirror, "saving", "cutting").length > 0;
 
 /** Returns the topic's partitions that this broker leads. */
-export const ledPartitions = ({ partitions }: BrokerServices, topic: TopicImage): Partition[] =>
+export const ledPartitions = ({ partitions }: MirrorBroker, topic: TopicImage): Partition[] =>
   topic.partitions.flatMap(({ partition }) => {
     const lookup = partitions.find(topic.topicId, partition);
     return lookup.ok ? [lookup.partition] : [];
@@ -152,7 +152,7 @@ export const blankMirror: Mirror = {
 };
 
 /** @throws MillraceError if the topic's records came from that cluster */
-export function checkNoLoop(broker: BrokerServices, topic: TopicImage, clusterId: string): void {
+export function checkNoLoop(broker: MirrorBroker, topic: TopicImage, clusterId: string): void {
   const entry = mirroredTopics(broker.controller.image).get(topic.topicId);
   if (entry?.phase === "copying" && entry.lineage.includes(clusterId)) {
     throw fault("conflict", `topic ${topic.name} is a mirror of the target: that is a loop`);

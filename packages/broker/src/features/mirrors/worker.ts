@@ -2,19 +2,17 @@
 
 import type { Mirror } from "@millrace/controller/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
-import type { BrokerServices } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";
-import type { RegistryHost } from "../registry/registry-host.js";
 import type { Lag } from "./copy/lag.js";
 import type { CutStore } from "./cuts/cut-store.js";
 import type { OwnCluster } from "./own-cluster.js";
 import type { Problems } from "./problems.js";
+import type { MirrorBroker } from "./services.js";
 
 export interface MirrorServices {
-  readonly broker: BrokerServices;
+  readonly broker: MirrorBroker;
   readonly own: OwnCluster;
   readonly cuts: CutStore;
-  readonly registry: RegistryHost;
 }
 
 export interface WorkerContext extends MirrorServices {

@@ -4,12 +4,12 @@ import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { createAbortController } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
-import type { BrokerServices } from "../../broker-services.js";
 import { Archive } from "./backups/archive.js";
 import { collectGarbage } from "./backups/collect-garbage.js";
 import { hasSlept } from "./backups/has-slept.js";
 import { Round } from "./backups/round.js";
 import { type BackupContext, problemText, Uploader } from "./backups/uploader.js";
+import type { StorageBroker } from "./services.js";
 import { ReadFaults } from "./tiering/read-faults.js";
 import { TieringService } from "./tiering/tiering-service.js";
 import { TopicRestores } from "./topic-restore/topic-restores.js";
@@ -43,7 +43,7 @@ export class BackupService {
   #lastRound = { atMs: Number.NEGATIVE_INFINITY, requested: 0, hasFailed: false };
   #collectedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(broker: BrokerServices, url: string) {
+  constructor(broker: StorageBroker, url: string) {
     const { clusterId, runtime } = broker;
     const { signal } = this.#stop;
     const openArchive = async (): Promise<Archive> => {

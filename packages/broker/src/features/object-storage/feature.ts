@@ -1,10 +1,12 @@
-// Backups in object storage. A broker loads their code only if it has `remote.storage.url`.
+// Backups, restores and tiered storage. A broker loads their code only if it has
+// `remote.storage.url`.
 
 import { roundsOf } from "@millrace/controller/internal";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
-import type { Feature, FeatureContext } from "../../wiring/feature.js";
-import type { RegistryHost } from "../registry/registry-host.js";
-import { uploaders } from "./operations.js";
+import type { Part } from "../../wiring/part.js";
+import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import type { BackupService } from "./backup-service.js";
+import * as operations from "./operations.js";
 import { strandedRestores } from "./topic-restore/stranded-restores.js";
 
 type Backups = typeof import("./index.js");
@@ -17,21 +19,29 @@ export async function loadBackups(): Promise<Backups> {
   return loaded;
 }
 
-export function backupsFeature(broker: FeatureContext, registry: RegistryHost): Feature {
+export function objectStorage(broker: FeatureContext): RunningFeature<keyof typeof operations> {
   const url = remoteStorageUrl(broker.config);
   if (url === undefined) {
     reportUnreachableTiers(broker);
-    return { ...stoppedBackups(broker), ...strandedRestores(broker) };
+    return {
+      operations: withServices({ ...broker, backups: undefined }, operations),
+      kafkaOperations: {},
+      ...stoppedBackups(broker),
+      ...strandedRestores(broker),
+    };
   }
-  const service = loadBackups().then(({ BackupService }) => new BackupService(broker, url));
+  let started: BackupService | undefined;
+  const service = loadBackups().then((code) => {
+    started = new code.BackupService(broker, url);
+    return started;
+  });
   service.catch((error: unknown) =>
     broker.runtime.stalls?.blocked({ operation: "backups" }, error),
   );
-  uploaders.set(broker.shards, async (job) => (await service).uploader.upload(job));
-  broker.endpoints.set("restoreTopic", async (request, caller) =>
-    (await service).restores.begin(request, { caller, registry }),
-  );
   return {
+    operations: withServices({ ...broker, backups: service }, operations),
+    kafkaOperations: {},
+    extensions: { remoteLogs: () => started?.tiering.remoteLogs },
     async metrics(text) {
       const { ageMs, problem, tiering } = await service;
       text.add("millrace_backup_age_seconds", ageMs / 1000);
@@ -53,7 +63,7 @@ export function backupsFeature(broker: FeatureContext, registry: RegistryHost): 
  * A cluster that had backups may have lost the URL by mistake. Their age stays in the metrics, so
  * that an alert fires. Health stays clear, because turning backups off is legitimate.
  */
-function stoppedBackups({ controller, runtime }: FeatureContext): Feature {
+function stoppedBackups({ controller, runtime }: FeatureContext): Pick<Part, "metrics"> {
   const { completeMs } = roundsOf(controller.image);
   if (completeMs < 0) {
     return {};

@@ -1,29 +1,32 @@
-// Backups. The work is in ../remote, which a broker loads if it has `remote.storage.url`.
+// The operations of backups and restores. `BackupService` does the work.
 
 import { restorePartsOf, restoresOf, roundsOf } from "@millrace/controller/internal";
-import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import { MillraceError } from "@millrace/protocol";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
-import type { ShardHosts } from "../../coordinators/shard-hosts.js";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { clusterResource, onCluster, topicResource } from "../../requests/authorization.js";
+import type { BackupService } from "./backup-service.js";
+import type { StorageBroker } from "./services.js";
 
-type Upload = (job: RequestOf<"uploadPartitions">) => Promise<ResponseOf<"uploadPartitions">>;
+type Services = Pick<
+  StorageBroker,
+  "config" | "controller" | "freshMetadata" | "nodeId" | "registry"
+> & {
+  /** Resolves when its code is loaded; undefined without `remote.storage.url`. */
+  readonly backups: Promise<BackupService> | undefined;
+};
 
-/** The backups' feature adds each broker's uploader, under the broker's shard hosts. */
-export const uploaders = new WeakMap<ShardHosts, Upload>();
-
-function uploaderOf({ nodeId, shards }: BrokerServices): Upload {
-  const upload = uploaders.get(shards);
-  if (upload === undefined) {
+/** @throws MillraceError `INVALID_CONFIG` */
+function demandBackups({ backups, nodeId }: Services): Promise<BackupService> {
+  if (backups === undefined) {
     const message = `broker ${nodeId} cannot make backups: start it with --set remote.storage.url=URL`;
     throw new MillraceError("INVALID_CONFIG", message);
   }
-  return upload;
+  return backups;
 }
 
-export const describeBackups: NativeOperation<"describeBackups"> = {
+export const describeBackups: NativeOperation<"describeBackups", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -34,12 +37,12 @@ export const describeBackups: NativeOperation<"describeBackups"> = {
   },
 };
 
-export const startBackup: NativeOperation<"startBackup"> = {
+export const startBackup: NativeOperation<"startBackup", Services> = {
   authorize: onCluster("alter"),
   audit: ({ isFull }) => [isFull ? "backup full" : "backup"],
   quota: "time",
   async handle(broker, { isFull }) {
-    uploaderOf(broker);
+    void demandBackups(broker);
     return { body: { request: await broker.controller.submit("requestBackup", { isFull }) } };
   },
 };
@@ -48,7 +51,7 @@ export const startBackup: NativeOperation<"startBackup"> = {
  * A backup also has records that were deleted on purpose, so only an administrator may restore. The
  * right to read the original keeps another name from widening the caller's access.
  */
-export const restoreTopic: NativeOperation<"restoreTopic"> = {
+export const restoreTopic: NativeOperation<"restoreTopic", Services> = {
   authorize: {
     cluster: "alter",
     topic: "create",
@@ -57,16 +60,16 @@ export const restoreTopic: NativeOperation<"restoreTopic"> = {
   audit: ({ name, topic }) => [`${topicText(name)} from a backup of ${topicText(topic)}`],
   quota: "time",
   async handle(broker, request, { access, caller }) {
-    uploaderOf(broker);
+    const { restores } = await demandBackups(broker);
     const forbidden = access.problemOf("read", "topic", request.topic);
     if (forbidden !== undefined) {
       throw forbidden;
     }
-    return { body: await broker.endpoints.get("restoreTopic")(request, caller) };
+    return { body: await restores.begin(request, { caller, registry: broker.registry }) };
   },
 };
 
-export const describeRestore: NativeOperation<"describeRestore"> = {
+export const describeRestore: NativeOperation<"describeRestore", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -96,9 +99,11 @@ export const describeRestore: NativeOperation<"describeRestore"> = {
   },
 };
 
-export const uploadPartitions: NativeOperation<"uploadPartitions"> = {
+export const uploadPartitions: NativeOperation<"uploadPartitions", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
-  handle: async (broker, job) => ({ body: await uploaderOf(broker)(job) }),
+  handle: async (broker, job) => ({
+    body: await (await demandBackups(broker)).uploader.upload(job),
+  }),
 };

@@ -1,9 +1,13 @@
-// Queues (share groups): their metrics and their shutdown.
+// Queues (share groups): their operations, their metrics and their shutdown.
 
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { within } from "../../util/within.js";
-import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import * as kafkaOperations from "./kafka/operations.js";
+import * as operations from "./operations.js";
 import { describeGroupQueues, type QueueFigures } from "./queue-figures.js";
+import { Queues } from "./queues.js";
+import type { QueueBroker } from "./services.js";
 
 /** A scrape waits this long for a group's figures, and omits them afterwards. */
 const SCRAPE_MS = 3_000;
@@ -13,8 +17,13 @@ interface TopicFigures {
   readonly partitions: readonly QueueFigures[];
 }
 
-export function queuesFeature(broker: FeatureContext): Feature {
+export function queues(
+  core: FeatureContext,
+): RunningFeature<keyof typeof operations, keyof typeof kafkaOperations> {
+  const broker = { ...core, queues: new Queues(core) };
   return {
+    operations: withServices(broker, operations),
+    kafkaOperations: withServices(broker, kafkaOperations),
     async metrics(text) {
       for (const [name, count] of Object.entries(broker.queues.counts)) {
         const outcome = name === "lockExpired" ? "lock_expired" : name;
@@ -27,7 +36,7 @@ export function queuesFeature(broker: FeatureContext): Feature {
 }
 
 /** Returns the figures of the share groups that this node coordinates. */
-async function figuresOf(broker: FeatureContext): Promise<TopicFigures[]> {
+async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
   const groups = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
   const lists = groups
     .filter(({ type }) => type === "share")

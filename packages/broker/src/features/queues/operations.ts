@@ -2,54 +2,23 @@
 // and acknowledgements go to the leaders of the partitions.
 
 import { isHidden } from "@millrace/controller/internal";
-import type { HeartbeatRequest } from "@millrace/groups";
 import { mirroredDefaults } from "@millrace/groups/internal";
-import { EARLIEST_TIMESTAMP, errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import { EARLIEST_TIMESTAMP, errorCode, type RequestOf } from "@millrace/protocol";
 import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../broker-services.js";
-import type {
-  ConnectionCall,
-  ConnectionOperation,
-  NativeOperation,
-} from "../../handlers/base/handler.js";
+import type { ConnectionOperation, NativeOperation } from "../../handlers/base/handler.js";
 import { refuseRepeats } from "../../handlers/base/repeats.js";
-import { connectionOf, memberAuthorization } from "../../handlers/groups/groups.js";
-import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
+import { memberAuthorization } from "../../handlers/groups/groups.js";
 import { ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
-import { within } from "../../util/within.js";
+import { shareHeartbeat, whenStored } from "./member-requests.js";
 import { describeGroupQueues, describeLedQueues } from "./queue-figures.js";
 import type { QueueHolder } from "./queue-holder.js";
-import type { QueuePartition } from "./queue-partition.js";
 import { attachQueue, pollQueues } from "./queue-poll.js";
 import { QueueSettings } from "./queue-settings.js";
+import type { QueueBroker } from "./services.js";
 
-/** How long an acknowledgement waits for the group's coordinator. */
-const STORE_TIMEOUT_MS = 10_000;
-
-/** Resolves when the queue's changes are durable. @throws MillraceError why they may not be */
-export const whenStored = ({ runtime }: BrokerServices, queue: QueuePartition): Promise<void> =>
-  within(runtime.clock, STORE_TIMEOUT_MS, queue.store());
-
-/** The heartbeat of a share group's member, in both protocols. */
-export async function shareHeartbeat(
-  broker: BrokerServices,
-  request: Omit<HeartbeatRequest, "partitions">,
-  call: ConnectionCall,
-): Promise<ResponseOf<"consumerGroupHeartbeat">> {
-  await enableQueuesAndStreams(broker);
-  const coordinator = broker.groups.of(request.groupId);
-  const { sessionTimeoutMs } = new QueueSettings(request.groupId, broker);
-  const settings = request.settings && {
-    ...request.settings,
-    sessionTimeoutMs: request.settings.sessionTimeoutMs || sessionTimeoutMs,
-  };
-  const heartbeat = { ...request, settings, partitions: null };
-  return await coordinator.heartbeat(heartbeat, connectionOf(call));
-}
-
-export const queueHeartbeat: ConnectionOperation<"queueHeartbeat"> = {
+export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {
   authorize: memberAuthorization,
   audit: "none",
   quota: "exempt",
@@ -77,7 +46,7 @@ function resultOf(error: unknown): { errorCode: number; errorMessage: string | n
   return { errorCode: errorCode(name), errorMessage: message };
 }
 
-export const queueFetch: ConnectionOperation<"queueFetch"> = {
+export const queueFetch: ConnectionOperation<"queueFetch", QueueBroker> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",
   quota: "fetch",
@@ -104,7 +73,7 @@ export const queueFetch: ConnectionOperation<"queueFetch"> = {
 
 type Acknowledged = RequestOf<"queueAcknowledge">["partitions"][number];
 
-export const queueAcknowledge: ConnectionOperation<"queueAcknowledge"> = {
+export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBroker> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -138,7 +107,7 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge"> = {
  * Complete work counts even later: a job that outlasts each of its locks would never end otherwise.
  */
 async function acknowledge(
-  broker: BrokerServices,
+  broker: QueueBroker,
   holder: QueueHolder,
   entry: Acknowledged,
   call: Call,
@@ -171,7 +140,7 @@ async function acknowledge(
   return lost;
 }
 
-export const describeQueue: NativeOperation<"describeQueue"> = {
+export const describeQueue: NativeOperation<"describeQueue", QueueBroker> = {
   authorize: { group: "describe", topic: "describe", whole: ofGroup },
   audit: "none",
   quota: "time",
@@ -186,7 +155,7 @@ export const describeQueue: NativeOperation<"describeQueue"> = {
   },
 };
 
-export const queueState: NativeOperation<"queueState"> = {
+export const queueState: NativeOperation<"queueState", QueueBroker> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",

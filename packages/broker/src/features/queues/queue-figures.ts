@@ -8,7 +8,6 @@ import {
   type NodeId,
   type ResponseOf,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import { openRecords } from "../../coordinators/group-lags.js";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
@@ -18,6 +17,7 @@ import { windowOf } from "./queue-progress.js";
 import { QueueStore } from "./queue-store.js";
 import { lengthOf, type QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
 import type { QueuePlace } from "./queues.js";
+import type { QueueBroker } from "./services.js";
 
 export type QueueFigures = ResponseOf<"describeQueue">["partitions"][number];
 
@@ -38,11 +38,11 @@ const nothing = {
   isFull: false,
 };
 
-function nameOf({ controller }: BrokerServices, { partition, topicId }: QueuePlace) {
+function nameOf({ controller }: QueueBroker, { partition, topicId }: QueuePlace) {
   return { topic: controller.image.topicsById.get(topicId)?.name ?? "", topicId, partition };
 }
 
-function failed(broker: BrokerServices, place: QueuePlace, cause: unknown): QueueFigures {
+function failed(broker: QueueBroker, place: QueuePlace, cause: unknown): QueueFigures {
   const { error, message: errorMessage } = wireErrorOf(cause);
   return { ...nameOf(broker, place), ...nothing, errorCode: errorCode(error), errorMessage };
 }
@@ -52,7 +52,7 @@ function failed(broker: BrokerServices, place: QueuePlace, cause: unknown): Queu
  * @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_COORDINATOR`, ...
  */
 export async function describeGroupQueues(
-  broker: BrokerServices,
+  broker: QueueBroker,
   groupId: string,
 ): Promise<QueueFigures[]> {
   const partitions = await broker.groups.of(groupId).queuePartitions(groupId);
@@ -80,7 +80,7 @@ export async function describeGroupQueues(
 
 /** Describes partitions that this node leads. */
 export function describeLedQueues(
-  broker: BrokerServices,
+  broker: QueueBroker,
   groupId: string,
   places: readonly QueuePlace[],
 ): Promise<QueueFigures[]> {
@@ -98,7 +98,7 @@ export function describeLedQueues(
 }
 
 async function describe(
-  broker: BrokerServices,
+  broker: QueueBroker,
   groupId: string,
   place: QueuePlace,
   partition: Partition,
@@ -126,7 +126,7 @@ async function describe(
 
 /** Returns the state in memory while members use it, and else the stored one. */
 async function currentWindow(
-  broker: BrokerServices,
+  broker: QueueBroker,
   groupId: string,
   partition: Partition,
 ): Promise<QueueWindow<unknown> | undefined> {
@@ -140,7 +140,7 @@ async function currentWindow(
  * stands in for the oldest, so the age is a lower bound.
  */
 function oldestTimestamp(
-  broker: BrokerServices,
+  broker: QueueBroker,
   partition: Partition,
   start: number,
 ): Promise<number> {
@@ -156,7 +156,7 @@ function oldestTimestamp(
 
 /** Returns the timestamp of the first record at or behind the offset; -1 for none. */
 async function timestampFrom(
-  { runtime }: BrokerServices,
+  { runtime }: QueueBroker,
   partition: Partition,
   start: number,
 ): Promise<number> {

@@ -1,11 +1,11 @@
 // The long poll of a queue's member, in both protocols: locks records of its partitions in turn,
 // and waits while there are none.
 
-import type { BrokerServices } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import type { QueueHolder } from "./queue-holder.js";
 import type { QueuePartition, TakeLimits } from "./queue-partition.js";
 import type { QueuePlace } from "./queues.js";
+import type { QueueBroker } from "./services.js";
 import type { AcquiredRange } from "./taken-records.js";
 
 export interface QueuePoll extends TakeLimits {
@@ -26,7 +26,7 @@ const PLACE_BYTES = 128;
 
 /** Returns the queue, if the caller may read its topic. See `Queues.attach`. */
 export function attachQueue(
-  broker: BrokerServices,
+  broker: QueueBroker,
   holder: QueueHolder,
   place: QueuePlace,
   { access }: Call,
@@ -39,7 +39,7 @@ export function attachQueue(
 }
 
 export async function pollQueues(
-  broker: BrokerServices,
+  broker: QueueBroker,
   poll: QueuePoll,
   call: Call,
 ): Promise<PolledPartition[]> {
@@ -94,7 +94,7 @@ const refusal = ({ partition, topicId }: QueuePlace, error: unknown): PolledPart
   batches: [],
 });
 
-async function attachAll(broker: BrokerServices, { holder, places }: QueuePoll, call: Call) {
+async function attachAll(broker: QueueBroker, { holder, places }: QueuePoll, call: Call) {
   const queues: QueuePartition[] = [];
   const failed: PolledPartition[] = [];
   const loading: Promise<unknown>[] = [];
@@ -116,7 +116,7 @@ async function attachAll(broker: BrokerServices, { holder, places }: QueuePoll, 
 }
 
 async function takeAll(
-  { runtime }: BrokerServices,
+  { runtime }: QueueBroker,
   queues: readonly QueuePartition[],
   holder: QueueHolder,
   limits: TakeLimits,
@@ -147,7 +147,7 @@ async function takeAll(
 
 /** Resolves to true if a queue has work or has closed, and to false if the wait ended otherwise. */
 async function waitForWork(
-  { parkedFetches }: BrokerServices,
+  { parkedFetches }: QueueBroker,
   wait: { holder: QueueHolder; queues: readonly QueuePartition[]; waitMs: number },
   { caller }: Call,
 ): Promise<boolean> {

@@ -1,14 +1,27 @@
 // The schema registry. It creates its topic with the first write.
 
-import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import { importRoute } from "./import-route.js";
+import { JsonEncoders } from "./json-encoders.js";
 import { nativeEndpoint } from "./native-endpoint.js";
-import type { RegistryHost } from "./registry-host.js";
-import { registryRoutes } from "./registry-routes.js";
+import * as operations from "./operations.js";
+import { RegistryHost } from "./registry-host.js";
+import { registryAdapters, registryRoutes } from "./registry-routes.js";
 import { SubjectIds } from "./subject-ids.js";
 
-export function schemaRegistryFeature(broker: FeatureContext, host: RegistryHost): Feature {
-  broker.endpoints.set("registry", nativeEndpoint(broker, host));
-  broker.partitions.schemas.subjects = new SubjectIds(host, broker.runtime.clock);
-  return { routes: [...registryRoutes(host), importRoute(host)] };
+export function registry(broker: FeatureContext): RunningFeature<keyof typeof operations> {
+  const host = new RegistryHost(broker);
+  // The encoders read their schemas through the endpoint, with each caller's permissions.
+  const jsonEncoding: JsonEncoders = new JsonEncoders(broker, (request, caller) =>
+    endpoint(request, caller),
+  );
+  const adapters = registryAdapters(host, jsonEncoding);
+  const endpoint = nativeEndpoint(broker, adapters);
+  return {
+    operations: withServices({ endpoint }, operations),
+    kafkaOperations: {},
+    routes: [...registryRoutes(adapters), importRoute(host)],
+    extensions: { subjects: new SubjectIds(host, broker.runtime.clock) },
+    shares: { registry: host, jsonEncoding },
+  };
 }

@@ -10,7 +10,8 @@ import { loadJsonValidation } from "@millrace/schema-registry/internal";
 import type { BrokerServices } from "../../broker-services.js";
 import type { Caller } from "../../requests/caller.js";
 import { setNewest } from "../../util/set-newest.js";
-import type { EncoderChoice, JsonEncoder, JsonEncoding } from "../http-api/schema-encoding.js";
+import type { EncoderChoice, JsonEncoder, JsonEncoding } from "./json-encoding.js";
+import type { RegistryEndpoint } from "./native-endpoint.js";
 
 /** Half of the time after which a silent broker is fenced. */
 const LIMIT_MS = 1_000;
@@ -31,10 +32,12 @@ interface KeptEncoder extends JsonEncoder {
 
 export class JsonEncoders implements JsonEncoding {
   readonly #broker: BrokerServices;
+  readonly #endpoint: RegistryEndpoint;
   readonly #kept = new Map<string, KeptEncoder>();
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: BrokerServices, endpoint: RegistryEndpoint) {
+    this.#endpoint = endpoint;
     this.#broker = broker;
   }
 
@@ -93,7 +96,7 @@ export class JsonEncoders implements JsonEncoding {
   ): Promise<SchemaVersion | undefined> {
     const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}`;
     const request = { method: "GET", path, body: null };
-    const { body, status } = await this.#broker.endpoints.get("registry")(request, caller);
+    const { body, status } = await this.#endpoint(request, caller);
     const content = JSON.parse(body);
     if (status === 404) {
       return undefined;

@@ -1,15 +1,20 @@
 // Serves REST requests that arrive over a native connection, as that connection's user.
 
+import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 import { RegistryError } from "@millrace/schema-registry";
 import type { BrokerServices } from "../../broker-services.js";
 import { decodeParams, parseQuery, splitAt } from "../../http/query.js";
 import { Router } from "../../http/router.js";
+import type { Caller } from "../../requests/caller.js";
 import { execute } from "../../requests/execute.js";
-import type { RegistryEndpoint } from "../../requests/feature-endpoints.js";
 import { createCall } from "../../requests/operation.js";
-import type { RegistryHost } from "./registry-host.js";
-import { registryAdapters } from "./registry-routes.js";
+import type { RegistryAdapter } from "./registry-routes.js";
+
+export type RegistryEndpoint = (
+  request: RequestOf<"schemaRegistry">,
+  caller: Caller,
+) => Promise<ResponseOf<"schemaRegistry">>;
 
 const encoder = createTextEncoder();
 
@@ -18,9 +23,12 @@ const failure = (status: number, code: number, message: string) => ({
   body: JSON.stringify({ error_code: code, message }),
 });
 
-export function nativeEndpoint(broker: BrokerServices, host: RegistryHost): RegistryEndpoint {
-  const router = new Router<ReturnType<typeof registryAdapters>[number]>();
-  for (const adapter of registryAdapters(host)) {
+export function nativeEndpoint(
+  broker: BrokerServices,
+  adapters: readonly RegistryAdapter[],
+): RegistryEndpoint {
+  const router = new Router<RegistryAdapter>();
+  for (const adapter of adapters) {
     router.add(adapter.method, adapter.path, adapter);
   }
   return async (request, caller) => {

@@ -28,7 +28,6 @@ import type { ShardHost } from "../../coordinators/shard-host.js";
 import { takenByUser } from "../../partitions/internal-topic.js";
 import type { Caller } from "../../requests/caller.js";
 import { forwardedUserOf } from "../../security/login.js";
-import { JsonEncoders } from "./json-encoders.js";
 import { VersionLeases } from "./version-leases.js";
 
 /** How long a request waits for a new leader. Several clients do not retry by themselves. */
@@ -60,13 +59,11 @@ type Requester = Pick<Caller, "isNode" | "isOpen"> & {
 };
 
 export class RegistryHost {
-  readonly encoders: JsonEncoders;
   readonly #broker: BrokerServices;
   readonly #host: ShardHost<{ readonly registry: Registry }, Command, RegistryResponse>;
 
   constructor(broker: BrokerServices) {
     this.#broker = broker;
-    this.encoders = new JsonEncoders(broker);
     const leases = new VersionLeases(broker.runtime.clock);
     this.#host = broker.shards.add({
       subject: "schemas",

@@ -18,6 +18,7 @@ import {
 } from "../../http/route.js";
 import { type Authorization, onCluster } from "../../requests/authorization.js";
 import type { Caller } from "../../requests/caller.js";
+import type { JsonEncoding } from "./json-encoding.js";
 import type { RegistryHost, SchemaRequest } from "./registry-host.js";
 import { validateJson } from "./validate-json.js";
 
@@ -37,7 +38,7 @@ type RestRequest = Pick<RouteRequest, "params" | "query"> & {
   readonly http: Pick<RouteRequest["http"], "headers">;
 };
 
-interface RegistryAdapter extends OperationAdapter<SchemaRequest, string> {
+export interface RegistryAdapter extends OperationAdapter<SchemaRequest, string> {
   readonly decode: (route: RestRequest, body: Uint8Array) => SchemaRequest;
 }
 
@@ -166,10 +167,10 @@ function adapterOf(
 
 const VALIDATE_PATH = "/subjects/:subject/versions/:version/validate";
 
-export const registryAdapters = (host: RegistryHost): RegistryAdapter[] => [
+export const registryAdapters = (host: RegistryHost, encoding: JsonEncoding): RegistryAdapter[] => [
   ...table.map((row) => adapterOf(row, (request, caller) => host.execute(request, caller))),
   adapterOf(["POST", VALIDATE_PATH, "getVersion", onSubject("read")], (request, caller) =>
-    validateJson(host.encoders, request, caller),
+    validateJson(encoding, request, caller),
   ),
 ];
 
@@ -188,5 +189,5 @@ function negotiating(route: OperationRoute): OperationRoute {
   };
 }
 
-export const registryRoutes = (host: RegistryHost): Route[] =>
-  registryAdapters(host).map(operationRoute).map(negotiating);
+export const registryRoutes = (adapters: readonly RegistryAdapter[]): Route[] =>
+  adapters.map(operationRoute).map(negotiating);

@@ -3,7 +3,7 @@
 import { textBytes } from "@millrace/client-core";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Caller } from "../../requests/caller.js";
-import type { JsonEncoding } from "../http-api/schema-encoding.js";
+import type { JsonEncoding } from "./json-encoding.js";
 import type { SchemaRequest } from "./registry-host.js";
 
 function jsonOf(body: string): string {

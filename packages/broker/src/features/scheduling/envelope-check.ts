@@ -18,9 +18,9 @@ import {
   ENVELOPE_KEY_BYTES,
 } from "@millrace/protocol/internal";
 import { isCompacted, parseLogConfig } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
 import { checksSchemas, SchemaCheck } from "../../partitions/schema-check.js";
 import type { Access } from "../../security/access.js";
+import type { SchedulingBroker } from "./services.js";
 
 /** A client checks the limit by its own clock, which may be this far ahead. */
 const SKEW_MS = 86_400_000;
@@ -38,7 +38,7 @@ export interface TargetTopic {
 
 /** @throws MillraceError why the caller cannot send delayed records to the topic */
 export async function targetTopic(
-  { controller, freshMetadata, partitions }: BrokerServices,
+  { controller, freshMetadata, partitions }: SchedulingBroker,
   topicId: TopicId,
   access: Access,
 ): Promise<TargetTopic> {
@@ -86,7 +86,7 @@ const invalid = (problem: string): MillraceError =>
 
 /** @throws MillraceError why the batch of envelopes is refused as a whole */
 export async function checkEnvelopes(
-  broker: BrokerServices,
+  broker: SchedulingBroker,
   batch: Uint8Array,
   access: Access,
 ): Promise<void> {
@@ -132,6 +132,6 @@ export async function checkEnvelopes(
     });
   }
   for (const { schemas } of topics.values()) {
-    await schemas?.confirm(broker.partitions.schemas.subjects);
+    await schemas?.confirm(broker.extensions.subjects);
   }
 }

@@ -1,9 +1,25 @@
-// Delayed records: their metrics and their shutdown.
+// Delayed records: their operations, their metrics and their shutdown.
 
-import type { Feature, FeatureContext } from "../../wiring/feature.js";
+import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import { checkEnvelopes } from "./envelope-check.js";
+import * as operations from "./operations.js";
+import { Schedulers } from "./schedulers.js";
 
-export function schedulingFeature({ controller, runtime, schedulers }: FeatureContext): Feature {
+export function scheduling(core: FeatureContext): RunningFeature<keyof typeof operations> {
+  const { controller, runtime } = core;
+  const schedulers = new Schedulers(core);
+  const broker = { ...core, schedulers };
   return {
+    operations: withServices(broker, operations),
+    kafkaOperations: {},
+    extensions: {
+      schedule: {
+        topicId: () => schedulers.topicId,
+        check: (batch, access) => checkEnvelopes(broker, batch, access),
+        schedulers: () => schedulers.all(),
+      },
+    },
+    shares: { schedulers },
     metrics(text) {
       for (const [outcome, count] of Object.entries(schedulers.counts)) {
         text.add("millrace_scheduled_records_total", count, { outcome });

@@ -9,11 +9,12 @@ import { within } from "../../util/within.js";
 import { demandKey, targetTopic } from "./envelope-check.js";
 import { readChanges } from "./schedule-changes.js";
 import type { Target } from "./schedule-log.js";
+import type { SchedulingBroker } from "./services.js";
 
 const PREVIEW_BYTES = 256;
 const CANCEL_TIMEOUT_MS = 20_000;
 
-export const prepareSchedule: NativeOperation<"prepareSchedule"> = {
+export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: (request) => [request] },
   audit: "none",
   quota: "time",
@@ -37,7 +38,7 @@ function previewOf(record: DecodedRecord) {
   return { token, topicId, partition, key: head(key), value: head(value), valueBytes };
 }
 
-export const listScheduled: NativeOperation<"listScheduled"> = {
+export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> = {
   authorize: { topic: "read", whole: ({ topicId }) => (topicId === null ? [] : [{ topicId }]) },
   audit: "none",
   quota: "time",
@@ -71,7 +72,7 @@ export const listScheduled: NativeOperation<"listScheduled"> = {
     }),
 };
 
-export const cancelScheduled: NativeOperation<"cancelScheduled"> = {
+export const cancelScheduled: NativeOperation<"cancelScheduled", SchedulingBroker> = {
   // The record names the topic that the caller must be allowed to write.
   authorize: {},
   audit: "none",
@@ -90,7 +91,7 @@ export const cancelScheduled: NativeOperation<"cancelScheduled"> = {
   },
 };
 
-export const readMirrorSchedule: NativeOperation<"readMirrorSchedule"> = {
+export const readMirrorSchedule: NativeOperation<"readMirrorSchedule", SchedulingBroker> = {
   authorize: { topic: "read", whole: ({ topicIds }) => topicIds.map((topicId) => ({ topicId })) },
   audit: "none",
   quota: "time",
@@ -104,7 +105,7 @@ export const readMirrorSchedule: NativeOperation<"readMirrorSchedule"> = {
     }),
 };
 
-export const followSchedule: NativeOperation<"followSchedule"> = {
+export const followSchedule: NativeOperation<"followSchedule", SchedulingBroker> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",

@@ -3,12 +3,10 @@
 
 import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError, type TopicId } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import type { Timer } from "@millrace/runtime";
 import { createInternalTopic, takenByUser } from "../../partitions/internal-topic.js";
+import type { Leaderships } from "../../partitions/leaderships.js";
 import type { ScheduleCounts, SchedulerServices } from "./lane.js";
 import { Scheduler } from "./scheduler.js";
-
-const RETRY_MS = 50;
 
 const scheduleTopic = {
   name: SCHEDULED_TOPIC,
@@ -28,23 +26,34 @@ const scheduleTopic = {
 
 export class Schedulers {
   readonly counts: ScheduleCounts = { delivered: 0, cancelled: 0, dropped: 0 };
-  /** The id of the schedule's topic; undefined while there is none. */
-  topicId: TopicId | undefined;
   readonly #services: SchedulerServices;
-  readonly #led = new Map<number, Scheduler>();
+  readonly #led: Leaderships<Scheduler>;
   readonly #unsubscribe: () => void;
-  #retry: Timer | undefined;
-  #isClosed = false;
 
   constructor(services: SchedulerServices) {
+    const { controller, partitions } = services;
     this.#services = services;
-    this.#unsubscribe = services.controller.subscribe(() => this.#follow());
-    this.#follow();
+    this.#led = partitions.whileLeading(
+      ({ topicId }) => topicId === this.topicId,
+      (partition) => new Scheduler(partition, services, this.counts),
+    );
+    // A lane may wait for a change of the metadata, such as a mirror's promotion.
+    this.#unsubscribe = controller.subscribe(() => {
+      for (const scheduler of this.all()) {
+        scheduler.wake();
+      }
+    });
+  }
+
+  /** The id of the schedule's topic; undefined while there is none. */
+  get topicId(): TopicId | undefined {
+    const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
+    return topic?.isInternal === true ? topic.topicId : undefined;
   }
 
   /** Returns the schedulers that run here. */
   all(): readonly Scheduler[] {
-    return [...this.#led.values()];
+    return this.#led.all();
   }
 
   /**
@@ -52,10 +61,9 @@ export class Schedulers {
    * @throws MillraceError `NOT_LEADER_OR_FOLLOWER` and its kin
    */
   async of(partition: number): Promise<Scheduler> {
-    this.#follow();
-    const scheduler = this.#led.get(partition);
+    const lookup = this.#services.partitions.find(this.topicId ?? "", partition);
+    const scheduler = lookup.ok ? this.#led.get(lookup.partition) : undefined;
     if (scheduler === undefined) {
-      const lookup = this.#services.partitions.find(this.topicId ?? "", partition);
       throw new MillraceError(lookup.ok ? "BROKER_NOT_AVAILABLE" : lookup.error);
     }
     await scheduler.whenCurrent();
@@ -68,42 +76,11 @@ export class Schedulers {
       if (!(await createInternalTopic(scheduleTopic, this.#services)).isInternal) {
         throw takenByUser(SCHEDULED_TOPIC);
       }
-      this.#follow();
-    }
-  }
-
-  /** Starts and stops schedulers as the leaderships are now. */
-  #follow(): void {
-    const { controller, partitions, runtime } = this.#services;
-    const topic = controller.image.topicsByName.get(SCHEDULED_TOPIC);
-    this.topicId = topic?.isInternal === true ? topic.topicId : undefined;
-    for (const [number, scheduler] of this.#led) {
-      if (!scheduler.isLed || this.#isClosed) {
-        scheduler.stop();
-        this.#led.delete(number);
-      } else {
-        scheduler.wake();
-      }
-    }
-    if (this.topicId === undefined || this.#isClosed) {
-      return;
-    }
-    for (const { partition: number } of topic?.partitions ?? []) {
-      const lookup = partitions.find(this.topicId, number);
-      if (lookup.ok && !this.#led.has(number)) {
-        this.#led.set(number, new Scheduler(lookup.partition, this.#services, this.counts));
-      } else if (!lookup.ok && lookup.error !== "NOT_LEADER_OR_FOLLOWER") {
-        // This node leads, and its log is not ready yet.
-        this.#retry?.cancel();
-        this.#retry = runtime.clock.setTimer(RETRY_MS, () => this.#follow());
-      }
     }
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#retry?.cancel();
     this.#unsubscribe();
-    this.#follow();
+    this.#led.close();
   }
 }

@@ -7,6 +7,7 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
+import type { BrokerServices } from "../../broker-services.js";
 import type { Caller, CallerCredentials } from "../../requests/caller.js";
 import type { Call, Operation } from "../../requests/operation.js";
 import type { AcceptingProof } from "../../security/cluster-secret.js";
@@ -50,13 +51,19 @@ export interface Answer<N extends ApiName> {
 }
 
 /** An operation that every caller can use, with or without a connection. */
-export type NativeOperation<N extends ApiName> = Operation<RequestOf<N>, Answer<N>>;
-
-/** An operation that keeps state in the caller's connection. */
-export type ConnectionOperation<N extends ApiName> = Operation<
+export type NativeOperation<N extends ApiName, Services = BrokerServices> = Operation<
   RequestOf<N>,
   Answer<N>,
-  ConnectionCall
+  Call,
+  Services
+>;
+
+/** An operation that keeps state in the caller's connection. */
+export type ConnectionOperation<N extends ApiName, Services = BrokerServices> = Operation<
+  RequestOf<N>,
+  Answer<N>,
+  ConnectionCall,
+  Services
 >;
 
 /** The fields of an item's result on the wire. */

@@ -10,7 +10,6 @@ import {
 } from "@millrace/protocol";
 import type { FlushWaiter } from "@millrace/storage";
 import type { BrokerServices } from "../../broker-services.js";
-import { checkEnvelopes } from "../../features/scheduling/envelope-check.js";
 import type {
   Acks,
   Appended,
@@ -191,12 +190,13 @@ function appendAll(
   const { sender } = caller;
   const nowMs = broker.runtime.clock.nowMs();
   const { writer } = access;
+  const scheduleId = broker.extensions.schedule?.topicId();
   let position = 0;
   return request.partitions.map((target) => {
     const batch = records.subarray(position, position + target.recordsLength);
     position += target.recordsLength;
     // Delayed records are checked against their own topics instead.
-    const isDelayed = target.topicId === broker.schedulers.topicId;
+    const isDelayed = target.topicId === scheduleId;
     const forbidden = isDelayed ? undefined : access.topicProblem(target.topicId);
     if (forbidden !== undefined) {
       const { error, message } = wireErrorOf(forbidden);
@@ -240,7 +240,7 @@ async function appendDelayed(
 ): Promise<Pending | Produced> {
   const { broker, entry, target } = appending;
   try {
-    await checkEnvelopes(broker, entry.batch, access);
+    await broker.extensions.schedule?.check(entry.batch, access);
   } catch (reason) {
     const { error, message } = wireErrorOf(reason);
     broker.figures.refused("produce", error);

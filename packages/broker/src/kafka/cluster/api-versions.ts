@@ -23,16 +23,17 @@ const LEVEL_ZERO_FROM = 4;
 
 const featureLevels = [
   // Level 1: the consumer group protocol (KIP-848).
-  { name: "group.version", level: 1 },
+  { name: "group.version", level: 1, api: "consumerGroupHeartbeat" },
   // Level 1: share groups (KIP-932).
-  { name: "share.version", level: 1 },
+  { name: "share.version", level: 1, api: "shareGroupHeartbeat" },
   // Level 2: each transaction has its own epoch, and partitions join it implicitly (KIP-890).
-  { name: "transaction.version", level: 2 },
+  { name: "transaction.version", level: 2, api: "endTxn" },
 ];
 
 /** Returns the feature fields. Java clients 3.3 to 3.7 throw on a level 0 (KAFKA-17011). */
-function features(version: number) {
-  const supported = version >= LEVEL_ZERO_FROM ? featureLevels : [];
+function features(version: number, served: readonly string[]) {
+  const levels = featureLevels.filter(({ api }) => served.includes(api));
+  const supported = version >= LEVEL_ZERO_FROM ? levels : [];
   return {
     supportedFeatures: supported.map(({ level, name }) => ({
       name,
@@ -40,7 +41,7 @@ function features(version: number) {
       maxVersion: level,
     })),
     finalizedFeaturesEpoch: 0,
-    finalizedFeatures: featureLevels.map(({ level, name }) => ({
+    finalizedFeatures: levels.map(({ level, name }) => ({
       name,
       maxVersionLevel: level,
       minVersionLevel: level,
@@ -48,9 +49,9 @@ function features(version: number) {
   };
 }
 
-export function apiVersions(names: () => Iterable<string>): KafkaOperation<"apiVersions"> {
+export function apiVersions(names: () => readonly string[]): KafkaOperation<"apiVersions"> {
   const served = (): ServedApi[] =>
-    [...names()].map((name) => {
+    names().map((name) => {
       const { key, versions } = apis[name as keyof typeof apis];
       const minVersion = listedFrom[name] ?? versions.min;
       return { apiKey: key, minVersion, maxVersion: versions.max };
@@ -72,7 +73,7 @@ export function apiVersions(names: () => Iterable<string>): KafkaOperation<"apiV
       }
       const { clientId } = call.caller;
       call.caller.introduce({ clientId, software: `${name} ${version}`.trim() });
-      return { errorCode: 0, apiKeys: served(), ...features(call.version) };
+      return { errorCode: 0, apiKeys: served(), ...features(call.version, names()) };
     },
     refuse: (_, problem) => ({ errorCode: problem.errorCode, apiKeys: [] }),
   };

@@ -3,6 +3,7 @@
 // metadata.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
+import type { BrokerServices } from "../../broker-services.js";
 import type { ConnectionCall } from "../../handlers/base/handler.js";
 import type { Authorization } from "../../requests/authorization.js";
 import type { Operation } from "../../requests/operation.js";
@@ -41,8 +42,8 @@ interface Entries<N extends ApiName> {
 export type KafkaAnswer<N extends ApiName> = ResponseInput<N> | undefined;
 
 /** An API that both protocols have needs the same permissions in both. */
-export interface KafkaOperation<N extends ApiName>
-  extends Operation<RequestOf<N>, KafkaAnswer<N>, KafkaCall> {
+export interface KafkaOperation<N extends ApiName, Services = BrokerServices>
+  extends Operation<RequestOf<N>, KafkaAnswer<N>, KafkaCall, Services> {
   readonly authorize: Authorization<RequestOf<N>> & { readonly entries?: readonly Entries<N>[] };
   /**
    * Returns the response for an error that `handle` threw, because Kafka has no error for a whole

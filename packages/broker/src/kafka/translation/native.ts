@@ -13,7 +13,11 @@ import {
 } from "@millrace/protocol";
 import type { BrokerServices } from "../../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
-import { nativeOperations } from "../../handlers/native-operations.js";
+import {
+  type CoreApiName,
+  coreOperations,
+  type NativeOperations,
+} from "../../handlers/native-operations.js";
 
 /** @throws MillraceError `INVALID_REQUEST` if the native schema refuses the request */
 export function validate<N extends ApiName>(name: N, request: RequestOf<N>): void {
@@ -25,13 +29,14 @@ export function validate<N extends ApiName>(name: N, request: RequestOf<N>): voi
 }
 
 /** @throws MillraceError as `validate`, and what the handler throws */
-export async function ask<N extends ApiName>(
+export async function ask<N extends CoreApiName>(
   broker: BrokerServices,
   name: N,
   request: RequestOf<N>,
   call: ConnectionCall,
 ): Promise<ResponseOf<N>> {
   validate(name, request);
-  const operation: ConnectionOperation<N> = nativeOperations[name];
+  const operations: Pick<NativeOperations, CoreApiName> = coreOperations;
+  const operation: ConnectionOperation<N> = operations[name];
   return (await operation.handle(broker, request, call)).body;
 }

@@ -3,13 +3,13 @@
 import { type Mirror, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import { type NodeId, reasonOf } from "@millrace/protocol";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
+import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { within } from "../../../util/within.js";
 import { pause, Throttle } from "../pacing.js";
 import { causeOf, Problems, startOver } from "../problems.js";
 import type { SchemaFollower } from "../schemas/schema-follower.js";
 import type { FetchedPartition, Source } from "../sources/source.js";
-import { ledPartitions, topicsOf } from "../topics.js";
 import type { Worker, WorkerContext } from "../worker.js";
 import { type Asked, PartitionCopy } from "./partition-copy.js";
 
@@ -34,6 +34,9 @@ export class Copier implements Worker {
   /** Partitions that got records move to the end, so that all get their turn. */
   readonly #copies = new Map<Partition, PartitionCopy>();
   readonly #loops = new Map<NodeId, Promise<void>>();
+  readonly #led: Leaderships<LeaderWork>;
+  /** The entries of the mirrored topics that `#led` has followed. */
+  #entries: ReturnType<typeof mirroredTopics> | undefined;
   #routedMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: WorkerContext, source: Source, schemas: SchemaFollower | undefined) {
@@ -43,6 +46,10 @@ export class Copier implements Worker {
     this.#source = source;
     this.#schemas = schemas;
     this.#throttle = new Throttle(clock, context.settings.bytesPerSecond);
+    this.#led = context.broker.partitions.whileLeading(
+      (partition) => this.#isCopied(partition),
+      (partition) => this.#adopt(partition),
+    );
   }
 
   lagOf(partition: Partition) {
@@ -51,7 +58,11 @@ export class Copier implements Worker {
   }
 
   async step(mirror: Mirror): Promise<void> {
-    this.#adoptPartitions(mirror);
+    const entries = mirroredTopics(this.#context.broker.controller.image);
+    if (entries !== this.#entries) {
+      this.#entries = entries;
+      this.#led.refresh();
+    }
     const isCopying = mirror.state === "running" || mirror.state === "draining";
     for (const copy of [...this.#copies.values()]) {
       await this.#storeDivergence(copy).catch((error: unknown) => this.#failed(copy, error));
@@ -75,27 +86,27 @@ export class Copier implements Worker {
 
   async stopped(): Promise<void> {
     await Promise.all(this.#loops.values());
+    this.#led.close();
   }
 
-  #adoptPartitions(mirror: Mirror): void {
-    const { broker } = this.#context;
-    const led = new Set(
-      topicsOf(broker.controller.image, mirror, "copying")
-        .filter(({ entry }) => entry.divergence === null)
-        .flatMap(({ topic }) => ledPartitions(broker, topic)),
+  #isCopied({ topicId }: Partition): boolean {
+    const { broker, settings } = this.#context;
+    const entry = mirroredTopics(broker.controller.image).get(topicId);
+    return (
+      entry?.mirror === settings.name && entry.phase === "copying" && entry.divergence === null
     );
-    for (const [partition, copy] of this.#copies) {
-      if (copy.isOver || !led.has(partition)) {
+  }
+
+  #adopt(partition: Partition): LeaderWork {
+    const copy = new PartitionCopy(this.#context.broker, partition);
+    this.#copies.set(partition, copy);
+    return {
+      stop: () => {
         copy.route = undefined;
         this.#copies.delete(partition);
         this.problems.clear(copy.name);
-      }
-    }
-    for (const partition of led) {
-      if (!this.#copies.has(partition)) {
-        this.#copies.set(partition, new PartitionCopy(broker, partition));
-      }
-    }
+      },
+    };
   }
 
   async #storeDivergence({ divergence, partition }: PartitionCopy): Promise<void> {

@@ -6,10 +6,10 @@
 
 import { type MirroredTopic, mirroredTopics, mirrorsOf } from "@millrace/controller/internal";
 import { batchHeaders, MillraceError, type NodeId, readBatchHeader } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { demandSuccess } from "../own-cluster.js";
 import { fault, startOver } from "../problems.js";
+import type { MirrorBroker } from "../services.js";
 import type {
   FetchedPartition,
   SourceTopic,
@@ -46,7 +46,7 @@ export class PartitionCopy {
   route: Route | undefined;
   /** Why the logs differ. The copier stores it, since the evidence may be compacted later. */
   divergence: string | undefined;
-  readonly #broker: BrokerServices;
+  readonly #broker: MirrorBroker;
   readonly #leaderEpoch: number;
   #sourceStartOffset = 0;
   /** The end of the records that a stream application purged before they were copied. */
@@ -54,7 +54,7 @@ export class PartitionCopy {
   /** Since when the source has sent none of the records that it has. */
   #withheldSinceMs: number | undefined;
 
-  constructor(broker: BrokerServices, partition: Partition) {
+  constructor(broker: MirrorBroker, partition: Partition) {
     this.partition = partition;
     this.name = partitionName(partition);
     this.#broker = broker;

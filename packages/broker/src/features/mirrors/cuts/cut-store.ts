@@ -16,9 +16,9 @@ import {
   openRecordValue,
   text,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import type { ShardHost } from "../../../coordinators/shard-host.js";
 import { decodeChecked } from "../../../nodes/command-codec.js";
+import type { MirrorBroker } from "../services.js";
 import { type StoredCut, storedCut } from "./stored-cut.js";
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
@@ -83,11 +83,11 @@ export const NO_CUT: CutEntry = { revision: 0, cut: undefined };
 type Machines = { readonly cuts: Coordinator<StoreMap<string, Entry>, Command, Entry> };
 
 export class CutStore {
-  readonly #broker: BrokerServices;
+  readonly #broker: MirrorBroker;
   readonly #host: ShardHost<Machines, Command, Entry>;
   readonly #known = new Map<string, CutEntry>();
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: MirrorBroker) {
     this.#broker = broker;
     this.#host = broker.shards.add({
       subject: "the cuts of mirrors",

@@ -2,6 +2,7 @@
 
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import { demandFeature } from "../../../util/missing-feature.js";
 import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
 import type { MirrorServices } from "../worker.js";
 import type { StoredCut } from "./stored-cut.js";
@@ -32,7 +33,7 @@ export class OwnSchedule {
     cutNumber: number,
   ): Promise<readonly string[]> {
     if (records.length > 0) {
-      await this.#services.broker.schedulers.prepare();
+      await demandFeature(this.#services.broker.schedulers, "delayed records").prepare();
     }
     const hasWork = this.partitions.length > 0 && records.length + tokens.length > 0;
     return hasWork

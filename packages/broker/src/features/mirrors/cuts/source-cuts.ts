@@ -4,12 +4,12 @@ import { CONSUMER_OFFSETS_TOPIC, type MetadataImage, type TopicImage } from "@mi
 import { mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type RequestOf, type ResponseOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../../broker-services.js";
 import { CoordinatorState } from "../../../cuts/coordinator-state.js";
 import { Cut, canTakeCuts } from "../../../cuts/cut.js";
 import type { LocalCut, Mark } from "../../../cuts/local-cut.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { Access } from "../../../security/access.js";
+import type { MirrorBroker } from "../services.js";
 import { matchingTopics } from "../topics.js";
 
 type Reading = ResponseOf<"readMirrorCut">;
@@ -43,13 +43,13 @@ const tryAgain = (message: string): MillraceError =>
   new MillraceError("LEADER_NOT_AVAILABLE", message);
 
 export class SourceCuts {
-  readonly #broker: BrokerServices;
+  readonly #broker: MirrorBroker;
   readonly #readers = new WeakMap<Partition, ShardReader>();
   /** Cuts are taken one after the other, and so are the reads of the coordinators' logs. */
   #taking: Promise<unknown> = Promise.resolve();
   #reading: Promise<unknown> = Promise.resolve();
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: MirrorBroker) {
     this.#broker = broker;
   }
 

@@ -2,13 +2,13 @@
 
 import type { MirroredTopic } from "@millrace/controller/internal";
 import type { TopicId } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import {
   allBrokersStamp,
   historyOf,
   logIdOf,
   promotionBranch,
 } from "../../../history/topic-history.js";
+import type { MirrorBroker } from "../services.js";
 import type { SourceTopic } from "../sources/source.js";
 import type { OwnTopic } from "../topics.js";
 import type { Round } from "./round.js";
@@ -35,7 +35,7 @@ export function promotionKind({ image, mirror }: Round): MirroredTopic["promotio
 
 /** Returns the history of an old source that begins to follow its promoted mirror. */
 export function reversedHistory(
-  { clusterId, controller: { image } }: BrokerServices,
+  { clusterId, controller: { image } }: MirrorBroker,
   { before, topicId }: { readonly topicId: TopicId; readonly before: MirroredTopic },
   source: SourceTopic & { readonly clusterId: string },
 ): Pick<MirroredTopic, "history" | "restoredFrom"> {

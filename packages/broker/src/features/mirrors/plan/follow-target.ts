@@ -1,7 +1,7 @@
 // Creates an outbound mirror's topics in Kafka, and adds their partitions.
 
-import type { BrokerServices } from "../../../broker-services.js";
 import { demandSuccess } from "../own-cluster.js";
+import type { MirrorBroker } from "../services.js";
 import type { KafkaCluster } from "../sources/kafka-cluster.js";
 import { REQUEST_TIMEOUT_MS } from "../sources/source.js";
 import { copiedConfig, matchingTopics } from "../topics.js";
@@ -13,7 +13,7 @@ const HEADROOM_BYTES = 1024;
 /** The settings that every release of Kafka knows, and that decide which records stay. */
 const sentKeys = /^(cleanup\.policy|(delete\.)?retention\.\w+|min\.compaction\.lag\.ms)$/;
 
-function kafkaSettings(broker: BrokerServices, topic: string): Record<string, string> {
+function kafkaSettings(broker: MirrorBroker, topic: string): Record<string, string> {
   const config = copiedConfig(broker, topic);
   const maxBytes = broker.partitions.maxMessageBytes(topic) + HEADROOM_BYTES;
   return {

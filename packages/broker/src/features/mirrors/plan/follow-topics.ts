@@ -2,9 +2,9 @@
 
 import { commonVersion, mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import { checkSourceTopic } from "../copy/partition-copy.js";
 import { fault, isRefusal } from "../problems.js";
+import type { MirrorBroker } from "../services.js";
 import type { SourcePartition, SourceTopic, SourceView } from "../sources/source.js";
 import { blankEntry, type OwnTopic } from "../topics.js";
 import { followHistory } from "./follow-history.js";
@@ -31,10 +31,7 @@ export async function followTopics(round: Round, view: SourceView): Promise<bool
 }
 
 /** @throws MillraceError if the topic would close a loop, or its name is taken */
-export function checkNewTopic(
-  { clusterId, controller }: BrokerServices,
-  source: SourceTopic,
-): void {
+export function checkNewTopic({ clusterId, controller }: MirrorBroker, source: SourceTopic): void {
   const { isMirror, lineage, name } = source;
   if (isMirror && lineage.includes(clusterId)) {
     throw fault(

@@ -3,15 +3,15 @@
 
 import type { MetadataImage, TopicImage } from "@millrace/controller";
 import type { AlterMirrorRequest, Mirror, MirroredTopic } from "@millrace/controller/internal";
-import type { BrokerServices } from "../../../broker-services.js";
 import type { CutStore } from "../cuts/cut-store.js";
 import type { OwnCluster, PartitionProgress } from "../own-cluster.js";
 import type { Problem, Problems } from "../problems.js";
+import type { MirrorBroker } from "../services.js";
 import { type OwnTopic, topicsOf } from "../topics.js";
 import type { MirrorServices } from "../worker.js";
 
 export class Round {
-  readonly broker: BrokerServices;
+  readonly broker: MirrorBroker;
   readonly own: OwnCluster;
   readonly cuts: CutStore;
   readonly problems: Problems;

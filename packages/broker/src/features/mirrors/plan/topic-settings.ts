@@ -3,8 +3,8 @@
 
 import { topicConfig } from "@millrace/controller";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
-import type { BrokerServices } from "../../../broker-services.js";
 import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
+import type { MirrorBroker } from "../services.js";
 import type { SourceTopic } from "../sources/source.js";
 import { copiedConfig, TIERING_KEY, tieringKeys } from "../topics.js";
 
@@ -22,7 +22,7 @@ export const isTieredSource = ({ config }: SourceTopic): boolean =>
   canonicalTopicConfigValue(TIERING_KEY, config[TIERING_KEY] ?? "") === "true";
 
 /** Returns the settings that the copy must set to equal its source. */
-export function configChanges(broker: BrokerServices, source: SourceTopic): [string, string][] {
+export function configChanges(broker: MirrorBroker, source: SourceTopic): [string, string][] {
   const own = topicConfig(broker.controller.image, source.name);
   // Tiering never ends by itself, because that deletes records. An operator may turn it off here.
   const followsTiering =

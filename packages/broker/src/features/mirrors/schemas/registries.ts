@@ -5,6 +5,7 @@ import { textBytes } from "@millrace/client-core";
 import { reasonOf } from "@millrace/protocol";
 import { RegistryError, SchemaImport } from "@millrace/schema-registry";
 import { contentOf, type Fields, type Version } from "@millrace/schema-registry/internal";
+import { demandFeature } from "../../../util/missing-feature.js";
 import type { SourceRegistry } from "../sources/source.js";
 import type { MirrorServices } from "../worker.js";
 
@@ -36,7 +37,7 @@ async function allVersions(
 export const sourceVersions = (registry: SourceRegistry): Promise<Version[]> =>
   allVersions((query) => registry.get(`/schemas?${query.map((pair) => pair.join("=")).join("&")}`));
 
-export const ownVersions = ({ registry }: MirrorServices): Promise<Version[]> =>
+export const ownVersions = ({ broker }: MirrorServices): Promise<Version[]> =>
   allVersions(async (query) => {
     const request = {
       operation: "listSchemas",
@@ -44,7 +45,7 @@ export const ownVersions = ({ registry }: MirrorServices): Promise<Version[]> =>
       parameters: new Map(query),
       body: "",
     } as const;
-    return JSON.parse(await registry.executeAsNode(request));
+    return JSON.parse(await demandFeature(broker.registry, "schemas").executeAsNode(request));
   });
 
 export const versionEntry = (value: Version): Entry => [
@@ -54,7 +55,7 @@ export const versionEntry = (value: Version): Entry => [
 
 /** Returns the registry's reason if it refuses the entries. */
 export async function importEntries(
-  { broker, registry }: MirrorServices,
+  { broker }: MirrorServices,
   entries: readonly Entry[],
 ): Promise<string | undefined> {
   const collected = new SchemaImport(broker.runtime.compute);
@@ -69,7 +70,7 @@ export async function importEntries(
         parameters: new Map(),
         body,
       } as const;
-      await registry.executeAsNode(request);
+      await demandFeature(broker.registry, "schemas").executeAsNode(request);
     }
     return undefined;
   } catch (error) {

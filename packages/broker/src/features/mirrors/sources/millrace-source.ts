@@ -9,12 +9,12 @@ import {
   type NodeId,
   type ResponseOf,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import { STORED } from "../../../partitions/partition.js";
 import type { ScheduleEnd } from "../../scheduling/schedule-changes.js";
 import { RemoteCut } from "../cuts/remote-cut.js";
 import { demandSuccess } from "../own-cluster.js";
 import { fault } from "../problems.js";
+import type { MirrorBroker } from "../services.js";
 import { LoginBackoff } from "./login-backoff.js";
 import { checkClusterId, networkFor, type RemoteSettings } from "./settings.js";
 import {
@@ -48,13 +48,13 @@ export class MillraceSource implements Source {
     endOffset: async () => (await this.describe(NO_TOPICS)).schemasEndOffset,
     get: (path) => this.#readRegistry(path),
   };
-  readonly #broker: BrokerServices;
+  readonly #broker: MirrorBroker;
   readonly #settings: RemoteSettings;
   readonly #logins: LoginBackoff;
   #client: ClusterClient;
   #isClosed = false;
 
-  constructor(broker: BrokerServices, settings: RemoteSettings) {
+  constructor(broker: MirrorBroker, settings: RemoteSettings) {
     this.#broker = broker;
     this.#settings = settings;
     this.#logins = new LoginBackoff(broker.runtime.clock);

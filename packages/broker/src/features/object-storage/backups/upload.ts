@@ -4,15 +4,15 @@ import { isTiered, type PartitionCopy, type Tier } from "@millrace/controller/in
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { AbortSignalLike, BufferPool, PooledBuffer } from "@millrace/runtime";
 import type { Log, LogSlice } from "@millrace/storage";
-import type { BrokerServices } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { withEpochs } from "../../../partitions/tier-epochs.js";
+import type { StorageBroker } from "../services.js";
 import { type Archive, isDamage } from "./archive.js";
 import { encodeBlocks, noIndex } from "./blocks.js";
 import { bytesOf, ChunkList } from "./chunk-list.js";
 
 export interface UploadContext {
-  readonly broker: Pick<BrokerServices, "config" | "controller" | "runtime">;
+  readonly broker: Pick<StorageBroker, "config" | "controller" | "runtime">;
   readonly archive: Archive;
   readonly generation: string;
   /** The memory of chunks. Reusing it spares the broker page faults and garbage collections. */

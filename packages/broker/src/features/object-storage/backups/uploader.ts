@@ -4,11 +4,11 @@ import { readBarrier } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { type AbortSignalLike, BufferPool, ObjectStoreError } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
-import type { BrokerServices } from "../../../broker-services.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { WholeLog } from "../../../partitions/whole-log.js";
 import { within } from "../../../util/within.js";
+import type { StorageBroker } from "../services.js";
 import type { Archive } from "./archive.js";
 import { CopyChecks } from "./check-copy.js";
 import type { UploadContext } from "./upload.js";
@@ -28,7 +28,7 @@ const PROBLEM_LENGTH_MAX = 500;
 export const problemText = (error: unknown): string => reasonOf(error).slice(0, PROBLEM_LENGTH_MAX);
 
 export interface BackupContext {
-  readonly broker: BrokerServices;
+  readonly broker: StorageBroker;
   /** Aborts when the broker stops. */
   readonly signal: AbortSignalLike;
   readonly openArchive: () => Promise<Archive>;

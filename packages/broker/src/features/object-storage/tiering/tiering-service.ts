@@ -4,6 +4,7 @@
 import type { TieredCopy } from "@millrace/controller/internal";
 import { MillraceError, type Offset } from "@millrace/protocol";
 import type { Work } from "@millrace/runtime/internal";
+import type { Leaderships, LeaderWork } from "../../../partitions/leaderships.js";
 import type { Partition } from "../../../partitions/partition.js";
 import type { RemoteLogs } from "../../../partitions/whole-log.js";
 import { within } from "../../../util/within.js";
@@ -26,7 +27,9 @@ const EVICTION = "the eviction of tiered records";
 const DISK_RETENTION = "the retention of tiered records on disk";
 const STORE_RETENTION = "the retention of tiered records in the object store";
 
-interface Progress {
+/** A tiered partition during one leadership. */
+interface LedTier extends LeaderWork {
+  readonly partition: Partition;
   /** The earliest time of the next upload; infinite during one. */
   uploadAtMs: number;
   /** The earliest time of the next eviction. */
@@ -35,9 +38,6 @@ interface Progress {
   evictedCommit: number;
 }
 
-const isLedTier = ({ isLeading, isRemoved, log }: Partition): boolean =>
-  isLeading && !isRemoved && log.config.localRetention !== undefined;
-
 const workOf = (operation: string, { partition, topic }: Partition): Work => ({
   operation,
   subject: `${topic}-${partition}`,
@@ -45,21 +45,24 @@ const workOf = (operation: string, { partition, topic }: Partition): Work => ({
 
 export class TieringService {
   readonly reader: TierReader;
+  readonly remoteLogs: RemoteLogs;
   /** Resolves after the broker's signal has aborted and the work has ended. */
   readonly stopped: Promise<unknown>;
   readonly #context: BackupContext;
   readonly #uploader: Uploader;
-  readonly #progress = new WeakMap<Partition, Progress>();
+  readonly #led: Leaderships<LedTier>;
   readonly #uploads = new Set<Promise<unknown>>();
-  /** The partitions that may have a failed retention pass in the broker's health. */
-  readonly #failedRetention = new Set<Partition>();
 
   constructor(context: BackupContext, uploader: Uploader, faults: ReadFaults) {
     const { config, partitions, runtime } = context.broker;
     this.#context = context;
     this.#uploader = uploader;
     this.reader = new TierReader(context, faults);
-    partitions.tiering.remote = this.#remoteLogs();
+    this.remoteLogs = this.#createRemoteLogs();
+    this.#led = partitions.whileLeading(
+      ({ log }) => log.config.localRetention !== undefined,
+      (partition) => this.#lead(partition),
+    );
     const retentionMs = config["log.retention.check.interval.ms"];
     const nowMs = (): number => runtime.clock.nowMs();
     const { openArchive } = context;
@@ -73,10 +76,13 @@ export class TieringService {
           expiredInStore(it, copy, { nowMs: nowMs(), openArchive }),
         ),
       ),
-    ]).then(() => Promise.all(this.#uploads));
+    ]).then(() => {
+      this.#led.detach();
+      return Promise.all(this.#uploads);
+    });
   }
 
-  #remoteLogs(): RemoteLogs {
+  #createRemoteLogs(): RemoteLogs {
     const { broker, openArchive } = this.#context;
     const { clock, compute } = broker.runtime;
     const { reader } = this;
@@ -96,61 +102,44 @@ export class TieringService {
     };
   }
 
-  #led(): Partition[] {
-    return [...this.#context.broker.partitions].filter(isLedTier);
-  }
-
-  #progressOf(partition: Partition): Progress {
-    const progress = this.#progress.get(partition) ?? {
-      uploadAtMs: 0,
-      evictAtMs: 0,
-      evictedCommit: 0,
+  #lead(partition: Partition): LedTier {
+    const { stalls } = this.#context.broker.runtime;
+    // No later pass resolves the failure of a partition that is gone, or has another leader.
+    const stop = (): void => {
+      stalls?.resolved(workOf(DISK_RETENTION, partition));
+      stalls?.resolved(workOf(STORE_RETENTION, partition));
     };
-    this.#progress.set(partition, progress);
-    return progress;
+    return { partition, uploadAtMs: 0, evictAtMs: 0, evictedCommit: 0, stop };
   }
 
   async #tick(): Promise<void> {
     const { config, runtime } = this.#context.broker;
     const nowMs = runtime.clock.monotonicMs();
-    const led = this.#led();
-    const due = led.filter((partition) => {
+    const led = this.#led.all();
+    const due = led.filter(({ partition, uploadAtMs }) => {
       const { copy } = partition.wholeLog;
       return (
-        this.#progressOf(partition).uploadAtMs <= nowMs &&
+        uploadAtMs <= nowMs &&
         (copy === undefined ||
           hasBacklog(partition, copy.tier.endOffset, config["remote.storage.chunk.bytes"]))
       );
     });
-    due.sort((one, other) => this.#progressOf(one).uploadAtMs - this.#progressOf(other).uploadAtMs);
-    for (const partition of due.slice(0, PARALLEL_TRANSFERS - this.#uploads.size)) {
-      const progress = this.#progressOf(partition);
-      progress.uploadAtMs = Number.POSITIVE_INFINITY;
+    due.sort((one, other) => one.uploadAtMs - other.uploadAtMs);
+    for (const tier of due.slice(0, PARALLEL_TRANSFERS - this.#uploads.size)) {
+      const { partition } = tier;
+      tier.uploadAtMs = Number.POSITIVE_INFINITY;
       const upload = this.#attempt(UPLOAD, partition, () => this.#upload(partition)).then(
         (isDone) => {
-          progress.uploadAtMs = runtime.clock.monotonicMs() + (isDone ? 0 : RETRY_MS);
+          tier.uploadAtMs = runtime.clock.monotonicMs() + (isDone ? 0 : RETRY_MS);
           this.#uploads.delete(upload);
         },
       );
       this.#uploads.add(upload);
     }
-    for (const partition of led) {
-      await this.#evict(partition);
+    for (const tier of led) {
+      await this.#evict(tier);
     }
     this.reader.sweep();
-    this.#endObsoleteReports();
-  }
-
-  /** No later pass resolves the failure of a partition that is gone, or has another leader. */
-  #endObsoleteReports(): void {
-    const { stalls } = this.#context.broker.runtime;
-    for (const partition of this.#failedRetention) {
-      if (!isLedTier(partition)) {
-        this.#failedRetention.delete(partition);
-        stalls?.resolved(workOf(DISK_RETENTION, partition));
-        stalls?.resolved(workOf(STORE_RETENTION, partition));
-      }
-    }
   }
 
   async #upload(partition: Partition): Promise<void> {
@@ -173,18 +162,18 @@ export class TieringService {
   }
 
   /** Followers evict when they learn their leader's local start. */
-  async #evict(partition: Partition): Promise<void> {
+  async #evict(tier: LedTier): Promise<void> {
     const { clock } = this.#context.broker.runtime;
-    const progress = this.#progressOf(partition);
+    const { partition } = tier;
     const commit = partition.wholeLog.copy?.commit ?? 0;
-    if (commit !== progress.evictedCommit && progress.evictAtMs <= clock.monotonicMs()) {
+    if (commit !== tier.evictedCommit && tier.evictAtMs <= clock.monotonicMs()) {
       const isDone = await this.#attempt(EVICTION, partition, () =>
         partition.log.applyRetention(clock.nowMs(), partition.lastStableOffset),
       );
       if (isDone) {
-        progress.evictedCommit = commit;
+        tier.evictedCommit = commit;
       } else {
-        progress.evictAtMs = clock.monotonicMs() + RETRY_MS;
+        tier.evictAtMs = clock.monotonicMs() + RETRY_MS;
       }
     }
   }
@@ -194,7 +183,7 @@ export class TieringService {
     expiredEnd: (partition: Partition, copy: TieredCopy) => Promise<Offset>,
   ): Promise<void> {
     await this.#context.broker.cuts.whenBackedUp();
-    for (const partition of this.#led()) {
+    for (const { partition } of this.#led.all()) {
       const { leaderEpoch, wholeLog } = partition;
       const { copy } = wholeLog;
       if (copy !== undefined && !this.#context.signal.aborted) {
@@ -230,8 +219,9 @@ export class TieringService {
         stalls?.retrying(work, error);
         logger.debug({ ...work, error }, `${operation} failed; retrying`);
       } else {
-        this.#failedRetention.add(partition);
-        stalls?.blocked(work, error);
+        if (this.#led.get(partition) !== undefined) {
+          stalls?.blocked(work, error);
+        }
         logger.warn({ ...work, error }, `${operation} failed; the next pass retries`);
       }
       return false;

@@ -10,13 +10,13 @@ import {
 import { MillraceError, type RequestOf, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { ObjectStoreError, printable } from "@millrace/runtime";
-import type { BrokerServices } from "../../../broker-services.js";
 import { shortId } from "../../../history/stamp.js";
 import { historyOf } from "../../../history/topic-history.js";
 import { blankEntry } from "../../mirrors/topics.js";
 import { type Archive, isDamage } from "../backups/archive.js";
 import { type Backup, incompleteOf, isOneMoment, openBackup, sizeOf } from "../backups/backups.js";
 import type { BackupContext } from "../backups/uploader.js";
+import type { StorageBroker } from "../services.js";
 import { loadSchemas, type SchemaTarget } from "./load-schemas.js";
 import { entriesOf } from "./part.js";
 
@@ -115,7 +115,7 @@ async function choose(
 }
 
 /** Returns the restore of the existing topic that the request repeats. Any other use is refused. */
-function repeatedBy({ controller: { image } }: BrokerServices, request: Request) {
+function repeatedBy({ controller: { image } }: StorageBroker, request: Request) {
   const { atMs, name, requestId, topic } = request;
   const topicId = image.topicsByName.get(name)?.topicId;
   if (topicId === undefined) {
@@ -141,7 +141,7 @@ function repeatedBy({ controller: { image } }: BrokerServices, request: Request)
   throw new MillraceError("TOPIC_ALREADY_EXISTS", message);
 }
 
-function assertUpgraded({ controller }: BrokerServices): void {
+function assertUpgraded({ controller }: StorageBroker): void {
   const { brokers } = controller.image;
   const older = [...brokers.values()].find((it) => it.maxMetadataVersion < REQUIRED_VERSION);
   if (older !== undefined && brokers.size > 1) {
@@ -151,7 +151,7 @@ function assertUpgraded({ controller }: BrokerServices): void {
 }
 
 /** Returns the partitions of the groups' log and of the schedule. */
-const internalParts = ({ controller }: BrokerServices): TopicRestore["internalParts"] =>
+const internalParts = ({ controller }: StorageBroker): TopicRestore["internalParts"] =>
   [CONSUMER_OFFSETS_TOPIC, SCHEDULED_TOPIC].flatMap((name) => {
     const topic = controller.image.topicsByName.get(name);
     const partitions = topic?.isInternal === true ? topic.partitions : [];
@@ -160,7 +160,7 @@ const internalParts = ({ controller }: BrokerServices): TopicRestore["internalPa
 
 /** Continues the original's history with a new branch, so that its positions can be checked (ADR 30). */
 function originOf(
-  { clusterId }: BrokerServices,
+  { clusterId }: StorageBroker,
   { backup, source }: Found,
   requestId: string,
 ): MirroredTopic {

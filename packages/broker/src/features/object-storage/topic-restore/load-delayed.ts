@@ -20,6 +20,7 @@ import {
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
+import { demandFeature } from "../../../util/missing-feature.js";
 import type { Part } from "./part.js";
 import { readWaiting } from "./stored-delays.js";
 
@@ -56,7 +57,9 @@ async function waitingFor<T>(
   topicId: TopicId,
   use: (envelope: DecodedRecord) => T,
 ) {
-  const scheduler = await broker.schedulers.of(partition.partition);
+  const scheduler = await demandFeature(broker.schedulers, "delayed records").of(
+    partition.partition,
+  );
   const query = { isWanted: (it: { topicId: TopicId }) => it.topicId === topicId };
   const records = await scheduler.list({ ...query, limit: PAGE_RECORDS, after: undefined }, use);
   for (let page = records; page.length > 0; records.push(...page)) {
@@ -93,7 +96,9 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
     await InternalProducer.write(partition, builder.build({ compute }));
   });
   // The deleted topic's records have moved.
-  const scheduler = await broker.schedulers.of(partition.partition);
+  const scheduler = await demandFeature(broker.schedulers, "delayed records").of(
+    partition.partition,
+  );
   await inParallel(orphans, async ({ offset }) => {
     await scheduler.cancelAt(offset, () => true);
   });

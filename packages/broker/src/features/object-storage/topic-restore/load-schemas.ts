@@ -5,13 +5,14 @@ import { SCHEMAS_TOPIC } from "@millrace/controller/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { SchemaImport } from "@millrace/schema-registry";
 import type { Caller } from "../../../requests/caller.js";
+import { demandFeature } from "../../../util/missing-feature.js";
 import type { RegistryHost } from "../../registry/registry-host.js";
 import type { Backup } from "../backups/backups.js";
 import { entriesOf } from "./part.js";
 import { readCommitted, recordsOf } from "./stored-records.js";
 
 export interface SchemaTarget {
-  readonly registry: RegistryHost;
+  readonly registry: RegistryHost | undefined;
   readonly caller: Caller;
 }
 
@@ -68,6 +69,9 @@ export async function loadSchemas(
   }
   for (const body of collected.parts()) {
     const parameters = new Map<string, string>();
-    await registry.execute({ operation: "importRecords", subject: "", parameters, body }, caller);
+    await demandFeature(registry, "schemas").execute(
+      { operation: "importRecords", subject: "", parameters, body },
+      caller,
+    );
   }
 }

@@ -3,15 +3,15 @@
 
 import type { TopicRestore } from "@millrace/controller/internal";
 import { MillraceError, type TopicId } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import type { Partition } from "../../../partitions/partition.js";
 import { type Backup, readCopy } from "../backups/backups.js";
 import { batchesOf } from "../backups/blocks.js";
 import type { SnapshotPartition } from "../backups/formats.js";
 import { beforeCut } from "../restore/before-cut.js";
+import type { StorageBroker } from "../services.js";
 
 export interface Part {
-  readonly broker: BrokerServices;
+  readonly broker: StorageBroker;
   readonly backup: Backup;
   readonly restore: TopicRestore;
   /** The new topic's id. */

@@ -3,13 +3,13 @@
 
 import { restorePartOf, runningRestores } from "@millrace/controller/internal";
 import type { Timer } from "@millrace/runtime";
-import type { BrokerServices } from "../../../broker-services.js";
-import type { Feature } from "../../../wiring/feature.js";
+import type { Part } from "../../../wiring/part.js";
+import type { StorageBroker } from "../services.js";
 
 const CHECK_MS = 1_000;
 
 /** Checks this broker's parts periodically while a restore runs. */
-export function strandedRestores(broker: BrokerServices): Pick<Feature, "close"> {
+export function strandedRestores(broker: StorageBroker): Pick<Part, "close"> {
   const { controller, runtime } = broker;
   let timer: Timer | undefined;
   let isClosed = false;
@@ -35,7 +35,7 @@ export function strandedRestores(broker: BrokerServices): Pick<Feature, "close">
   };
 }
 
-async function reportParts(broker: BrokerServices): Promise<void> {
+async function reportParts(broker: StorageBroker): Promise<void> {
   const { controller, nodeId, partitions } = broker;
   const problem = `broker ${nodeId} cannot read the backups: start it with --set remote.storage.url=URL`;
   for (const [restoreId, { internalParts }] of runningRestores(controller.image)) {

@@ -4,13 +4,13 @@
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError } from "@millrace/protocol";
 import { queueActions } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../../broker-services.js";
 import type { KafkaCall } from "../../../kafka/translation/handler.js";
-import { whenStored } from "../operations.js";
+import { whenStored } from "../member-requests.js";
 import type { QueueHolder } from "../queue-holder.js";
 import { attachQueue } from "../queue-poll.js";
 import type { QueueWindow, Span } from "../queue-window.js";
 import type { QueuePlace } from "../queues.js";
+import type { QueueBroker } from "../services.js";
 
 type Topics = RequestOf<"shareAcknowledge">["topics"];
 type Batch = Topics[number]["partitions"][number]["acknowledgementBatches"][number];
@@ -40,7 +40,7 @@ export const partitionsOf = (topics: Topics): PartitionAcknowledgements[] =>
 
 /** Resolves when the acknowledgements have taken effect in memory. */
 export function acknowledgeAll(
-  broker: BrokerServices,
+  broker: QueueBroker,
   request: {
     readonly holder: QueueHolder;
     readonly partitions: readonly PartitionAcknowledgements[];

@@ -2,7 +2,6 @@
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import { refuseRepeats } from "../../../handlers/base/repeats.js";
 import { brokerAddresses } from "../../../kafka/translation/addresses.js";
 import { problemOf } from "../../../kafka/translation/errors.js";
@@ -11,6 +10,7 @@ import { type Authorization, groupResource } from "../../../requests/authorizati
 import { type PolledPartition, pollQueues } from "../queue-poll.js";
 import { QueueSettings } from "../queue-settings.js";
 import type { QueuePlace } from "../queues.js";
+import type { QueueBroker } from "../services.js";
 import { acknowledgeAll, partitionsOf } from "./share-acknowledgements.js";
 import {
   CLOSES,
@@ -61,14 +61,14 @@ function resultOf(error: unknown): { errorCode: number; errorMessage: string | n
 }
 
 /** Returns the partition's leader if that is another broker (KIP-951). */
-function leaderOf({ nodeId, partitions }: BrokerServices, { partition, topicId }: QueuePlace) {
+function leaderOf({ nodeId, partitions }: QueueBroker, { partition, topicId }: QueuePlace) {
   const leader = partitions.currentLeader(topicId, partition);
   return leader === null || leader.leaderId === nodeId ? noLeader : leader;
 }
 
 /** Returns the fields that both responses share, with the partitions grouped by topic. */
 function responseOf<Fields>(
-  broker: BrokerServices,
+  broker: QueueBroker,
   { groupId, entries }: { groupId: string; entries: Iterable<readonly [QueuePlace, Fields]> },
   call: KafkaCall,
 ) {
@@ -96,7 +96,7 @@ function responseOf<Fields>(
 
 const nothing = { acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
 
-export const shareAcknowledge: KafkaOperation<"shareAcknowledge"> = {
+export const shareAcknowledge: KafkaOperation<"shareAcknowledge", QueueBroker> = {
   authorize: {
     ...authorize,
     whole: ({ groupId, topics }) => [groupResource(groupId ?? ""), ...topics],
@@ -122,7 +122,7 @@ export const shareAcknowledge: KafkaOperation<"shareAcknowledge"> = {
 };
 
 /** Returns the request's session with its partitions brought up to date. */
-function sessionOf(broker: BrokerServices, request: Fetch, call: KafkaCall): ShareSession {
+function sessionOf(broker: QueueBroker, request: Fetch, call: KafkaCall): ShareSession {
   const named = partitionsOf(request.topics);
   const isNew = request.shareSessionEpoch === OPENS;
   refuseRepeats(named);
@@ -147,7 +147,7 @@ function sessionOf(broker: BrokerServices, request: Fetch, call: KafkaCall): Sha
 }
 
 async function poll(
-  broker: BrokerServices,
+  broker: QueueBroker,
   { holder, places }: ShareSession,
   request: Fetch,
   call: KafkaCall,
@@ -173,7 +173,7 @@ const emptyPartition = {
   acquiredRecords: [] as { firstOffset: number; lastOffset: number; deliveryCount: number }[],
 };
 
-export const shareFetch: KafkaOperation<"shareFetch"> = {
+export const shareFetch: KafkaOperation<"shareFetch", QueueBroker> = {
   authorize,
   audit: "none",
   quota: "fetch",

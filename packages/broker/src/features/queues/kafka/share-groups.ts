@@ -13,8 +13,9 @@ import { kafkaCode } from "../../../kafka/translation/errors.js";
 import type { KafkaOperation } from "../../../kafka/translation/handler.js";
 import { validate } from "../../../kafka/translation/native.js";
 import { groupResource, topicResource } from "../../../requests/authorization.js";
-import { shareHeartbeat } from "../operations.js";
+import { shareHeartbeat } from "../member-requests.js";
 import { kafkaDefaults, QueueSettings } from "../queue-settings.js";
+import type { QueueBroker } from "../services.js";
 
 const JOINS = 0;
 const LEAVES = -1;
@@ -29,7 +30,7 @@ const unusedSettings = {
   rebalanceTimeoutMs: 0,
 };
 
-export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat"> = {
+export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat", QueueBroker> = {
   authorize: {
     group: "read",
     topic: "describe",
@@ -76,7 +77,7 @@ export const shareGroupHeartbeat: KafkaOperation<"shareGroupHeartbeat"> = {
   refuse: (_, problem) => ({ ...problem, memberEpoch: 0, heartbeatIntervalMs: 0 }),
 };
 
-export const shareGroupDescribe: KafkaOperation<"shareGroupDescribe"> = {
+export const shareGroupDescribe: KafkaOperation<"shareGroupDescribe", QueueBroker> = {
   authorize: {
     group: "describe",
     entries: [{ list: "groupIds", answers: "groups", resource: groupResource }],

@@ -2,7 +2,6 @@
 
 import { NO_UUID, type RequestOf, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, errorName, isMillraceError, MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import { kafkaCode, problemOf } from "../../../kafka/translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../../../kafka/translation/handler.js";
 import { validate } from "../../../kafka/translation/native.js";
@@ -12,15 +11,16 @@ import { groupText, topicText } from "../../../requests/audit-texts.js";
 import { groupResource, topicResource } from "../../../requests/authorization.js";
 import { describeGroupQueues, type QueueFigures } from "../queue-figures.js";
 import { kafkaDefaults } from "../queue-settings.js";
+import type { QueueBroker } from "../services.js";
 
 type Wanted = RequestOf<"describeShareGroupOffsets">["groups"][number];
 type Described = ResponseInput<"describeShareGroupOffsets">["groups"][number];
 
-const topicIdOf = (broker: BrokerServices, name: string): string =>
+const topicIdOf = (broker: QueueBroker, name: string): string =>
   topicOf(broker, name)?.topicId ?? NO_UUID;
 
 /** Kafka answers for an unknown group as for one without offsets. */
-async function figuresOf(broker: BrokerServices, groupId: string): Promise<QueueFigures[]> {
+async function figuresOf(broker: QueueBroker, groupId: string): Promise<QueueFigures[]> {
   try {
     return await describeGroupQueues(broker, groupId);
   } catch (error) {
@@ -32,7 +32,7 @@ async function figuresOf(broker: BrokerServices, groupId: string): Promise<Queue
 }
 
 async function describe(
-  broker: BrokerServices,
+  broker: QueueBroker,
   { groupId, topics }: Wanted,
   { access }: KafkaCall,
 ): Promise<Described> {
@@ -76,7 +76,7 @@ async function describe(
   return { groupId, topics: described, errorCode: 0 };
 }
 
-export const describeShareGroupOffsets: KafkaOperation<"describeShareGroupOffsets"> = {
+export const describeShareGroupOffsets: KafkaOperation<"describeShareGroupOffsets", QueueBroker> = {
   authorize: {
     group: "describe",
     topic: "describe",
@@ -123,7 +123,7 @@ const changesOf = ({ groupId, topics }: Change): string[] => [
   ...topics.map(({ topicName }) => topicText(topicName)),
 ];
 
-export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets"> = {
+export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets", QueueBroker> = {
   authorize: { group: "read", topic: "read", whole: resourcesOf },
   audit: changesOf,
   quota: "time",
@@ -158,7 +158,7 @@ export const alterShareGroupOffsets: KafkaOperation<"alterShareGroupOffsets"> = 
   refuse: (_, problem) => ({ ...problem, responses: [] }),
 };
 
-export const deleteShareGroupOffsets: KafkaOperation<"deleteShareGroupOffsets"> = {
+export const deleteShareGroupOffsets: KafkaOperation<"deleteShareGroupOffsets", QueueBroker> = {
   authorize: { group: "delete", topic: "read", whole: resourcesOf },
   audit: changesOf,
   quota: "time",

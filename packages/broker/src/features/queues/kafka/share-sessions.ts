@@ -4,11 +4,11 @@
 // which releases the member's locks.
 
 import { MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../../broker-services.js";
 import { KafkaRefusal } from "../../../kafka/translation/errors.js";
 import type { KafkaCall } from "../../../kafka/translation/handler.js";
 import type { QueueHolder } from "../queue-holder.js";
 import type { MemberConnection, MemberName, QueuePlace, Queues } from "../queues.js";
+import type { QueueBroker } from "../services.js";
 
 export const OPENS = 0;
 export const CLOSES = -1;
@@ -60,7 +60,7 @@ const keyOf = ({ groupId, memberId }: MemberName, { access }: KafkaCall): string
 
 /** Begins a session. The member keeps the locks of the session that this one replaces. */
 export function openSession(
-  { queues }: BrokerServices,
+  { queues }: QueueBroker,
   request: SessionRequest,
   call: KafkaCall,
 ): ShareSession {
@@ -85,7 +85,7 @@ export function openSession(
 
 /** Returns the member's session, and counts the request. @throws KafkaRefusal */
 export function continueSession(
-  { queues }: BrokerServices,
+  { queues }: QueueBroker,
   request: SessionRequest,
   call: KafkaCall,
 ): ShareSession {
@@ -107,7 +107,7 @@ export function continueSession(
 
 /** Ends the session and releases the member's locks, unless a later session has replaced it. */
 export function closeSession(
-  { queues }: BrokerServices,
+  { queues }: QueueBroker,
   session: ShareSession,
   call: KafkaCall,
 ): void {

@@ -1,5 +1,5 @@
-// A feature is a part of the broker with its own routes, timers, metrics and shutdown. `Broker`
-// lists the features and runs these hooks; it knows nothing else about them.
+// A part of the broker has its own routes, timers, metrics and shutdown. The core's parts and the
+// features all have this form, and `Broker` runs their hooks.
 
 import type { LogManager } from "@millrace/storage";
 import type { BrokerServices } from "../broker-services.js";
@@ -8,22 +8,22 @@ import type { BrokerStatus } from "../monitoring/health.js";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { HousekeepingTask } from "./housekeeping.js";
 
-export interface FeatureContext extends BrokerServices {
+export interface PartContext extends BrokerServices {
   readonly logs: LogManager;
   status(): BrokerStatus;
 }
 
-export interface Feature {
+export interface Part {
   readonly routes?: readonly Route[];
   readonly timers?: readonly HousekeepingTask[];
   /**
-   * Adds the feature's series to `GET /metrics`. Each known series is present from the start, with
+   * Adds the part's series to `GET /metrics`. Each known series is present from the start, with
    * the value 0, so that no graph begins with a jump.
    */
   metrics?(text: MetricsText, detail: { readonly withPartitions: boolean }): void | Promise<void>;
-  /** Ends the feature's long polls, before the broker waits for the requests in flight. */
+  /** Ends the part's long polls, before the broker waits for the requests in flight. */
   drain?(): void;
-  /** Runs after the connections have closed, in the order of the broker's list. */
+  /** Runs after the connections have closed, the features before the core. */
   close?(waitFor: WaitFor): Promise<void>;
 }
 

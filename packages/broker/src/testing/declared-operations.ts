@@ -1,0 +1,24 @@
+// The operations of the core and of all features, for tests that read their declarations.
+
+import * as mirrors from "../features/mirrors/operations.js";
+import * as objectStorage from "../features/object-storage/operations.js";
+import * as shareGroups from "../features/queues/kafka/operations.js";
+import * as queues from "../features/queues/operations.js";
+import * as registry from "../features/registry/operations.js";
+import * as scheduling from "../features/scheduling/operations.js";
+import {
+  type NativeOperations,
+  nativeOperations as withCore,
+} from "../handlers/native-operations.js";
+import { apiVersions } from "../kafka/cluster/api-versions.js";
+import { coreKafkaOperations, type KafkaOperations } from "../kafka/kafka-operations.js";
+
+/** The handlers of features cannot run from here, because they lack their services. */
+export const nativeOperations: NativeOperations = withCore(
+  Object.assign({}, ...[mirrors, objectStorage, queues, registry, scheduling]),
+);
+
+export const kafkaOperations: KafkaOperations = Object.assign(
+  { apiVersions: apiVersions(() => []) },
+  ...[coreKafkaOperations, shareGroups],
+);
