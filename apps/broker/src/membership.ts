@@ -22,10 +22,9 @@ import {
   randomUuid,
   type ServerRuntime,
 } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import type { LogManager, NewIdentity } from "@millrace/storage";
 import type { NodeConfig } from "./node-config.js";
-
-const RETRY_MS = 200;
 
 export interface MembershipOptions {
   readonly runtime: ServerRuntime;
@@ -244,22 +243,18 @@ export class Membership {
     const { signal } = this.#ending;
     const isCalledOff = aborted(signal);
     let toldReason = "";
-    for (;;) {
-      try {
-        await Promise.race([controller.whenReady(), isCalledOff]);
-        return;
-      } catch (error) {
-        if (signal.aborted || !isMillraceError(error) || !error.retriable) {
-          throw error;
-        }
-        const reason = reasonOf(error);
-        if (reason !== toldReason) {
-          toldReason = reason;
-          logger.warn({ reason }, "this node waits for a controller");
-        }
-        await clock.sleep(RETRY_MS, signal);
+    const retrying = (error: unknown): void => {
+      const reason = reasonOf(error);
+      if (reason !== toldReason) {
+        toldReason = reason;
+        logger.warn({ reason }, "this node waits for a controller");
       }
-    }
+    };
+    const isRetriable = (error: unknown): boolean =>
+      !signal.aborted && isMillraceError(error) && error.retriable;
+    await retry({ clock, signal, isRetriable, report: { retrying } }, () =>
+      Promise.race([controller.whenReady(), isCalledOff]),
+    );
   }
 
   /** Where other nodes are, as far as they are known, and these. */

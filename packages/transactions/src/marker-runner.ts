@@ -3,11 +3,11 @@
 import type { Coordinator } from "@millrace/coordinator";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { Clock, Logger } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import type { AnswerOf, Ending, TransactionAnswer, TransactionCommand } from "./command.js";
 import type { TransactionState } from "./state.js";
 
-const RETRY_MS = 100;
-const RETRY_MAX_MS = 2_000;
+const backoff = { delayMs: (failureCount: number) => Math.min(100 * 2 ** failureCount, 2_000) };
 
 /** The marker that a partition writes behind the records of a transaction. */
 export type Marker = Omit<Ending, "partitions">;
@@ -69,18 +69,12 @@ export class MarkerRunner {
   }
 
   /** Undefined when the runner was stopped before. */
-  async #untilDone<T>(work: () => Promise<T>): Promise<T | undefined> {
+  #untilDone<T>(work: () => Promise<T>): Promise<T | undefined> {
     const { clock, logger } = this.#options;
-    for (let delayMs = RETRY_MS; !this.#isStopped; delayMs = Math.min(2 * delayMs, RETRY_MAX_MS)) {
-      try {
-        return await work();
-      } catch (error) {
-        if (!this.#isStopped) {
-          logger.debug({ error }, "a partition does not know yet how a transaction ended");
-          await clock.sleep(delayMs);
-        }
-      }
-    }
-    return undefined;
+    // The writer reports a lasting failure, because it knows the partition's name.
+    const retrying = (error: unknown): void =>
+      logger.debug({ error }, "a partition does not know yet how a transaction ended");
+    const isOver = (): boolean => this.#isStopped;
+    return retry({ clock, isOver, pause: backoff, report: { retrying } }, work);
   }
 }

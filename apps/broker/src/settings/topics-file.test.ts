@@ -128,7 +128,7 @@ describe("the topics file of a node that is not the controller", () => {
     const image = { topicsByName: new Map() };
     const controller = { nodeId: 1, controllerId: 0, image, submit } as unknown as ClusterMetadata;
     const options = {
-      clock: { sleep: async () => undefined },
+      clock: { monotonicMs: () => 0, sleep: async () => undefined },
       controller,
       logger: silentLogger,
       whenReady: async () => undefined,

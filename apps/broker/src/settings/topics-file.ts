@@ -6,6 +6,7 @@ import { topicConfig } from "@millrace/controller";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, ServerRuntime } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
+import { retry, stallReport } from "@millrace/runtime/internal";
 import { parseJsonText, type Warn } from "../internal/json-text.js";
 import { plainConfig } from "./setting-files.js";
 
@@ -118,10 +119,8 @@ function parseConfig(value: unknown, path: string): Record<string, string> {
   return plainConfig(texts, `topics file: ${path}/`);
 }
 
-const RETRY_MS = 200;
-
 export interface ApplyTopicsOptions {
-  readonly clock: Pick<Clock, "sleep">;
+  readonly clock: Pick<Clock, "monotonicMs" | "sleep">;
   readonly controller: ClusterMetadata;
   readonly logger: Logger;
   /** @internal Shows topics that wait for more brokers in the node's health. */
@@ -182,21 +181,15 @@ export async function applyTopics(
  * Without a controller at the moment the node waits for one. A topic that was created before a
  * response was lost already exists.
  */
-async function whenReachable<T>(
-  { clock, controller }: ApplyTopicsOptions,
+function whenReachable<T>(
+  { clock, controller, stalls }: ApplyTopicsOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      const isAway = isMillraceError(error) && error.refreshMetadata;
-      if (!isAway || controller.controllerId === controller.nodeId) {
-        throw error;
-      }
-      await clock.sleep(RETRY_MS);
-    }
-  }
+  const isRetriable = (error: unknown): boolean =>
+    isMillraceError(error) &&
+    error.refreshMetadata &&
+    controller.controllerId !== controller.nodeId;
+  return retry({ clock, isRetriable, report: stallReport(stalls, creationOf("")) }, work);
 }
 
 const creationOf = (subject: string): Work => ({

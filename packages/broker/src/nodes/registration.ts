@@ -5,13 +5,14 @@
 // registration until it is written.
 
 import type { ClusterMetadata, CommandRequest, PartitionsOfTopic } from "@millrace/controller";
+import type { MillraceError } from "@millrace/protocol";
 import { isMillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor } from "@millrace/runtime/internal";
+import { RETRY_PAUSE_MS, retry } from "@millrace/runtime/internal";
 import type { LogManager } from "@millrace/storage";
 import { type NodeRequests, noNodes } from "./node-requests.js";
 
-const RETRY_MS = 200;
 /**
  * A broker that stops does not wait longer for a controller: when the whole cluster stops, there
  * comes none.
@@ -71,24 +72,20 @@ export class Registration {
   /** Tries until the controller has it, while it cannot be reached. Begins with the heartbeats. */
   async begin(): Promise<void> {
     const { clock, controller } = this.#options;
-    while (!this.#isStopped) {
-      try {
+    const isOwnDiskFull = ({ code }: MillraceError): boolean =>
+      code === "STORAGE_FULL" && controller.controllerId === controller.nodeId;
+    await retry(
+      {
+        clock,
+        isOver: () => this.#isStopped,
+        isRetriable: (error) => isMillraceError(error) && error.retriable && !isOwnDiskFull(error),
+        report: { retrying: (error) => this.#tell(error, "the broker is not registered yet") },
+      },
+      async () => {
         await this.attempt();
         this.#answeredMs = clock.monotonicMs();
-        break;
-      } catch (error) {
-        const isWorthIt = isMillraceError(error) && error.retriable;
-        const isOwnDisk =
-          isMillraceError(error) &&
-          error.code === "STORAGE_FULL" &&
-          controller.controllerId === controller.nodeId;
-        if (!isWorthIt || isOwnDisk) {
-          throw error;
-        }
-        this.#tell(error, "the broker is not registered yet");
-        await clock.sleep(RETRY_MS);
-      }
-    }
+      },
+    );
     if (this.#options.nodes !== noNodes) {
       this.#stopListening = controller.onController(() => {
         // Heartbeats that the former controller left unanswered no longer count.
@@ -147,12 +144,12 @@ export class Registration {
       return;
     }
     await controller.resign();
-    for (let left = ELECTION_MS; controller.controllerId === -1; left -= RETRY_MS) {
+    for (let left = ELECTION_MS; controller.controllerId === -1; left -= RETRY_PAUSE_MS) {
       if (left <= 0) {
         logger.warn({}, "no node decides who takes over from this broker");
         return;
       }
-      await clock.sleep(RETRY_MS);
+      await clock.sleep(RETRY_PAUSE_MS);
     }
     if (controller.controllerId === controller.nodeId) {
       // No other node can decide. The handover is the last change that this node publishes, and

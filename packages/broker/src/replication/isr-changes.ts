@@ -9,11 +9,10 @@ import {
 import { MillraceError } from "@millrace/protocol";
 import type { Clock, Logger, Timer } from "@millrace/runtime";
 import type { StallMonitor, Work } from "@millrace/runtime/internal";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import { within } from "../util/within.js";
 import type { ReplicaLeader } from "./replica-leader.js";
 
-/** A refusal, or a response that did not come: the metadata may have changed meanwhile. */
-const RETRY_MS = 200;
 /**
  * A controller that is cut off may never answer. The request's outcome makes no difference after
  * this time: see `Leadership`.
@@ -98,7 +97,7 @@ export class IsrChanges {
       }
       this.#due.clear();
       if (asked.size > 0 && !(await this.#submit(asked))) {
-        await clock.sleep(RETRY_MS);
+        await clock.sleep(RETRY_PAUSE_MS);
       }
     }
     this.#isAsking = false;

@@ -22,13 +22,13 @@ import {
   type ServerRuntime,
   type Timer,
 } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { OtherNodes, QuorumMessage } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
 import { storedVote } from "./stored-vote.js";
 import { learnFromSuccessors } from "./successors.js";
 
-const RETRY_MS = 200;
 const APPENDING = { operation: "replicating the metadata log" };
 const STORING_VOTE = { operation: "storing the quorum vote" };
 const FETCHING_SNAPSHOT = { operation: "fetching a metadata snapshot" };
@@ -339,7 +339,7 @@ export class Quorum {
           wasTold = true;
           runtime.logger.error({ error }, "this node's vote cannot be stored: it takes no part");
         }
-        await runtime.clock.sleep(RETRY_MS, signal).catch(() => undefined);
+        await runtime.clock.sleep(RETRY_PAUSE_MS, signal).catch(() => undefined);
         if (signal.aborted || this.#newestVote !== state) {
           return;
         }
@@ -385,7 +385,7 @@ export class Quorum {
       } catch (error) {
         runtime.stalls?.retrying(FETCHING_SNAPSHOT, error);
       }
-      await runtime.clock.sleep(RETRY_MS, signal).catch(() => undefined);
+      await runtime.clock.sleep(RETRY_PAUSE_MS, signal).catch(() => undefined);
     }
     runtime.stalls?.resolved(FETCHING_SNAPSHOT);
     this.#isFetchingSnapshot = false;

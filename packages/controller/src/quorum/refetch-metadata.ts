@@ -3,11 +3,11 @@
 
 import { MillraceError, type NodeId, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { OtherNodes } from "../cluster-metadata.js";
 import { readBarrier } from "../commands/read-barrier.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 
-const RETRY_MS = 200;
 /** Others that start at the same time have elected a leader by then. */
 const PATIENCE_MS = 30_000;
 
@@ -55,6 +55,6 @@ export async function whenDecidedElsewhere(
       const message = `${damage.reason}. No other node could give this one its metadata: ${reason}`;
       throw new MillraceError(damage.code, message, { cause: damage });
     }
-    await clock.sleep(RETRY_MS, signal);
+    await clock.sleep(RETRY_PAUSE_MS, signal);
   }
 }

@@ -5,13 +5,13 @@
 import { reasonOf } from "@millrace/protocol";
 import { isUpToDate } from "@millrace/raft";
 import type { AbortSignalLike, Logger, ServerRuntime } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { NewestLog, OtherNodes } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
 import { downloadSnapshot } from "./download.js";
 
 /** Nodes that start at the same time are there by then. */
 const PATIENCE_MS = 5_000;
-const RETRY_MS = 200;
 
 export interface SuccessorsOptions {
   readonly runtime: Pick<ServerRuntime, "clock"> & { readonly logger: Logger };
@@ -56,7 +56,7 @@ export async function learnFromSuccessors(
           "this node's disk names it the only voter, but the other brokers may have newer metadata: it waits until one of them responds. If all of them are permanently lost, stop this node and run `millrace cluster recover` on its data directory",
         );
       }
-      await clock.sleep(RETRY_MS, signal);
+      await clock.sleep(RETRY_PAUSE_MS, signal);
     }
   }
   return isOld;

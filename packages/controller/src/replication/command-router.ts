@@ -2,6 +2,7 @@
 
 import { isMillraceError, MillraceError, type NodeId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { ControllerRuntime, ForwardedAnswer, OtherNodes } from "../cluster-metadata.js";
 import type { AlterVotersRequest } from "../commands/alter-voters.js";
 import type { BrokerIncarnation } from "../commands/broker-session.js";
@@ -17,7 +18,6 @@ import type { Waiters } from "./waiters.js";
 
 /** A command waits this long for a controller: elections take a second or two. */
 const CONTROLLER_WAIT_MS = 10_000;
-const RETRY_MS = 200;
 
 export interface CommandRouterOptions {
   readonly runtime: ControllerRuntime;
@@ -87,7 +87,7 @@ export class CommandRouter {
           throw error;
         }
       }
-      await this.#options.news.wait(RETRY_MS);
+      await this.#options.news.wait(RETRY_PAUSE_MS);
     }
   }
 

@@ -10,6 +10,7 @@ import {
   type Logger,
   type ServerRuntime,
 } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { SnapshotId } from "@millrace/storage";
 import type { ControllerLink, OtherNodes } from "../cluster-metadata.js";
 import type { MetadataStore } from "../log/metadata-store.js";
@@ -17,7 +18,6 @@ import { downloadSnapshot } from "../quorum/download.js";
 import type { Quorum } from "../quorum/quorum.js";
 import { Waiters } from "./waiters.js";
 
-const RETRY_MS = 200;
 /** A voter without a leader takes part in an election first. */
 const ELECTION_MS = 3_000;
 const FOLLOWING = { operation: "fetching the metadata" };
@@ -101,7 +101,7 @@ export class MetadataFollower {
           runtime.stalls?.retrying(FOLLOWING, error);
           this.#tell(reasonOf(error));
           this.#foundId = -1;
-          await this.#news.wait(RETRY_MS);
+          await this.#news.wait(RETRY_PAUSE_MS);
         }
       }
     }
@@ -129,7 +129,7 @@ export class MetadataFollower {
     }
     if (log.logEndOffset < view.endOffset) {
       // A full disk took records back, which are fetched again until there is room.
-      await this.#news.wait(RETRY_MS);
+      await this.#news.wait(RETRY_PAUSE_MS);
     }
   }
 

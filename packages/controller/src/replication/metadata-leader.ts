@@ -11,6 +11,7 @@ import {
 } from "@millrace/protocol";
 import type { RoleChange, Voter } from "@millrace/raft";
 import type { Logger } from "@millrace/runtime";
+import { RETRY_PAUSE_MS } from "@millrace/runtime/internal";
 import type { ControllerRuntime } from "../cluster-metadata.js";
 import type { TopicPolicy } from "../commands/command.js";
 import { encodeMetadataRecord } from "../image/metadata-record.js";
@@ -19,7 +20,6 @@ import { LedLog } from "../quorum/led-log.js";
 import type { Quorum } from "../quorum/quorum.js";
 import { ActiveController } from "./active-controller.js";
 
-const RETRY_MS = 200;
 const TAKING_OVER = { operation: "taking over as the active controller" };
 
 export interface MetadataLeaderOptions {
@@ -100,7 +100,7 @@ export class MetadataLeader {
       if (!outcome.ok) {
         runtime.stalls?.retrying(TAKING_OVER, outcome.message);
         logger.error({ reason: outcome.message }, "this node cannot decide the metadata yet");
-        clock.setTimer(RETRY_MS, () => {
+        clock.setTimer(RETRY_PAUSE_MS, () => {
           if (quorum.isLeading && quorum.term === epoch && this.#term === undefined) {
             this.#lead(epoch);
           }

@@ -2,6 +2,7 @@
 
 import type { Coordinator } from "@millrace/coordinator";
 import type { Clock, Logger } from "@millrace/runtime";
+import { retry } from "@millrace/runtime/internal";
 import type { Assignment, Assignor } from "../assignors/assignor.js";
 import { assignors } from "../assignors/index.js";
 import type { AnswerOf, GroupAnswer, GroupCommand } from "../command.js";
@@ -14,7 +15,6 @@ import type { GroupTopic } from "./topics.js";
 const SLICE_MS = 5;
 /** Partitions in one command: its records have to fit into one batch. */
 const PIECE_PARTITIONS_MAX = 20_000;
-const RETRY_MS = 1_000;
 
 type Due = AnswerOf<"dueAssignments">[number];
 type Target = readonly [memberId: string, partitions: readonly TopicPartitions[]];
@@ -39,16 +39,14 @@ export class AssignmentRunner {
   /** Resolves after `stop`. */
   async run(): Promise<void> {
     const { clock, groups, logger } = this.#options;
+    const retrying = (error: unknown): void =>
+      logger.warn({ error }, "some groups' partitions could not be assigned; trying again");
+    const options = { clock, isOver: () => this.#isStopped, pause: 1_000, report: { retrying } };
     while (!this.#isStopped) {
-      try {
+      await retry(options, async () => {
         const due = (await groups.submit({ kind: "dueAssignments" })) as readonly Due[];
         await this.#assignAll(due);
-      } catch (error) {
-        if (!this.#isStopped) {
-          logger.warn({ error }, "some groups' partitions could not be assigned; trying again");
-          await clock.sleep(RETRY_MS);
-        }
-      }
+      });
     }
   }
 

@@ -9,6 +9,7 @@ import {
   wireErrors,
 } from "@millrace/protocol";
 import { queueStateSteps as steps } from "@millrace/protocol/internal";
+import { retry, stallReport } from "@millrace/runtime/internal";
 import type { GroupCoordinators } from "../../coordinators/group-coordinators.js";
 import type { InternalTopicServices } from "../../partitions/internal-topic.js";
 import type { Partition } from "../../partitions/partition.js";
@@ -29,7 +30,6 @@ type Stored = ResponseOf<"queueState">;
 export const LEASE_MS = 2_000;
 
 const REQUEST_TIMEOUT_MS = 5_000;
-const RETRY_MS = 100;
 
 export class QueueStore {
   /** When the last request left whose response showed that the state is still this leader's. */
@@ -109,26 +109,29 @@ export class QueueStore {
   async #persist(snapshot: () => QueuePosition): Promise<void> {
     const { clock, stalls } = this.#services.runtime;
     const work = { operation: "storing a queue's state", subject: this.#name.groupId };
-    while (this.#failure === undefined) {
-      const askedAtMs = this.#nowMs();
-      this.#sequence += 1;
-      try {
+    const isStored = await retry(
+      {
+        clock,
+        pause: 100,
+        report: stallReport(stalls, work),
+        isOver: () => this.#failure !== undefined,
+        isRetriable: (error) =>
+          isMillraceError(error) && error.retriable && error.code !== "FENCED_STATE_EPOCH",
+      },
+      async () => {
+        const askedAtMs = this.#nowMs();
+        this.#sequence += 1;
         await this.#ask(steps.write, snapshot());
         this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs);
-        stalls?.resolved(work);
-        if (this.#nowMs() < this.#formerLeaseEndMs) {
-          await clock.sleep(this.#formerLeaseEndMs - this.#nowMs());
-        }
-        return;
-      } catch (error) {
-        if (!isMillraceError(error) || !error.retriable || error.code === "FENCED_STATE_EPOCH") {
-          throw error;
-        }
-        stalls?.retrying(work, error);
-        await clock.sleep(RETRY_MS);
-      }
+        return true;
+      },
+    );
+    if (isStored === undefined) {
+      throw this.#failure;
     }
-    throw this.#failure;
+    if (this.#nowMs() < this.#formerLeaseEndMs) {
+      await clock.sleep(this.#formerLeaseEndMs - this.#nowMs());
+    }
   }
 
   async #ask(step: number, position: QueuePosition | null): Promise<Stored> {

@@ -15,6 +15,7 @@ import {
   tuple,
 } from "@millrace/protocol";
 import { forwardedUser } from "@millrace/protocol/internal";
+import { retry, stallReport } from "@millrace/runtime/internal";
 import {
   answerWithoutLog,
   operationNames,
@@ -32,7 +33,6 @@ import { VersionLeases } from "./version-leases.js";
 
 /** How long a request waits for a new leader. Several clients do not retry by themselves. */
 const FAILOVER_WAIT_MS = 10_000;
-const RETRY_MS = 50;
 /** Holds a schema of 1 MiB with its JSON escapes, or with its descriptor. */
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -132,20 +132,19 @@ export class RegistryHost {
     return await this.#host.submit(given);
   }
 
-  async #submitPatiently(caller: Requester | undefined, given: Command): Promise<RegistryResponse> {
-    const { clock } = this.#broker.runtime;
+  #submitPatiently(caller: Requester | undefined, given: Command): Promise<RegistryResponse> {
+    const { clock, stalls } = this.#broker.runtime;
     const deadlineMs = clock.monotonicMs() + FAILOVER_WAIT_MS;
-    for (;;) {
-      try {
-        return await this.#host.submit(given);
-      } catch (error) {
-        const isRetriable = isMillraceError(error) && error.retriable;
-        if (!isRetriable || caller?.isOpen === false || clock.monotonicMs() >= deadlineMs) {
-          throw error;
-        }
-        await clock.sleep(RETRY_MS);
-      }
-    }
+    const isAwaited = (): boolean => caller?.isOpen !== false && clock.monotonicMs() < deadlineMs;
+    return retry(
+      {
+        clock,
+        pause: 50,
+        report: stallReport(stalls, { operation: "reaching the schema registry's leader" }),
+        isRetriable: (error) => isMillraceError(error) && error.retriable && isAwaited(),
+      },
+      () => this.#host.submit(given),
+    );
   }
 
   #requestOf({ body, isNode, operation, parameters, subject, user }: Command): RegistryRequest {

@@ -30,6 +30,7 @@ import {
 } from "@millrace/protocol";
 import { decodeEnvelope, dueTimeOf, ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
+import { retry, stallReport } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
 import { InternalProducer } from "../../partitions/internal-producer.js";
@@ -74,7 +75,6 @@ const OFFSET_HEADER = "offset";
 const REPLAY_BYTES = 1024 * 1024;
 const WRITE_BYTES = 512 * 1024;
 const LOOKUP_BYTES = 16 * 1024;
-const RETRY_MS = 200;
 
 const decoder = createTextDecoder();
 
@@ -177,23 +177,21 @@ export class ScheduleLog {
   async #write(records: readonly Omit<RecordInput, "timestamp">[]): Promise<void> {
     const { clock, compute, stalls } = this.#runtime;
     const work = { operation: "writing the schedule", subject: String(this.partition.partition) };
-    while (records.length > 0) {
-      if (!this.isLed) {
-        throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
-      }
+    if (records.length === 0) {
+      return;
+    }
+    const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
+    const isWritten = await retry(options, async () => {
       const builder = new RecordBatchBuilder();
       const timestamp = clock.nowMs();
       for (const record of records) {
         builder.append({ ...record, timestamp });
       }
-      try {
-        await InternalProducer.write(this.partition, builder.build({ compute }));
-        stalls?.resolved(work);
-        return;
-      } catch (error) {
-        stalls?.retrying(work, error);
-        await clock.sleep(RETRY_MS);
-      }
+      await InternalProducer.write(this.partition, builder.build({ compute }));
+      return true;
+    });
+    if (isWritten === undefined) {
+      throw new MillraceError("NOT_LEADER_OR_FOLLOWER");
     }
   }
 }

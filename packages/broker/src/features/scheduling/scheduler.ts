@@ -4,6 +4,7 @@
 import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { copyOriginOf, idTokenOf, tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
+import { RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
 import { Lane, openEnvelope, type ScheduleCounts, type SchedulerServices } from "./lane.js";
@@ -16,7 +17,6 @@ const LOOK_MS = 500;
 /** Records that become due in one turn of the event loop. */
 const STEP_RECORDS = 10_000;
 const RUNNING_LANES_MAX = 32;
-const RETRY_MS = 200;
 /** A checkpoint follows each tombstone within this time, long before compaction removes it. */
 const CHECKPOINT_MS = 300_000;
 /** A mirror's request waits this long for an open transaction in the schedule. */
@@ -287,15 +287,12 @@ export class Scheduler {
     const work = { operation: "reading the schedule", subject: String(partition.partition) };
     const end = partition.lastStableOffset;
     this.#position = Math.max(this.#position, partition.logStartOffset);
+    const options = { clock, report: stallReport(stalls, work), isOver: () => !this.isLed };
     while (this.isLed && this.#position < end) {
-      try {
+      await retry(options, async () => {
         this.#position = await this.#log.replay(this.#position, this.#listener);
-        stalls?.resolved(work);
         this.#look();
-      } catch (error) {
-        stalls?.retrying(work, error);
-        await clock.sleep(RETRY_MS);
-      }
+      });
     }
     this.#finishLoading();
   }
@@ -390,7 +387,7 @@ export class Scheduler {
       }
       runtime.stalls?.retrying(work, error);
       this.#startLanes();
-      await runtime.clock.sleep(RETRY_MS);
+      await runtime.clock.sleep(RETRY_PAUSE_MS);
     }
     this.#busy.delete(lane);
     if (lane.hasWork) {
