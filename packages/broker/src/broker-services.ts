@@ -1,4 +1,4 @@
-// The broker as its handlers see it: what they may use, and nothing that changes how it runs.
+// The services of the broker's core. A handler names the ones that it uses with `Needs`.
 
 import type { ClusterMetadata, ControllerLink, TopicImage } from "@millrace/controller";
 import type { NodeId } from "@millrace/protocol";
@@ -91,3 +91,6 @@ export interface BrokerServices {
   /** Largest frame a connection may send once it has said hello. */
   maxFrameBytes(): number;
 }
+
+/** The services that a handler or a feature uses. Only adapters and the wiring have all of them. */
+export type Needs<Name extends keyof BrokerServices> = Pick<BrokerServices, Name>;

@@ -2,7 +2,7 @@
 // each record only once.
 
 import { batchHeaders } from "@millrace/protocol";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import type { Partition } from "../partitions/partition.js";
 import { type FindPartition, type GroupLag, lagOf, openRecords } from "./group-lags.js";
 
@@ -26,7 +26,7 @@ export class GroupAges {
     groups,
     partitions: hosted,
     runtime,
-  }: Pick<BrokerServices, "groups" | "partitions" | "runtime">): Promise<readonly GroupAge[]> {
+  }: Needs<"groups" | "partitions" | "runtime">): Promise<readonly GroupAge[]> {
     const find: FindPartition = (topicId, partition) => hosted.hosted(topicId, partition);
     const nowMs = runtime.clock.nowMs();
     const looked = new Map<string, Looked>();

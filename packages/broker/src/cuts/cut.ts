@@ -6,13 +6,10 @@ import type { MetadataImage } from "@millrace/controller";
 import { commonVersion, readBarrier, withTopics } from "@millrace/controller/internal";
 import type { NodeId, RequestOf, TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import { type Mark, PAUSE_MS_MAX } from "./local-cut.js";
 
-export type CutServices = Pick<
-  BrokerServices,
-  "controller" | "cuts" | "nodeId" | "nodes" | "runtime"
->;
+export type CutServices = Needs<"controller" | "cuts" | "nodeId" | "nodes" | "runtime">;
 
 export interface Place {
   readonly topicId: TopicId;

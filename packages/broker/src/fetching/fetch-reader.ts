@@ -4,7 +4,7 @@
 
 import { errorCode, type MillraceError, type WireErrorName, wireErrors } from "@millrace/protocol";
 import type { EpochEnd, LogSlice } from "@millrace/storage";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import type { Isolation, Partition } from "../partitions/partition.js";
 import { damageEndOf } from "../partitions/whole-log.js";
 import { divergence } from "../replication/follower-step.js";
@@ -12,6 +12,8 @@ import type { Access } from "../security/access.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import type { FetchedPartition, FetchPartition } from "./fetch-session.js";
 import { Misfits } from "./full-response.js";
+
+type Services = Needs<"config" | "figures" | "partitions" | "responses">;
 
 export type FetchTarget =
   | { readonly ok: true; readonly partition: Partition }
@@ -23,7 +25,7 @@ export type FetchTarget =
 
 /** The partition to read, or why it cannot be read from there. */
 export function resolveTarget(
-  broker: BrokerServices,
+  broker: Services,
   entry: FetchPartition,
   access: Access,
 ): FetchTarget {
@@ -98,11 +100,11 @@ const READS_AT_ONCE = 4;
  * reads count as pending responses until it ends; then its connection counts what it sends.
  */
 export class FetchReader<Slice extends LogSlice> {
-  readonly #broker: BrokerServices;
+  readonly #broker: Services;
   readonly #wanted: readonly FetchPartition[];
   readonly #access: Access;
   readonly #isolation: Isolation;
-  readonly #responses: BrokerServices["responses"];
+  readonly #responses: Services["responses"];
   readonly #answers: FetchedPartition[] = [];
   readonly #slices = new Map<FetchedPartition, Slice>();
   /** The disk reads in flight beside the loop. */
@@ -115,7 +117,7 @@ export class FetchReader<Slice extends LogSlice> {
 
   /** `nextStep` is called between steps: the reader continues when its promise resolves. */
   constructor(
-    broker: BrokerServices,
+    broker: Services,
     request: {
       readonly wanted: readonly FetchPartition[];
       readonly maxBytes: number;
@@ -123,7 +125,7 @@ export class FetchReader<Slice extends LogSlice> {
       readonly isolation: Isolation;
       readonly read: ReadPartition<Slice>;
       /** The response budget of the reader's kind of connection. */
-      readonly responses: BrokerServices["responses"];
+      readonly responses: Services["responses"];
     },
     nextStep: () => Promise<void> | undefined,
   ) {

@@ -2,17 +2,19 @@
 // the permission to describe the cluster.
 
 import type { HttpResponse } from "@millrace/runtime";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import type { Health } from "../monitoring/health.js";
 import { METRICS_CONTENT_TYPE, MetricsText } from "../monitoring/metrics-text.js";
 import { onCluster } from "../requests/authorization.js";
 import { json, text } from "./responses.js";
 import { operationRoute, type Route, type RouteRequest } from "./route.js";
 
+type Services = Needs<"callers" | "logins">;
+
 const anonymous = { isNode: false, credentials: { user: undefined } } as const;
 
 /** Returns whether an anonymous client may describe the cluster. */
-export const isOpenToAll = ({ callers, logins }: BrokerServices): boolean =>
+export const isOpenToAll = ({ callers, logins }: Services): boolean =>
   !logins.isRequired &&
   callers.access(anonymous, { cluster: "describe" }).problem("cluster", "") === undefined;
 

@@ -7,7 +7,7 @@ import type { BrokerServices } from "../broker-services.js";
 import type { Health } from "../monitoring/health.js";
 import type { Caller } from "../requests/caller.js";
 import { execute } from "../requests/execute.js";
-import { createCall, type Operation } from "../requests/operation.js";
+import { type Call, createCall, type Operation } from "../requests/operation.js";
 import type { User } from "../security/login.js";
 
 /** The broker as one request sees it. All of it is available while the broker starts. */
@@ -84,8 +84,9 @@ export interface OperationRoute extends OperationRouteOptions {
 
 export type Route = PublicRoute | OperationRoute;
 
-export interface OperationAdapter<Request, Response> extends OperationRouteOptions {
-  readonly operation: Operation<Request, Response>;
+export interface OperationAdapter<Request, Response, Services = BrokerServices>
+  extends OperationRouteOptions {
+  readonly operation: Operation<Request, Response, Call, Services>;
   /** @throws MillraceError `INVALID_REQUEST` */
   decode(request: RouteRequest, body: Uint8Array): Request;
   encode(response: Response): HttpResponse;

@@ -11,8 +11,8 @@ type Lists = Readonly<Record<string, readonly unknown[] | null>>;
 
 /** Returns the operation with a handler that applies `authorize.entries` first. */
 export function withEntryChecks<N extends ApiName>(
-  operation: KafkaOperation<N>,
-): KafkaOperation<N> {
+  operation: KafkaOperation<N, BrokerServices>,
+): KafkaOperation<N, BrokerServices> {
   return operation.authorize.entries === undefined
     ? operation
     : {
@@ -23,7 +23,7 @@ export function withEntryChecks<N extends ApiName>(
 
 function serveAllowed<N extends ApiName>(
   broker: BrokerServices,
-  operation: KafkaOperation<N>,
+  operation: KafkaOperation<N, BrokerServices>,
   request: RequestOf<N>,
   call: KafkaCall,
 ): KafkaAnswer<N> | Promise<KafkaAnswer<N>> {

@@ -60,7 +60,7 @@ export function serve<N extends ApiName>(
     return { chunks: unknownVersion(header) };
   }
   const { clientId, body: request } = decodeRequest(name, header.apiVersion, message);
-  const operation: KafkaOperation<N> = served.operation(name);
+  const operation: KafkaOperation<N, BrokerServices> = served.operation(name);
   type Reply = Answered & { readonly body: KafkaAnswer<N> };
   const encode = (body: KafkaAnswer<N>): Reply => ({
     body,

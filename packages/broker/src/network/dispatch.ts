@@ -52,7 +52,7 @@ export function dispatch<N extends ApiName>(
   }: { readonly broker: BrokerServices; readonly operations: NativeOperations },
   { api, body, call, correlationId }: Dispatched<N>,
 ): Reply | Promise<Reply> {
-  const operation: ConnectionOperation<N> = operations[api];
+  const operation: ConnectionOperation<N, BrokerServices> = operations[api];
   const request = body.as(apis[api].request, "body") as RequestOf<N>;
   const encode = ({ body, items, records, release }: Answer<N>): Reply => {
     broker.figures.answered(api, broker.runtime.clock.monotonicMs() - call.startedAtMs);

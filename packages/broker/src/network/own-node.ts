@@ -64,7 +64,7 @@ export class AllNodes implements NodeRequests {
     const { broker, operations } = this.#server();
     this.#caller ??= nodeCaller(broker);
     const caller = this.#caller;
-    const operation: ConnectionOperation<Name> = operations[api];
+    const operation: ConnectionOperation<Name, BrokerServices> = operations[api];
     // The records are lent, as those of a connection are: the sender may reuse them afterwards.
     const call = { ...createCall(broker, caller, records), caller, releaseRecords: ignore };
     try {

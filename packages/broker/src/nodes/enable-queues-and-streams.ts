@@ -1,8 +1,10 @@
 import { areQueuesAndStreamsEnabled } from "@millrace/controller/internal";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
+
+type Services = Needs<"controller">;
 
 /** Raises `metadata.version` before the first record of a share group or a stream application. */
-export async function enableQueuesAndStreams({ controller }: BrokerServices): Promise<void> {
+export async function enableQueuesAndStreams({ controller }: Services): Promise<void> {
   if (!areQueuesAndStreamsEnabled(controller.image)) {
     await controller.submit("enableQueuesAndStreams", {});
   }

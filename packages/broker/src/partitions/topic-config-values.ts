@@ -2,7 +2,7 @@
 
 import { topicConfig } from "@millrace/controller";
 import { type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 
 export interface ConfigValue {
   readonly key: TopicConfigKeyName;
@@ -13,7 +13,7 @@ export interface ConfigValue {
 }
 
 export function topicConfigValues(
-  broker: Pick<BrokerServices, "controller" | "config">,
+  broker: Needs<"controller" | "config">,
   topic: string,
 ): ConfigValue[] {
   const own = topicConfig(broker.controller.image, topic);

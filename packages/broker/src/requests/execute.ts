@@ -1,10 +1,12 @@
 // The request pipeline of every protocol: login, quota, audit log, authorization, handler.
 
 import { MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import type { Exchange } from "./exchange.js";
 import type { Call, Operation } from "./operation.js";
 import { throttled } from "./throttled.js";
+
+export type PipelineServices = Needs<"audit" | "callers" | "controller" | "quotas" | "runtime">;
 
 /**
  * Serves a request. Unless a quota applies, the handler runs synchronously up to its first wait,
@@ -12,9 +14,15 @@ import { throttled } from "./throttled.js";
  * @throws MillraceError (also as a rejection) the error to answer with, unless `exchange.refuse`
  *   converts it
  */
-export function execute<Request, Response, Reply, Context extends Call = Call>(
-  broker: BrokerServices,
-  operation: Operation<Request, Response, Context>,
+export function execute<
+  Request,
+  Response,
+  Reply,
+  Context extends Call,
+  Services extends PipelineServices,
+>(
+  broker: Services,
+  operation: Operation<Request, Response, Context, Services>,
   exchange: Exchange<Request, Response, Reply, Context>,
 ): Reply | Promise<Reply> {
   const { call, name, refuse } = exchange;
@@ -54,9 +62,9 @@ function fail<Reply>(error: unknown, refuse: ((error: unknown) => Reply) | undef
   return refuse(error);
 }
 
-function reply<Request, Response, Reply, Context extends Call>(
-  broker: BrokerServices,
-  operation: Operation<Request, Response, Context>,
+function reply<Request, Response, Reply, Context extends Call, Services extends PipelineServices>(
+  broker: Services,
+  operation: Operation<Request, Response, Context, Services>,
   exchange: Exchange<Request, Response, Reply, Context>,
 ): Reply | Promise<Reply> {
   const { encode, refuse } = exchange;
@@ -81,9 +89,9 @@ function reply<Request, Response, Reply, Context extends Call>(
   }
 }
 
-function authorized<Request, Response, Context extends Call>(
-  broker: BrokerServices,
-  { authorize, handle }: Operation<Request, Response, Context>,
+function authorized<Request, Response, Context extends Call, Services extends PipelineServices>(
+  broker: Services,
+  { authorize, handle }: Operation<Request, Response, Context, Services>,
   { call, request }: Pick<Exchange<Request, Response, unknown, Context>, "call" | "request">,
 ): Response | Promise<Response> {
   const access = broker.callers.access(call.caller, authorize);

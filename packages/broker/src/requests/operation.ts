@@ -2,7 +2,7 @@
 // a new operation cannot omit one. `execute` applies them.
 
 import type { MetadataImage } from "@millrace/controller";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import type { Access } from "../security/access.js";
 import type { Authorization } from "./authorization.js";
 import type { Caller } from "./caller.js";
@@ -48,7 +48,7 @@ export type ChangesOf<Request> = (request: Request, image: MetadataImage) => rea
  */
 export type QuotaClass = "produce" | "fetch" | "time" | "exempt";
 
-export interface Operation<Request, Response, Context = Call, Services = BrokerServices> {
+export interface Operation<Request, Response, Context = Call, Services = unknown> {
   readonly authorize: Authorization<Request>;
   /** `"none"`: the operation changes nothing but records, offsets and group membership. */
   readonly audit: ChangesOf<Request> | "none";
@@ -66,7 +66,7 @@ const ignore = (): void => {};
 
 /** Returns the call for a request whose bytes no connection counts, such as an HTTP request. */
 export function createCall(
-  { runtime }: Pick<BrokerServices, "runtime">,
+  { runtime }: Needs<"runtime">,
   caller: Caller,
   records: Uint8Array = noBytes,
 ): Omit<Call, "access"> {

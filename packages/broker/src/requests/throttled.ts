@@ -4,11 +4,13 @@
 // time, and their next request waits.
 
 import { MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../broker-services.js";
+import type { Needs } from "../broker-services.js";
 import type { Allowance } from "../security/quotas.js";
 import type { Caller } from "./caller.js";
 import type { Exchange } from "./exchange.js";
 import type { QuotaClass } from "./operation.js";
+
+type Services = Needs<"quotas" | "runtime">;
 
 /**
  * Kafka's clients get their responses in request order. A heartbeat behind a longer delay would
@@ -24,7 +26,7 @@ interface Throttling<Reply> {
 
 /** Runs the request, at once unless it reads records, and waits as the caller's quotas require. */
 export async function throttled<Reply>(
-  { quotas, runtime }: BrokerServices,
+  { quotas, runtime }: Services,
   exchange: Exchange<unknown, never, Reply>,
   { allowance, quota, run }: Throttling<Reply>,
 ): Promise<Reply> {

@@ -2,7 +2,6 @@
 // promotion, is checked by the leaders, and then has this log's stamps and leader epochs.
 
 import type { TopicImage } from "@millrace/controller";
-import type { BrokerServices } from "../../broker-services.js";
 import { stampText } from "../../history/stamp.js";
 import {
   allBrokersStamp,
@@ -12,6 +11,7 @@ import {
 } from "../../history/topic-history.js";
 import { Cursor, historyText, type Position, type Stamps } from "./cursor.js";
 import { checkAt } from "./leader-reads.js";
+import type { HttpApiBroker } from "./services.js";
 import { byLeader, noLeader } from "./topic.js";
 
 export interface CheckedCursor {
@@ -22,13 +22,13 @@ export interface CheckedCursor {
 }
 
 export class CursorHistory {
-  readonly #broker: BrokerServices;
+  readonly #broker: HttpApiBroker;
   readonly #topic: TopicImage;
   readonly #history: TopicHistory;
   /** Undefined while a broker of the cluster would refuse a cursor with stamps. */
   readonly #stamps: Stamps | undefined;
 
-  constructor(broker: BrokerServices, topic: TopicImage) {
+  constructor(broker: HttpApiBroker, topic: TopicImage) {
     const cluster = { clusterId: broker.clusterId, image: broker.controller.image };
     this.#broker = broker;
     this.#topic = topic;

@@ -9,10 +9,10 @@ import {
   type RequestOf,
   type TopicId,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { FetchedPartition } from "../../fetching/fetch-session.js";
 import { COMMITTED } from "../../partitions/partition.js";
 import type { Position } from "./cursor.js";
+import type { HttpApiBroker } from "./services.js";
 
 export interface Place {
   readonly leader: NodeId;
@@ -34,7 +34,7 @@ const AT_ONCE = { channel: "clients", timeoutMs: TRAVEL_MS } as const;
  * @throws MillraceError as `NodeRequests.request`
  */
 export async function fetchAt(
-  broker: BrokerServices,
+  broker: HttpApiBroker,
   { leader, positions, topicId }: Place,
   { maxBytes, maxWaitMs }: { readonly maxBytes: number; readonly maxWaitMs: number },
 ): Promise<Fetched[]> {
@@ -81,7 +81,7 @@ export async function fetchAt(
  * @throws MillraceError as `NodeRequests.request`
  */
 export async function checkAt(
-  broker: BrokerServices,
+  broker: HttpApiBroker,
   { leader, positions, topicId }: Place,
   stampOf: (partition: number) => string | null,
 ): Promise<readonly Position[]> {
@@ -114,7 +114,7 @@ export async function checkAt(
  * @throws MillraceError the error of the first partition that has one
  */
 export async function listAt(
-  broker: BrokerServices,
+  broker: HttpApiBroker,
   {
     leader,
     partitions,

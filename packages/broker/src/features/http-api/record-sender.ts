@@ -11,13 +11,13 @@ import {
   type ResponseOf,
 } from "@millrace/protocol";
 import { provesNotAppended } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../broker-services.js";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
 import type { JsonEncoding } from "../registry/json-encoding.js";
 import { invalid } from "./parameters.js";
 import { encodedRecords } from "./schema-encoding.js";
 import type { SendRequest } from "./send-request.js";
+import type { HttpApiBroker } from "./services.js";
 import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 
 /** The outcome of one record. */
@@ -41,11 +41,11 @@ const RETRY_FOR_MS = 3_000;
 const RETRY_MS = 50;
 
 export class RecordSender {
-  readonly #broker: BrokerServices;
+  readonly #broker: HttpApiBroker;
   readonly #encoding: JsonEncoding;
   #turn = 0;
 
-  constructor(broker: BrokerServices, encoding: JsonEncoding) {
+  constructor(broker: HttpApiBroker, encoding: JsonEncoding) {
     this.#encoding = encoding;
     this.#broker = broker;
   }

@@ -1,7 +1,6 @@
 // The routes under /v1. Each is an operation of the request pipeline.
 
 import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import { json } from "../../http/responses.js";
 import { operationRoute, type Route, type RouteRequest } from "../../http/route.js";
 import { topicText } from "../../requests/audit-texts.js";
@@ -15,6 +14,7 @@ import { numberIn, refuseUnknown } from "./parameters.js";
 import { decodeRead, type ReadRequest } from "./read-request.js";
 import { RecordSender } from "./record-sender.js";
 import { decodeSend, type SendRequest } from "./send-request.js";
+import type { HttpApiBroker } from "./services.js";
 import type { SharedReads } from "./shared-reads.js";
 import { createLink, userOfLink } from "./signed-links.js";
 import { topicNamed } from "./topic.js";
@@ -51,14 +51,14 @@ const onTopic = (operation: "read" | "write"): Authorization<{ readonly topic: s
 
 const topicOf = ({ params }: RouteRequest): string => params["topic"] ?? "";
 
-function maxBodyBytes({ partitions }: BrokerServices, request: RouteRequest): number {
+function maxBodyBytes({ partitions }: HttpApiBroker, request: RouteRequest): number {
   return Number(
     partitions.configEntries(topicOf(request))["max.message.bytes"] ?? MAX_MESSAGE_BYTES_DEFAULT,
   );
 }
 
 export function httpApiRoutes(
-  broker: BrokerServices,
+  broker: HttpApiBroker,
   { encoding, shared, streams }: Parts,
 ): Route[] {
   const sender = new RecordSender(broker, encoding);

@@ -9,13 +9,13 @@ import {
   MillraceError,
   RecordWalker,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import { inChunks } from "./chunks.js";
 import type { Position } from "./cursor.js";
 import { type Encoding, encodeLine, type RecordAt } from "./encode-line.js";
 import { isLarge, LargeLines, noRoom } from "./large-lines.js";
 import { type Fetched, fetchAt, type Place } from "./leader-reads.js";
 import { OpenedBatches } from "./opened-batches.js";
+import type { HttpApiBroker } from "./services.js";
 
 export interface ReadOptions {
   readonly encoding: Encoding;
@@ -66,7 +66,7 @@ const placeOf = (topicId: string, { offset, partition }: Position): string =>
   `${topicId} ${partition} ${offset}`;
 
 export class SharedReads {
-  readonly #broker: BrokerServices;
+  readonly #broker: HttpApiBroker;
   readonly #batches: OpenedBatches;
   readonly #largeLines = new LargeLines();
   /** The reads that have not begun. A reader must not join a later stage, which may be stale. */
@@ -78,7 +78,7 @@ export class SharedReads {
   #turn = 0;
   #isClosed = false;
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: HttpApiBroker) {
     this.#broker = broker;
     this.#batches = new OpenedBatches(broker.runtime.compute);
   }

@@ -6,9 +6,9 @@
 import { fromBase64, isSame, textBytes } from "@millrace/client-core";
 import { findToken, type Token } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { User } from "../../security/login.js";
 import { invalid } from "./parameters.js";
+import type { HttpApiBroker } from "./services.js";
 
 export interface Link {
   /** The path and query, to which a reader adds its other parameters. */
@@ -19,7 +19,7 @@ export interface Link {
 const LINK = /^(mrt_[0-9a-f]{16})\.(\d{1,15})\.([0-9a-f]{64})$/;
 
 function signature(
-  { runtime }: BrokerServices,
+  { runtime }: HttpApiBroker,
   token: Token,
   topic: string,
   expiresAtMs: number,
@@ -32,7 +32,7 @@ function signature(
 
 /** The link ends with its token at the latest. */
 export function createLink(
-  broker: BrokerServices,
+  broker: HttpApiBroker,
   user: User | undefined,
   { lifetimeMs, topic }: { readonly topic: string; readonly lifetimeMs: number },
 ): Link {
@@ -55,7 +55,7 @@ export function createLink(
  * @throws MillraceError `SASL_AUTHENTICATION_FAILED`
  */
 export async function userOfLink(
-  broker: BrokerServices,
+  broker: HttpApiBroker,
   link: string,
   topic: string,
 ): Promise<User> {

@@ -3,7 +3,6 @@
 
 import type { TopicImage } from "@millrace/controller";
 import { EARLIEST_TIMESTAMP, isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { Caller } from "../../requests/caller.js";
 import { execute } from "../../requests/execute.js";
 import { type Call, createCall, type Operation } from "../../requests/operation.js";
@@ -12,6 +11,7 @@ import { CursorHistory } from "./cursor-history.js";
 import { listAt, type Place } from "./leader-reads.js";
 import { invalid } from "./parameters.js";
 import type { ReadRequest } from "./read-request.js";
+import type { HttpApiBroker } from "./services.js";
 import {
   type EncodedRecord,
   type PartitionRead,
@@ -64,7 +64,7 @@ const isPassing = ({ code, retriable }: MillraceError): boolean =>
   retriable && code !== "OFFSET_OUT_OF_RANGE" && code !== "CORRUPT_MESSAGE";
 
 export class TopicReader {
-  readonly #broker: BrokerServices;
+  readonly #broker: HttpApiBroker;
   readonly #shared: SharedReads;
   readonly #request: ReadRequest;
   readonly #caller: Caller;
@@ -76,7 +76,7 @@ export class TopicReader {
   };
   #cursor: Cursor | undefined;
 
-  constructor(broker: BrokerServices, shared: SharedReads, request: ReadRequest, caller: Caller) {
+  constructor(broker: HttpApiBroker, shared: SharedReads, request: ReadRequest, caller: Caller) {
     this.#broker = broker;
     this.#shared = shared;
     this.#request = request;

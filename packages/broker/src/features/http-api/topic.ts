@@ -4,12 +4,12 @@ import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
-import type { BrokerServices } from "../../broker-services.js";
 import { groupBy } from "../../util/group-by.js";
+import type { HttpApiBroker } from "./services.js";
 
 /** @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` */
 export async function topicNamed(
-  { controller, freshMetadata }: BrokerServices,
+  { controller, freshMetadata }: HttpApiBroker,
   name: string,
 ): Promise<TopicImage> {
   if (visibleTopic(controller.image, name) === undefined) {

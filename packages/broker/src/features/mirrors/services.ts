@@ -1,6 +1,19 @@
 // The services of the core and of other features that mirrors use.
 
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { SharedServices } from "../feature.js";
 
-export type MirrorBroker = BrokerServices & Pick<SharedServices, "registry" | "schedulers">;
+export type MirrorBroker = Needs<
+  | "clusterId"
+  | "config"
+  | "controller"
+  | "cuts"
+  | "freshMetadata"
+  | "groups"
+  | "nodeId"
+  | "nodes"
+  | "partitions"
+  | "runtime"
+  | "shards"
+> &
+  Pick<SharedServices, "registry" | "schedulers">;

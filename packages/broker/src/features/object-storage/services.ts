@@ -1,6 +1,18 @@
 // The services of the core and of other features that backups, restores and tiering use.
 
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { SharedServices } from "../feature.js";
 
-export type StorageBroker = BrokerServices & Pick<SharedServices, "registry" | "schedulers">;
+export type StorageBroker = Needs<
+  | "clusterId"
+  | "config"
+  | "controller"
+  | "cuts"
+  | "freshMetadata"
+  | "groups"
+  | "nodeId"
+  | "nodes"
+  | "partitions"
+  | "runtime"
+> &
+  Pick<SharedServices, "registry" | "schedulers">;

@@ -9,7 +9,7 @@ import {
   RECORD_BATCH_HEADER_BYTES,
 } from "@millrace/protocol";
 import { SchemaImport } from "@millrace/schema-registry";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { json } from "../../http/responses.js";
 import { operationRoute, type Route } from "../../http/route.js";
 import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
@@ -20,10 +20,12 @@ import type { Steps } from "../../requests/caller.js";
 import type { RegistryHost } from "./registry-host.js";
 import { encodeError } from "./registry-routes.js";
 
+type Services = Needs<"controller" | "partitions" | "runtime">;
+
 const cannotImport = (topic: string, problem: string): MillraceError =>
   new MillraceError("INVALID_REQUEST", `cannot import the topic ${topic}: ${problem}`);
 
-function ledPartition({ controller, partitions }: BrokerServices, name: string): Partition {
+function ledPartition({ controller, partitions }: Services, name: string): Partition {
   const topic = controller.image.topicsByName.get(name);
   if (topic?.partitions.length !== 1) {
     throw cannotImport(name, "it must exist and have one partition");
@@ -36,7 +38,7 @@ function ledPartition({ controller, partitions }: BrokerServices, name: string):
   return lookup.partition;
 }
 
-async function readTopic(broker: BrokerServices, name: string, steps: Steps): Promise<string[]> {
+async function readTopic(broker: Services, name: string, steps: Steps): Promise<string[]> {
   const { compute } = broker.runtime;
   const { highWatermark, log } = ledPartition(broker, name);
   const collected = new SchemaImport(compute);

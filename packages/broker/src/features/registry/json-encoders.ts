@@ -7,11 +7,13 @@ import type { PartEncoder } from "@millrace/client-schemas/internal";
 import { isMillraceError, MillraceError, reasonOf } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { loadJsonValidation } from "@millrace/schema-registry/internal";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { Caller } from "../../requests/caller.js";
 import { setNewest } from "../../util/set-newest.js";
 import type { EncoderChoice, JsonEncoder, JsonEncoding } from "./json-encoding.js";
 import type { RegistryEndpoint } from "./native-endpoint.js";
+
+type Services = Needs<"runtime">;
 
 /** Half of the time after which a silent broker is fenced. */
 const LIMIT_MS = 1_000;
@@ -31,12 +33,12 @@ interface KeptEncoder extends JsonEncoder {
 }
 
 export class JsonEncoders implements JsonEncoding {
-  readonly #broker: BrokerServices;
+  readonly #broker: Services;
   readonly #endpoint: RegistryEndpoint;
   readonly #kept = new Map<string, KeptEncoder>();
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(broker: BrokerServices, endpoint: RegistryEndpoint) {
+  constructor(broker: Services, endpoint: RegistryEndpoint) {
     this.#endpoint = endpoint;
     this.#broker = broker;
   }

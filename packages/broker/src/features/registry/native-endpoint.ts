@@ -3,13 +3,15 @@
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 import { RegistryError } from "@millrace/schema-registry";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { decodeParams, parseQuery, splitAt } from "../../http/query.js";
 import { Router } from "../../http/router.js";
 import type { Caller } from "../../requests/caller.js";
 import { execute } from "../../requests/execute.js";
 import { createCall } from "../../requests/operation.js";
 import type { RegistryAdapter } from "./registry-routes.js";
+
+type Services = Needs<"audit" | "callers" | "controller" | "quotas" | "runtime">;
 
 export type RegistryEndpoint = (
   request: RequestOf<"schemaRegistry">,
@@ -24,7 +26,7 @@ const failure = (status: number, code: number, message: string) => ({
 });
 
 export function nativeEndpoint(
-  broker: BrokerServices,
+  broker: Services,
   adapters: readonly RegistryAdapter[],
 ): RegistryEndpoint {
   const router = new Router<RegistryAdapter>();

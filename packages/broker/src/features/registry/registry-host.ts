@@ -24,12 +24,16 @@ import {
   type RegistryRequest,
   type RegistryResponse,
 } from "@millrace/schema-registry";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { ShardHost } from "../../coordinators/shard-host.js";
 import { takenByUser } from "../../partitions/internal-topic.js";
 import type { Caller } from "../../requests/caller.js";
 import { forwardedUserOf } from "../../security/login.js";
 import { VersionLeases } from "./version-leases.js";
+
+type Services = Needs<
+  "callers" | "clusterId" | "controller" | "freshMetadata" | "runtime" | "shards"
+>;
 
 /** How long a request waits for a new leader. Several clients do not retry by themselves. */
 const FAILOVER_WAIT_MS = 10_000;
@@ -59,10 +63,10 @@ type Requester = Pick<Caller, "isNode" | "isOpen"> & {
 };
 
 export class RegistryHost {
-  readonly #broker: BrokerServices;
+  readonly #broker: Services;
   readonly #host: ShardHost<{ readonly registry: Registry }, Command, RegistryResponse>;
 
-  constructor(broker: BrokerServices) {
+  constructor(broker: Services) {
     this.#broker = broker;
     const leases = new VersionLeases(broker.runtime.clock);
     this.#host = broker.shards.add({

@@ -38,7 +38,7 @@ type RestRequest = Pick<RouteRequest, "params" | "query"> & {
   readonly http: Pick<RouteRequest["http"], "headers">;
 };
 
-export interface RegistryAdapter extends OperationAdapter<SchemaRequest, string> {
+export interface RegistryAdapter extends OperationAdapter<SchemaRequest, string, unknown> {
   readonly decode: (route: RestRequest, body: Uint8Array) => SchemaRequest;
 }
 

@@ -1,9 +1,11 @@
 // The services that the operations of delayed records use.
 
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { Schedulers } from "./schedulers.js";
 
-export type SchedulingBroker = BrokerServices & {
+export type SchedulingBroker = Needs<
+  "controller" | "extensions" | "freshMetadata" | "partitions" | "runtime"
+> & {
   /** The delayed records that this node delivers. */
   readonly schedulers: Schedulers;
 };

@@ -1,16 +1,19 @@
 // Changing configurations; what may be changed is the controller's decision.
 
+import type { Needs } from "../../broker-services.js";
 import { settingsText } from "../../requests/audit-texts.js";
 import { clusterResource, topicResource } from "../../requests/authorization.js";
 import type { Resource } from "../../security/access.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
+
+type Services = Needs<"controller">;
 
 export const configResource = (resource: {
   readonly name: string;
   readonly type: string;
 }): Resource => (resource.type === "topic" ? topicResource(resource.name) : clusterResource);
 
-export const alterConfigs: NativeOperation<"alterConfigs"> = {
+export const alterConfigs: NativeOperation<"alterConfigs", Services> = {
   authorize: {
     topic: "alterConfigs",
     cluster: "alterConfigs",

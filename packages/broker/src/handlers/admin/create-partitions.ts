@@ -1,7 +1,7 @@
 // Adding partitions. The response comes when the new partitions' leaders have the logs.
 
 import type { CreatePartitionsRequest, ExtendedTopic } from "@millrace/controller";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
@@ -9,10 +9,12 @@ import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 import { logsReady } from "./metadata-waits.js";
 
+type Services = Needs<"config" | "controller" | "partitions" | "runtime">;
+
 /** Clients of Kafka's protocol may choose the replicas. */
 type Request = CreatePartitionsRequest & { readonly timeoutMs: number };
 
-export const createPartitions: NativeOperation<"createPartitions"> = {
+export const createPartitions: NativeOperation<"createPartitions", Services> = {
   authorize: { topic: "alter", whole: ({ topics }) => topics.map(namedTopic) },
   audit: ({ topics, validateOnly }) =>
     validateOnly ? [] : topics.map(({ name, totalCount }) => `${topicText(name)} to ${totalCount}`),
@@ -28,13 +30,13 @@ export const createPartitions: NativeOperation<"createPartitions"> = {
   },
 };
 
-async function extend(broker: BrokerServices, { timeoutMs, topics, validateOnly }: Request) {
+async function extend(broker: Services, { timeoutMs, topics, validateOnly }: Request) {
   const extended = await broker.controller.submit("createPartitions", { topics, validateOnly });
   return Promise.all(extended.map((topic) => ready(broker, topic, { timeoutMs })));
 }
 
 async function ready(
-  broker: BrokerServices,
+  broker: Services,
   topic: ExtendedTopic,
   patience: { readonly timeoutMs: number },
 ) {

@@ -3,7 +3,7 @@
 
 import type { CreatedTopic, NewTopic } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { settingsText, topicText } from "../../requests/audit-texts.js";
 import { namedTopic } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
@@ -11,10 +11,12 @@ import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 import { brokersJoined, logsReady } from "./metadata-waits.js";
 
+type Services = Needs<"config" | "controller" | "partitions" | "runtime">;
+
 /** Clients of Kafka's protocol may choose the replicas. */
 type Request = Omit<RequestOf<"createTopics">, "topics"> & { readonly topics: readonly NewTopic[] };
 
-export const createTopics: NativeOperation<"createTopics"> = {
+export const createTopics: NativeOperation<"createTopics", Services> = {
   authorize: { topic: "create", whole: ({ topics }) => topics.map(namedTopic) },
   audit: ({ topics, validateOnly }) =>
     validateOnly
@@ -49,7 +51,7 @@ export const createTopics: NativeOperation<"createTopics"> = {
 };
 
 async function create(
-  broker: BrokerServices,
+  broker: Services,
   { timeoutMs, topics, validateOnly }: Request,
 ): Promise<readonly CreatedTopic[]> {
   if (topics.some(({ replicationFactor }) => replicationFactor === -1)) {
@@ -60,7 +62,7 @@ async function create(
 }
 
 async function ready(
-  broker: BrokerServices,
+  broker: Services,
   topic: CreatedTopic,
   patience: { readonly timeoutMs: number },
 ): Promise<CreatedTopic> {

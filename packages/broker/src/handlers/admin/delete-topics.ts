@@ -1,14 +1,16 @@
 // Deleting topics. The response comes when the deletion is committed and the logs are gone from
 // their names; from the commit on the topic's id is unknown to every request.
 
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { topicIdText, topicText } from "../../requests/audit-texts.js";
 import { topicResource } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { inParts } from "../base/in-parts.js";
 
-export const deleteTopics: NativeOperation<"deleteTopics"> = {
+type Services = Needs<"controller" | "partitions" | "runtime">;
+
+export const deleteTopics: NativeOperation<"deleteTopics", Services> = {
   authorize: {
     topic: "delete",
     whole: ({ topicIds, topics }) => [
@@ -31,7 +33,7 @@ export const deleteTopics: NativeOperation<"deleteTopics"> = {
 };
 
 async function remove(
-  broker: BrokerServices,
+  broker: Services,
   wanted: { readonly names: readonly string[]; readonly topicIds: readonly string[] },
 ) {
   const deleted = await broker.controller.submit("deleteTopics", wanted);

@@ -8,7 +8,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { topicConfigKeys } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
 import { remoteStorageUrlKey } from "../../config/remote-storage-url.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../../config/topic-default-keys.js";
@@ -16,11 +16,13 @@ import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import type { NativeOperation } from "../base/handler.js";
 import { configResource } from "./alter-configs.js";
 
+type Services = Needs<"config" | "controller" | "nodeId">;
+
 type Resource = RequestOf<"describeConfigs">["resources"][number];
 type Described = ResponseOf<"describeConfigs">["resources"][number];
 type Entry = Described["entries"][number];
 
-export const describeConfigs: NativeOperation<"describeConfigs"> = {
+export const describeConfigs: NativeOperation<"describeConfigs", Services> = {
   authorize: {
     topic: "describeConfigs",
     cluster: "describeConfigs",
@@ -37,7 +39,7 @@ export const describeConfigs: NativeOperation<"describeConfigs"> = {
   },
 };
 
-function describe(broker: BrokerServices, resource: Resource): Described {
+function describe(broker: Services, resource: Resource): Described {
   const { type, name } = resource;
   switch (type) {
     case "topic":
@@ -55,7 +57,7 @@ function describe(broker: BrokerServices, resource: Resource): Described {
   }
 }
 
-function topicEntries(broker: BrokerServices, name: string): Entry[] {
+function topicEntries(broker: Services, name: string): Entry[] {
   return topicConfigValues(broker, name).map(({ key, value, source, documentation }) => ({
     key,
     value,
@@ -66,7 +68,7 @@ function topicEntries(broker: BrokerServices, name: string): Entry[] {
   }));
 }
 
-function brokerEntries({ config }: BrokerServices): Entry[] {
+function brokerEntries({ config }: Services): Entry[] {
   const entry = (key: string, standard: string, documentation: string): Entry => {
     const given = config.entries[key];
     return {

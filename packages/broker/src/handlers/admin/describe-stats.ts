@@ -3,7 +3,7 @@
 import type { TopicImage } from "@millrace/controller";
 import { encodeCbor, MillraceError, type ResponseOf, topicStats } from "@millrace/protocol";
 import type { LogStatus } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { lagOf } from "../../coordinators/group-lags.js";
 import { statsSeriesNames } from "../../monitoring/node-stats.js";
 import { isStatsInterval } from "../../monitoring/stats-history.js";
@@ -13,12 +13,24 @@ import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
 import { shown } from "../groups/groups.js";
 
+type Services = Needs<
+  | "clients"
+  | "controller"
+  | "figures"
+  | "groups"
+  | "nodeId"
+  | "partitions"
+  | "runtime"
+  | "softwareVersion"
+  | "stats"
+>;
+
 type Answer = ResponseOf<"describeStats">;
 
 const CLIENTS_MAX = 1_000;
 const statesByHarm: readonly LogStatus[] = ["online", "quarantined", "offline"];
 
-export const describeStats: NativeOperation<"describeStats"> = {
+export const describeStats: NativeOperation<"describeStats", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -54,7 +66,7 @@ export const describeStats: NativeOperation<"describeStats"> = {
   },
 };
 
-function describeClients(broker: BrokerServices): Answer["clients"] {
+function describeClients(broker: Services): Answer["clients"] {
   return [...broker.clients()]
     .slice(-CLIENTS_MAX)
     .map(({ clientId, facts, number, remoteAddress }) => ({
@@ -68,7 +80,7 @@ function describeClients(broker: BrokerServices): Answer["clients"] {
     }));
 }
 
-function describeGroups(broker: BrokerServices, access: Access): Answer["groups"] {
+function describeGroups(broker: Services, access: Access): Answer["groups"] {
   const find = broker.partitions.hosted.bind(broker.partitions);
   return broker.groups.all().flatMap((coordinator) =>
     shown([...coordinator.overview()], access).map((group) => {
@@ -87,7 +99,7 @@ function lastAppendOf(led: readonly Partition[]): number {
   return seenMs >= 0 ? seenMs : Math.max(-1, ...led.map(({ log }) => log.newestTimestamp));
 }
 
-function describeTopic(broker: BrokerServices, topic: TopicImage): Answer["topics"][number] {
+function describeTopic(broker: Services, topic: TopicImage): Answer["topics"][number] {
   const { isInternal, name, partitions, topicId } = topic;
   const led = partitions.flatMap(({ partition }) => {
     const found = broker.partitions.find(topicId, partition);

@@ -4,16 +4,18 @@ import { goalOf, type PartitionImage, type TopicImage } from "@millrace/controll
 import { copyOf, readOnlyReason, roundsOf, visibleTopic } from "@millrace/controller/internal";
 import { encodeCbor, errorCode, type ResponseOf, topicDescription } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { evictionWaitOf } from "../../partitions/eviction-wait.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { topicResource } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
 
+type Services = Needs<"config" | "controller" | "freshMetadata" | "nodeId" | "partitions">;
+
 type Described = ResponseOf<"describeTopics">["topics"][number];
 
-export const describeTopics: NativeOperation<"describeTopics"> = {
+export const describeTopics: NativeOperation<"describeTopics", Services> = {
   authorize: { topic: "describe", whole: ({ topics }) => (topics ?? []).map(topicResource) },
   audit: "none",
   quota: "time",
@@ -39,7 +41,7 @@ export const describeTopics: NativeOperation<"describeTopics"> = {
   },
 };
 
-function found(broker: BrokerServices, topic: TopicImage, access: Access): Described {
+function found(broker: Services, topic: TopicImage, access: Access): Described {
   const showsConfig = access.problemOf("describeConfigs", "topic", topic.name) === undefined;
   const config = showsConfig ? topicConfigValues(broker, topic.name) : [];
   return {
@@ -56,10 +58,7 @@ function found(broker: BrokerServices, topic: TopicImage, access: Access): Descr
   };
 }
 
-function backupOf(
-  { controller: { image } }: BrokerServices,
-  topic: TopicImage,
-): Described["backup"] {
+function backupOf({ controller: { image } }: Services, topic: TopicImage): Described["backup"] {
   const timeMs = roundsOf(image).completeMs;
   const copies = timeMs < 0 ? [] : topic.partitions.flatMap((it) => copyOf(image, it) ?? []);
   const sizeBytes = copies.reduce((sum, copy) => sum + copy.sizeBytes, 0);
@@ -67,7 +66,7 @@ function backupOf(
 }
 
 function describePartition(
-  broker: BrokerServices,
+  broker: Services,
   image: PartitionImage,
 ): Described["partitions"][number] {
   const lookup = broker.partitions.find(image.topicId, image.partition);

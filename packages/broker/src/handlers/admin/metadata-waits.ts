@@ -1,10 +1,10 @@
 // Answers that wait for other brokers, so that what a client does next succeeds.
 
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { LogProblem } from "../../partitions/log-removals.js";
 import { within } from "../../util/within.js";
 
-type Services = Pick<BrokerServices, "config" | "controller" | "runtime">;
+type Services = Needs<"config" | "controller" | "runtime">;
 
 /** The wait ends after this time even if a broker is late: clients get an error, or retry. */
 const WAIT_MS_MAX = 5_000;
@@ -37,7 +37,7 @@ function until({ controller, runtime }: Services, isSo: () => boolean): Promise<
  * node cannot make its logs, if so.
  */
 export async function logsReady(
-  services: Services & Pick<BrokerServices, "partitions">,
+  services: Services & Needs<"partitions">,
   topicId: string,
   { timeoutMs }: { readonly timeoutMs: number },
 ): Promise<LogProblem | undefined> {

@@ -7,7 +7,6 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { Caller, CallerCredentials } from "../../requests/caller.js";
 import type { Call, Operation } from "../../requests/operation.js";
 import type { AcceptingProof } from "../../security/cluster-secret.js";
@@ -51,7 +50,7 @@ export interface Answer<N extends ApiName> {
 }
 
 /** An operation that every caller can use, with or without a connection. */
-export type NativeOperation<N extends ApiName, Services = BrokerServices> = Operation<
+export type NativeOperation<N extends ApiName, Services = unknown> = Operation<
   RequestOf<N>,
   Answer<N>,
   Call,
@@ -59,7 +58,7 @@ export type NativeOperation<N extends ApiName, Services = BrokerServices> = Oper
 >;
 
 /** An operation that keeps state in the caller's connection. */
-export type ConnectionOperation<N extends ApiName, Services = BrokerServices> = Operation<
+export type ConnectionOperation<N extends ApiName, Services = unknown> = Operation<
   RequestOf<N>,
   Answer<N>,
   ConnectionCall,

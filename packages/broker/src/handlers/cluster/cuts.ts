@@ -1,8 +1,11 @@
 // A broker's part in the cuts of backups and mirrors.
 
+import type { Needs } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
 
-export const takeCut: NativeOperation<"takeCut"> = {
+type Services = Needs<"cuts">;
+
+export const takeCut: NativeOperation<"takeCut", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",

@@ -8,13 +8,24 @@ import {
   type QuorumStatus,
 } from "@millrace/controller";
 import type { ResponseOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
 import { urlOf } from "./metadata.js";
 
+type Services = Needs<
+  | "advertisedUrl"
+  | "clusterId"
+  | "controller"
+  | "nodeId"
+  | "refusedNodes"
+  | "registration"
+  | "softwareVersion"
+  | "stalls"
+>;
+
 type BrokerAnswer = ResponseOf<"describeCluster">["brokers"][number];
 
-export const describeCluster: NativeOperation<"describeCluster"> = {
+export const describeCluster: NativeOperation<"describeCluster", Services> = {
   // Every client sees the addresses, as in `metadata`. The handler hides the rest.
   authorize: { cluster: "describe" },
   audit: "none",
@@ -63,7 +74,7 @@ export const describeCluster: NativeOperation<"describeCluster"> = {
 };
 
 /** Returns the problems that `/health`, `cluster health`, `top` and the dashboard all show. */
-export function problemsOf(broker: BrokerServices): readonly ClusterProblem[] {
+export function problemsOf(broker: Services): readonly ClusterProblem[] {
   const { image, quorum } = broker.controller;
   const outage = broker.registration.isControllerSilent
     ? { controllerId: lastControllerOf(quorum), nodeId: broker.nodeId, voters: votersOf(quorum) }

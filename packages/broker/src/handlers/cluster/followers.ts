@@ -3,7 +3,7 @@
 
 import { MillraceError, type NodeId, type RequestOf } from "@millrace/protocol";
 import { encodeProducerSnapshot } from "@millrace/storage/internal";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { REPLICA_SESSION_ID, ReplicaSession } from "../../fetching/replica-session.js";
 import type {
   Answer,
@@ -12,10 +12,12 @@ import type {
   ConnectionOperation,
 } from "../base/handler.js";
 
+type Services = Needs<"newestReplicaSession" | "partitions" | "replicaSessions" | "runtime">;
+
 /** The number of most recently active producers that a new replica learns. It bounds the response. */
 const SENT_PRODUCERS_MAX = 20_000;
 
-export const describeLocalStart: ConnectionOperation<"describeLocalStart"> = {
+export const describeLocalStart: ConnectionOperation<"describeLocalStart", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
@@ -34,7 +36,7 @@ export const describeLocalStart: ConnectionOperation<"describeLocalStart"> = {
   },
 };
 
-export const replicaProgress: ConnectionOperation<"replicaProgress"> = {
+export const replicaProgress: ConnectionOperation<"replicaProgress", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
@@ -55,7 +57,7 @@ export const replicaProgress: ConnectionOperation<"replicaProgress"> = {
 
 /** A new incarnation announces itself before it fetches: nothing of the one before it counts. */
 function sessionOf(
-  broker: BrokerServices,
+  broker: Services,
   caller: CallConnection,
   follower: { readonly nodeId: NodeId; readonly brokerEpoch: number },
 ): ReplicaSession {
@@ -73,7 +75,7 @@ function sessionOf(
 }
 
 export async function fetchAsReplica(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"fetch">,
   call: ConnectionCall,
 ): Promise<Answer<"fetch">> {

@@ -2,10 +2,22 @@
 // connection may have outstanding.
 
 import { apis, MillraceError } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { isNodeName } from "../../nodes/node-client.js";
 import { nodeAt } from "../../nodes/refused-nodes.js";
 import { mechanismFor } from "../../security/cluster-secret.js";
 import type { ConnectionOperation } from "../base/handler.js";
+
+type Services = Needs<
+  | "clusterId"
+  | "clusterSecret"
+  | "config"
+  | "logins"
+  | "maxFrameBytes"
+  | "nodeId"
+  | "refusedNodes"
+  | "softwareVersion"
+>;
 
 const servedApis = Object.values(apis).map(({ key, minVersion, maxVersion }) => ({
   apiKey: key,
@@ -13,7 +25,7 @@ const servedApis = Object.values(apis).map(({ key, minVersion, maxVersion }) => 
   maxVersion,
 }));
 
-export const hello: ConnectionOperation<"hello"> = {
+export const hello: ConnectionOperation<"hello", Services> = {
   authorize: { callers: "anyone" },
   audit: "none",
   quota: "exempt",

@@ -12,11 +12,15 @@ import {
   topicNameProblem,
 } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { Call } from "../../requests/operation.js";
 import type { Access } from "../../security/access.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
+
+type Services = Needs<
+  "advertisedUrl" | "clusterId" | "controller" | "encodedTopics" | "freshMetadata" | "nodeId"
+>;
 
 type TopicAnswer = ResponseOf<"metadata">["topics"][number];
 
@@ -28,7 +32,7 @@ export class EncodedTopics {
   readonly #byId = new Map<string, Uint8Array>();
   readonly #encode: (topic: TopicImage) => Uint8Array;
 
-  constructor(broker: Pick<BrokerServices, "controller" | "partitions">) {
+  constructor(broker: Needs<"controller" | "partitions">) {
     this.#encode = (topic) => encodeTopic(found(broker, topic));
     broker.controller.subscribe(() => this.#byId.clear());
   }
@@ -45,7 +49,7 @@ export class EncodedTopics {
 
 const encodeTopic = (topic: TopicAnswer): Uint8Array => encodeCbor(topic, topicMetadata);
 
-export const metadata: NativeOperation<"metadata"> = {
+export const metadata: NativeOperation<"metadata", Services> = {
   authorize: { topic: "describe" },
   audit: "none",
   quota: "time",
@@ -68,7 +72,7 @@ export const metadata: NativeOperation<"metadata"> = {
  * time if there are thousands.
  */
 async function withUnknown(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"metadata">,
   call: Call,
 ): Promise<Answer<"metadata">> {
@@ -86,7 +90,7 @@ async function withUnknown(
 }
 
 function* itemsOf(
-  broker: BrokerServices,
+  broker: Services,
   { topicIds, topics }: RequestOf<"metadata">,
   access: Access,
 ): Generator<Uint8Array, void, void> {
@@ -121,11 +125,7 @@ const problemOf = (topic: TopicImage | undefined, name: string, access: Access) 
     ? undefined
     : access.problem("topic", name);
 
-function answerOf(
-  broker: BrokerServices,
-  items: readonly Uint8Array[],
-  call: Call,
-): Answer<"metadata"> {
+function answerOf(broker: Services, items: readonly Uint8Array[], call: Call): Answer<"metadata"> {
   const body = {
     clusterId: broker.clusterId,
     controllerId: broker.controller.controllerId,
@@ -137,7 +137,7 @@ function answerOf(
 
 /** Every broker that works, this one under the address the caller can reach. */
 export function brokerEntries(
-  broker: BrokerServices,
+  broker: Needs<"advertisedUrl" | "controller" | "nodeId">,
   call: Call,
 ): ResponseOf<"metadata">["brokers"] {
   const { brokers } = broker.controller.image;
@@ -160,7 +160,7 @@ export function brokerEntries(
  * of their certificates yet. null: it has told none.
  */
 export function urlOf(
-  broker: BrokerServices,
+  broker: Needs<"advertisedUrl" | "nodeId">,
   { nodeId, url, nodeUrl, takesPlain, listeners }: BrokerImage,
   { caller }: Call,
 ): string | null {
@@ -176,7 +176,7 @@ export function urlOf(
   return url ?? (staysPlain ? (nodeUrl?.replace(/^wss:/i, "ws:") ?? null) : nodeUrl);
 }
 
-function found(broker: Pick<BrokerServices, "partitions">, topic: TopicImage): TopicAnswer {
+function found(broker: Needs<"partitions">, topic: TopicImage): TopicAnswer {
   return {
     name: topic.name,
     topicId: topic.topicId,

@@ -17,7 +17,7 @@ import {
   type RequestOf,
 } from "@millrace/protocol";
 import { createAbortController, printable } from "@millrace/runtime";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { decodePlain } from "../../nodes/command-codec.js";
 import { raftMessage } from "../../nodes/raft-codec.js";
 import type { Caller } from "../../requests/caller.js";
@@ -25,11 +25,8 @@ import type { Call, Operation } from "../../requests/operation.js";
 import type { Answer } from "../base/handler.js";
 
 /** The services of a node before its broker serves. */
-export type NodeServices = Pick<
-  BrokerServices,
-  "nodeId" | "controller" | "controllerLink" | "brokerWatch"
-> &
-  Partial<Pick<BrokerServices, "refusedNodes">>;
+export type NodeServices = Needs<"nodeId" | "controller" | "controllerLink" | "brokerWatch"> &
+  Partial<Needs<"refusedNodes">>;
 
 export type NodeCall = Pick<Call, "records" | "releaseRequest"> & {
   readonly caller: Pick<Caller, "whenClosed">;

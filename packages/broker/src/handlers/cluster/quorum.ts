@@ -2,11 +2,14 @@
 
 import { olderBrokers } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
 import type { NativeOperation } from "../base/handler.js";
 
-export const describeQuorum: NativeOperation<"describeQuorum"> = {
+type Services = Needs<"controller" | "runtime">;
+
+export const describeQuorum: NativeOperation<"describeQuorum", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -33,7 +36,7 @@ export const describeQuorum: NativeOperation<"describeQuorum"> = {
   },
 };
 
-export const alterVoters: NativeOperation<"alterVoters"> = {
+export const alterVoters: NativeOperation<"alterVoters", Services> = {
   authorize: onCluster("alter"),
   audit: ({ voters }) => [`voters ${voters.join(",")}`],
   quota: "time",
@@ -57,7 +60,7 @@ export const alterVoters: NativeOperation<"alterVoters"> = {
   },
 };
 
-export const upgradeCluster: NativeOperation<"upgradeCluster"> = {
+export const upgradeCluster: NativeOperation<"upgradeCluster", Services> = {
   authorize: onCluster("alter"),
   audit: ({ validateOnly }) => (validateOnly ? [] : ["cluster"]),
   quota: "time",

@@ -1,12 +1,15 @@
 // Where replicas are, and who leads: what operators change. The controller decides; this node's
 // metadata shows it when the answer leaves.
 
+import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
 import { within } from "../../util/within.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 
-export const electLeaders: NativeOperation<"electLeaders"> = {
+type Services = Needs<"controller" | "partitions" | "runtime">;
+
+export const electLeaders: NativeOperation<"electLeaders", Services> = {
   authorize: onCluster("alter"),
   audit: ({ electionType, topics }) => [
     electionType,
@@ -33,32 +36,33 @@ export const electLeaders: NativeOperation<"electLeaders"> = {
 const replicasText = (replicas: readonly number[] | null): string =>
   replicas === null ? "as before" : `on ${replicas.join(",")}`;
 
-export const alterPartitionReassignments: NativeOperation<"alterPartitionReassignments"> = {
-  authorize: onCluster("alter"),
-  audit: ({ topics }) =>
-    topics.flatMap(({ name, partitions, replicationFactor }) => [
-      ...(replicationFactor > 0 ? [`${topicText(name)} ${replicationFactor} replicas`] : []),
-      ...partitions.map(
-        ({ partition, replicas }) => `${topicText(name)}-${partition} ${replicasText(replicas)}`,
-      ),
-    ]),
-  quota: "time",
-  async handle(broker, { topics, timeoutMs }) {
-    const work = broker.controller.submit("alterPartitionReassignments", { topics });
-    const results = await within(broker.runtime.clock, timeoutMs, work);
-    return {
-      body: {
-        partitions: results.map((result) => ({
-          name: result.name,
-          partition: result.partition,
-          ...wireResult(result),
-        })),
-      },
-    };
-  },
-};
+export const alterPartitionReassignments: NativeOperation<"alterPartitionReassignments", Services> =
+  {
+    authorize: onCluster("alter"),
+    audit: ({ topics }) =>
+      topics.flatMap(({ name, partitions, replicationFactor }) => [
+        ...(replicationFactor > 0 ? [`${topicText(name)} ${replicationFactor} replicas`] : []),
+        ...partitions.map(
+          ({ partition, replicas }) => `${topicText(name)}-${partition} ${replicasText(replicas)}`,
+        ),
+      ]),
+    quota: "time",
+    async handle(broker, { topics, timeoutMs }) {
+      const work = broker.controller.submit("alterPartitionReassignments", { topics });
+      const results = await within(broker.runtime.clock, timeoutMs, work);
+      return {
+        body: {
+          partitions: results.map((result) => ({
+            name: result.name,
+            partition: result.partition,
+            ...wireResult(result),
+          })),
+        },
+      };
+    },
+  };
 
-export const drainBroker: NativeOperation<"drainBroker"> = {
+export const drainBroker: NativeOperation<"drainBroker", Services> = {
   authorize: onCluster("alter"),
   audit: ({ isDraining, nodeId }) => [`broker:${nodeId}${isDraining ? "" : " no more"}`],
   quota: "time",
@@ -70,7 +74,7 @@ export const drainBroker: NativeOperation<"drainBroker"> = {
   },
 };
 
-export const unregisterBroker: NativeOperation<"unregisterBroker"> = {
+export const unregisterBroker: NativeOperation<"unregisterBroker", Services> = {
   authorize: onCluster("alter"),
   audit: ({ nodeId }) => [`broker:${nodeId}`],
   quota: "time",

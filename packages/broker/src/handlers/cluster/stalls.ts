@@ -1,8 +1,11 @@
 // Another broker reports its background work that keeps failing.
 
+import type { Needs } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
 
-export const reportStalls: NativeOperation<"reportStalls"> = {
+type Services = Needs<"stalls">;
+
+export const reportStalls: NativeOperation<"reportStalls", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",

@@ -3,13 +3,15 @@
 
 import type { GroupDescription } from "@millrace/groups";
 import { decodeConsumerAssignment } from "@millrace/kafka-protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
+
+type Services = Needs<"controller">;
 
 type Partitions = GroupDescription["members"][number]["partitions"];
 
 /** Other groups come back as they are. */
 export function withClassicPartitions<Described extends GroupDescription>(
-  { controller }: BrokerServices,
+  { controller }: Services,
   group: Described,
 ): Described {
   const { classic } = group;

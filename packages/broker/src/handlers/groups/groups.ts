@@ -4,7 +4,7 @@ import { isHidden } from "@millrace/controller/internal";
 import type { GroupConnection } from "@millrace/groups";
 import { errorCode, type RequestOf, type TopicId } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
 import { groupText } from "../../requests/audit-texts.js";
 import {
@@ -28,6 +28,8 @@ import { refuseRepeats } from "../base/repeats.js";
 import { brokerEntries } from "../cluster/metadata.js";
 import { withClassicPartitions } from "./classic-partitions.js";
 
+type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
+
 /** The results for each group, in order. */
 const forEachGroup = <T>(
   groupIds: readonly string[],
@@ -36,7 +38,7 @@ const forEachGroup = <T>(
 ): Promise<readonly T[]> =>
   inParts(groupIds, caller, (part) => Promise.all(part.map((groupId) => work(groupId))));
 
-export const findCoordinator: NativeOperation<"findCoordinator"> = {
+export const findCoordinator: NativeOperation<"findCoordinator", Services> = {
   authorize: { group: "describe", whole: ({ groupIds }) => groupIds.map(groupResource) },
   audit: "none",
   quota: "exempt",
@@ -72,7 +74,7 @@ export const memberAuthorization: Authorization<
   ],
 };
 
-export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat"> = {
+export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat", Services> = {
   authorize: memberAuthorization,
   audit: "none",
   quota: "exempt",
@@ -85,7 +87,7 @@ export const consumerGroupHeartbeat: ConnectionOperation<"consumerGroupHeartbeat
   },
 };
 
-export const leaveGroup: NativeOperation<"leaveGroup"> = {
+export const leaveGroup: NativeOperation<"leaveGroup", Services> = {
   authorize: { group: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -94,7 +96,7 @@ export const leaveGroup: NativeOperation<"leaveGroup"> = {
   }),
 };
 
-export const offsetCommit: ConnectionOperation<"offsetCommit"> = {
+export const offsetCommit: ConnectionOperation<"offsetCommit", Services> = {
   authorize: { group: "read", topic: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -103,7 +105,7 @@ export const offsetCommit: ConnectionOperation<"offsetCommit"> = {
 
 /** @param transaction a Kafka client's transaction; the offsets count once it is committed */
 export async function commitOffsets(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"offsetCommit">,
   call: ConnectionCall,
   transaction?: TransactionName,
@@ -125,7 +127,7 @@ export async function commitOffsets(
 
 /** No member has a hidden topic, so a mirror sets its offsets while the group has members. */
 async function commitHidden(
-  broker: BrokerServices,
+  broker: Services,
   { groupId, partitions }: RequestOf<"offsetCommit">,
 ): Promise<Answer<"offsetCommit">> {
   const groups = broker.groups.of(groupId);
@@ -173,7 +175,7 @@ export const shown = <Group extends { readonly groupId: string }>(
 ): readonly Group[] => groups.filter(({ groupId }) => access.shows("group", groupId));
 
 /** Answers may be large: each waits until the client has taken those before. */
-export const offsetFetch: NativeOperation<"offsetFetch"> = {
+export const offsetFetch: NativeOperation<"offsetFetch", Services> = {
   authorize: { group: "describe", topic: "describe", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -205,7 +207,7 @@ export const offsetFetch: NativeOperation<"offsetFetch"> = {
   },
 };
 
-export const listGroups: NativeOperation<"listGroups"> = {
+export const listGroups: NativeOperation<"listGroups", Services> = {
   authorize: { group: "describe" },
   audit: "none",
   quota: "time",
@@ -216,7 +218,7 @@ export const listGroups: NativeOperation<"listGroups"> = {
     }),
 };
 
-export const consumerGroupDescribe: NativeOperation<"consumerGroupDescribe"> = {
+export const consumerGroupDescribe: NativeOperation<"consumerGroupDescribe", Services> = {
   authorize: { group: "describe", whole: ({ groupIds }) => groupIds.map(groupResource) },
   audit: "none",
   quota: "time",
@@ -246,7 +248,7 @@ function withoutHidden<Group extends Described>(group: Group, access: Access): G
 }
 
 async function describeGroups(
-  broker: BrokerServices,
+  broker: Services,
   groupIds: readonly string[],
   call: Call,
 ): Promise<Answer<"consumerGroupDescribe">> {
@@ -262,7 +264,7 @@ async function describeGroups(
   return { body: { groups } };
 }
 
-export const deleteGroups: NativeOperation<"deleteGroups"> = {
+export const deleteGroups: NativeOperation<"deleteGroups", Services> = {
   authorize: { group: "delete", whole: ({ groupIds }) => groupIds.map(groupResource) },
   audit: ({ groupIds }) => groupIds.map(groupText),
   quota: "time",

@@ -2,7 +2,7 @@
 
 import { mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { commonEnd, type LogHistory } from "../../history/common-end.js";
 import { parseStamp, stampText } from "../../history/stamp.js";
 import {
@@ -15,10 +15,12 @@ import {
 import type { Partition } from "../../partitions/partition.js";
 import type { NativeOperation } from "../base/handler.js";
 
+type Services = Needs<"clusterId" | "controller" | "freshMetadata" | "partitions">;
+
 type Request = RequestOf<"checkPositions">;
 type Response = ResponseOf<"checkPositions">;
 
-export const checkPositions: NativeOperation<"checkPositions"> = {
+export const checkPositions: NativeOperation<"checkPositions", Services> = {
   authorize: { topic: "describe" },
   audit: "none",
   quota: "time",
@@ -39,7 +41,7 @@ export const checkPositions: NativeOperation<"checkPositions"> = {
   },
 };
 
-function checkAll(broker: BrokerServices, { positions, topicId }: Request): Response {
+function checkAll(broker: Services, { positions, topicId }: Request): Response {
   const cluster = { clusterId: broker.clusterId, image: broker.controller.image };
   const stampOf = stampsOf(cluster, topicId);
   const historyIn = logHistories(broker, topicId);
@@ -71,7 +73,7 @@ function checkAll(broker: BrokerServices, { positions, topicId }: Request): Resp
 
 /** Returns the function that gives the history of each of the topic's partitions. */
 function logHistories(
-  { clusterId, controller: { image } }: BrokerServices,
+  { clusterId, controller: { image } }: Services,
   topicId: TopicId,
 ): (partition: Partition) => LogHistory {
   const entry = mirroredTopics(image).get(topicId);

@@ -8,13 +8,15 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { Partition } from "../../partitions/partition.js";
 import { topicIdText } from "../../requests/audit-texts.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
 import type { NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
+
+type Services = Needs<"controller" | "partitions" | "runtime">;
 
 type Wanted = RequestOf<"deleteRecords">["partitions"][number];
 type Deleted = ResponseOf<"deleteRecords">["partitions"][number];
@@ -25,7 +27,7 @@ const HIGH_WATERMARK = -1;
 const REPORTS_START_VERSION = 4;
 const HOLD_WAIT_MS = 10_000;
 
-export const deleteRecords: NativeOperation<"deleteRecords"> = {
+export const deleteRecords: NativeOperation<"deleteRecords", Services> = {
   authorize: { topic: "delete", whole: ({ partitions }) => partitions },
   audit: ({ partitions }, image) =>
     partitions.map(
@@ -42,7 +44,7 @@ export const deleteRecords: NativeOperation<"deleteRecords"> = {
   },
 };
 
-async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number): Promise<Deleted> {
+async function remove(broker: Services, wanted: Wanted, timeoutMs: number): Promise<Deleted> {
   const lookup = broker.partitions.findWritable(wanted.topicId, wanted.partition);
   if (!lookup.ok) {
     return refuse(wanted, lookup.error, null);
@@ -75,7 +77,7 @@ async function remove(broker: BrokerServices, wanted: Wanted, timeoutMs: number)
 
 /** Gives a backup or a mirror a little time to copy the records that its cut needs. */
 async function makeWay(
-  { runtime }: BrokerServices,
+  { runtime }: Services,
   partition: Partition,
   { offset, timeoutMs }: { readonly offset: number; readonly timeoutMs: number },
 ): Promise<void> {
@@ -89,11 +91,7 @@ async function makeWay(
 }
 
 /** Resolves when the leader and its in-sync followers have no records before the offset. */
-async function trim(
-  { controller }: BrokerServices,
-  partition: Partition,
-  offset: number,
-): Promise<void> {
+async function trim({ controller }: Services, partition: Partition, offset: number): Promise<void> {
   const { leader, wholeLog } = partition;
   if (offset > partition.logStartOffset) {
     partition.holds.breakAll();

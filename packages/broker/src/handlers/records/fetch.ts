@@ -4,7 +4,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import type { LogSlice } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import {
   FetchReader,
   NO_RECORDS,
@@ -26,6 +26,23 @@ import { refuseRepeats } from "../base/repeats.js";
 import { fetchAsReplica } from "../cluster/followers.js";
 import { fetchMetadata, isMetadataFetch } from "../cluster/nodes.js";
 
+type Services = Needs<
+  | "brokerWatch"
+  | "config"
+  | "controller"
+  | "controllerLink"
+  | "figures"
+  | "newestReplicaSession"
+  | "nodeId"
+  | "parkedFetches"
+  | "partitions"
+  | "quotas"
+  | "replicaSessions"
+  | "responses"
+  | "runtime"
+  | "sessions"
+>;
+
 const SESSION_ID_BOUND = 0x7fffffff;
 /** The approximate memory of one entry of a sessionless request. */
 const WANTED_PARTITION_BYTES = 256;
@@ -33,7 +50,7 @@ const WANTED_PARTITION_BYTES = 256;
 const DOWNLOAD_WAIT_MS = 2_000;
 
 /** With data at hand all of it is one step, and so is what follows a wait. */
-export const fetch: ConnectionOperation<"fetch"> = {
+export const fetch: ConnectionOperation<"fetch", Services> = {
   authorize: { topic: "read" },
   audit: "none",
   quota: "fetch",
@@ -87,7 +104,7 @@ interface Poll<Slice> extends Wait {
 
 /** Waits for enough data and reads it, within the client's quota. Both protocols fetch with it. */
 export function longPoll<Slice extends LogSlice>(
-  broker: BrokerServices,
+  broker: Services,
   poll: Poll<Slice>,
   call: Call,
 ): ReadPass<Slice> | Promise<ReadPass<Slice>> {
@@ -132,7 +149,7 @@ interface Wait {
 }
 
 /** Waits unless there is enough already, or something to say that cannot wait: an error. */
-function waitForData(broker: BrokerServices, call: Call, wait: Wait): Promise<void> | undefined {
+function waitForData(broker: Services, call: Call, wait: Wait): Promise<void> | undefined {
   const { isolation, wanted, session } = wait;
   const watched: WatchedPartition[] = [];
   let available = 0;

@@ -3,13 +3,31 @@
 
 import { errorCode, type RequestOf, type ResponseOf, type TopicId } from "@millrace/protocol";
 import { joined } from "@millrace/protocol/internal";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { createCaller } from "../../requests/caller.js";
 import { execute } from "../../requests/execute.js";
 import { type Call, createCall } from "../../requests/operation.js";
 import { forwardedUserOf } from "../../security/login.js";
 import type { Answer, NativeOperation } from "../base/handler.js";
 import { appendBatches, produce } from "./produce.js";
+
+type Services = Needs<
+  | "audit"
+  | "callers"
+  | "controller"
+  | "extensions"
+  | "figures"
+  | "groups"
+  | "logins"
+  | "nodeId"
+  | "nodes"
+  | "partitions"
+  | "quotas"
+  | "registration"
+  | "responses"
+  | "runtime"
+  | "shards"
+>;
 
 const ALL_REPLICAS = -1;
 /** The time that a forwarded request may take beyond the leader's own timeout. */
@@ -32,7 +50,7 @@ interface Destination {
  * @throws MillraceError as `NodeRequests.request`
  */
 export async function produceAt(
-  broker: BrokerServices,
+  broker: Services,
   { leader, targets, timeoutMs }: Destination,
   call: Call,
 ): Promise<ResponseOf<"produce">["partitions"]> {
@@ -52,7 +70,7 @@ export async function produceAt(
   return body.response.partitions;
 }
 
-export const forwardProduce: NativeOperation<"forwardProduce"> = {
+export const forwardProduce: NativeOperation<"forwardProduce", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   // The node that forwards has applied the client's quota.
@@ -86,7 +104,7 @@ export const forwardProduce: NativeOperation<"forwardProduce"> = {
  * gets `LEADER_NOT_AVAILABLE`.
  */
 async function produceHere(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"produce">,
   call: Call,
 ): Promise<Answer<"produce">> {

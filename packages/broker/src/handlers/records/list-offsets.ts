@@ -11,16 +11,18 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import type { NativeOperation } from "../base/handler.js";
 
+type Services = Needs<"partitions">;
+
 type Wanted = RequestOf<"listOffsets">["partitions"][number];
 type Listed = ResponseOf<"listOffsets">["partitions"][number];
 
-export const listOffsets: NativeOperation<"listOffsets"> = {
+export const listOffsets: NativeOperation<"listOffsets", Services> = {
   authorize: { topic: "describe" },
   audit: "none",
   quota: "time",
@@ -59,7 +61,7 @@ interface Question extends RequestOf<"listOffsets"> {
 
 /** Looks up one partition after the other; other connections get their turns in between. */
 export async function listAll(
-  broker: BrokerServices,
+  broker: Services,
   question: Question,
   { access, caller }: Call,
 ): Promise<Listed[]> {
@@ -75,7 +77,7 @@ export async function listAll(
   return partitions;
 }
 
-async function list(broker: BrokerServices, wanted: Wanted, question: Question): Promise<Listed> {
+async function list(broker: Services, wanted: Wanted, question: Question): Promise<Listed> {
   const lookup = broker.partitions.find(wanted.topicId, wanted.partition);
   if (!lookup.ok) {
     return refuse(wanted, lookup.error, null);

@@ -9,7 +9,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import type { FlushWaiter } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type {
   Acks,
   Appended,
@@ -23,6 +23,10 @@ import type { Answer, NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 import { joinTransaction } from "../transactions/transactions.js";
 import { inAppendOrder } from "./append-order.js";
+
+type Services = Needs<
+  "extensions" | "figures" | "groups" | "partitions" | "registration" | "runtime" | "shards"
+>;
 
 type Target = RequestOf<"produce">["partitions"][number];
 type Produced = ResponseOf<"produce">["partitions"][number];
@@ -89,7 +93,7 @@ export interface ProduceCall extends Call {
   readonly logReady?: (target: Target) => Promise<unknown> | undefined;
 }
 
-export const produce: NativeOperation<"produce"> = {
+export const produce: NativeOperation<"produce", Services> = {
   authorize: { topic: "write" },
   audit: "none",
   quota: "produce",
@@ -97,7 +101,7 @@ export const produce: NativeOperation<"produce"> = {
 };
 
 export function appendBatches(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"produce">,
   call: ProduceCall,
 ): MaybeAnswer {
@@ -123,7 +127,7 @@ function areAppended(started: readonly Started[]): started is readonly (Pending 
 }
 
 function answerFor(
-  broker: BrokerServices,
+  broker: Services,
   started: readonly (Pending | Produced)[],
   { request, call }: { readonly request: RequestOf<"produce">; readonly call: Call },
 ): MaybeAnswer {
@@ -181,7 +185,7 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
 }
 
 function appendAll(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"produce">,
   { access, caller, releaseRecords, logReady, records }: ProduceCall,
 ): Started[] {
@@ -227,7 +231,7 @@ function appendAll(
 
 /** One batch that is being appended. */
 interface Appending {
-  readonly broker: BrokerServices;
+  readonly broker: Services;
   readonly target: Target;
   readonly logReady: ProduceCall["logReady"];
   readonly entry: AppendRequest & { readonly owner: string };
@@ -290,7 +294,7 @@ function append({ broker, entry, mayBeInternal, target }: Appending): Started {
 }
 
 function appended(
-  broker: BrokerServices,
+  broker: Services,
   {
     target,
     partition,
@@ -313,7 +317,7 @@ function appended(
  * over.
  */
 function answerWhenDurable(
-  broker: BrokerServices,
+  broker: Services,
   started: readonly (Pending | Produced)[],
   { timeoutMs, call }: { readonly timeoutMs: number; readonly call: Call },
 ): Promise<Answer<"produce">> {

@@ -2,12 +2,15 @@
 
 import { allAcls, areAclsEnforced } from "@millrace/controller";
 import { type AclRule, rightText } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { ruleText } from "../../requests/audit-texts.js";
 import { clusterResource, onCluster } from "../../requests/authorization.js";
 import type { NativeOperation } from "../base/handler.js";
 import { assertNoToken } from "./authenticate.js";
 
-export const describeAcls: NativeOperation<"describeAcls"> = {
+type Services = Needs<"callers" | "controller">;
+
+export const describeAcls: NativeOperation<"describeAcls", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -16,7 +19,7 @@ export const describeAcls: NativeOperation<"describeAcls"> = {
   }),
 };
 
-export const alterAcls: NativeOperation<"alterAcls"> = {
+export const alterAcls: NativeOperation<"alterAcls", Services> = {
   authorize: onCluster("alter"),
   audit: ({ create, delete: removed, isEnforced }) => [
     ...create.map((rule) => ruleText("add", rule)),
@@ -31,7 +34,7 @@ export const alterAcls: NativeOperation<"alterAcls"> = {
   },
 };
 
-export const checkAccess: NativeOperation<"checkAccess"> = {
+export const checkAccess: NativeOperation<"checkAccess", Services> = {
   // A user needs no permission to ask about their own access.
   authorize: {
     cluster: "describe",

@@ -2,14 +2,16 @@
 // and a login may be renewed; a web page is never a node.
 
 import { MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { nodeAt } from "../../nodes/refused-nodes.js";
 import type { Caller } from "../../requests/caller.js";
 import { mechanismFor } from "../../security/cluster-secret.js";
 import { type LoginStep, lifetimeOf } from "../../security/login.js";
 import type { CallConnection, ConnectionOperation } from "../base/handler.js";
 
-export const authenticate: ConnectionOperation<"authenticate"> = {
+type Services = Needs<"clusterSecret" | "logins" | "nodeId" | "refusedNodes" | "runtime">;
+
+export const authenticate: ConnectionOperation<"authenticate", Services> = {
   authorize: { callers: "anyone" },
   audit: "none",
   quota: "exempt",
@@ -35,7 +37,7 @@ export const authenticate: ConnectionOperation<"authenticate"> = {
 };
 
 function proveNode(
-  { clusterSecret, nodeId, refusedNodes }: BrokerServices,
+  { clusterSecret, nodeId, refusedNodes }: Services,
   request: { readonly mechanism: string; readonly authBytes: Uint8Array },
   caller: CallConnection,
 ): Uint8Array {

@@ -2,11 +2,14 @@
 
 import { parseQuotas, storedQuotas } from "@millrace/controller";
 import { quotaKeys } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { quotaText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { NativeOperation } from "../base/handler.js";
 
-export const describeClientQuotas: NativeOperation<"describeClientQuotas"> = {
+type Services = Needs<"controller">;
+
+export const describeClientQuotas: NativeOperation<"describeClientQuotas", Services> = {
   authorize: onCluster("describeConfigs"),
   audit: "none",
   quota: "time",
@@ -24,7 +27,7 @@ export const describeClientQuotas: NativeOperation<"describeClientQuotas"> = {
   }),
 };
 
-export const alterClientQuotas: NativeOperation<"alterClientQuotas"> = {
+export const alterClientQuotas: NativeOperation<"alterClientQuotas", Services> = {
   authorize: onCluster("alterConfigs"),
   audit: ({ quotas, validateOnly }) =>
     validateOnly

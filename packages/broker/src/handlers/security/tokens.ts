@@ -2,12 +2,15 @@
 
 import { findToken, tokens } from "@millrace/controller";
 import { MillraceError, rightText } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { clusterResource, onCluster } from "../../requests/authorization.js";
 import type { NativeOperation } from "../base/handler.js";
 import { assertNoToken } from "./authenticate.js";
 import { verifierToKeep } from "./users.js";
 
-export const createToken: NativeOperation<"createToken"> = {
+type Services = Needs<"controller" | "logins" | "runtime">;
+
+export const createToken: NativeOperation<"createToken", Services> = {
   // A user needs no permission for a token of their own.
   authorize: {
     cluster: "alter",
@@ -47,7 +50,7 @@ export const createToken: NativeOperation<"createToken"> = {
   },
 };
 
-export const revokeToken: NativeOperation<"revokeToken"> = {
+export const revokeToken: NativeOperation<"revokeToken", Services> = {
   // The handler lets a user revoke their own tokens.
   authorize: { cluster: "alter" },
   audit: ({ tokenId }) => [tokenId],
@@ -62,7 +65,7 @@ export const revokeToken: NativeOperation<"revokeToken"> = {
   },
 };
 
-export const describeTokens: NativeOperation<"describeTokens"> = {
+export const describeTokens: NativeOperation<"describeTokens", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",

@@ -3,11 +3,14 @@
 import { toBase64 } from "@millrace/client-core";
 import { type PasswordVerifier, userNames } from "@millrace/controller";
 import type { RequestOf } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
 import { type NativeOperation, wireResult } from "../base/handler.js";
 import { assertNoToken } from "./authenticate.js";
 
-export const describeUsers: NativeOperation<"describeUsers"> = {
+type Services = Needs<"controller">;
+
+export const describeUsers: NativeOperation<"describeUsers", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -30,7 +33,7 @@ export const verifierToKeep = (
   ...(sha512 && { sha512: verifierToKeep(sha512) }),
 });
 
-export const alterUsers: NativeOperation<"alterUsers"> = {
+export const alterUsers: NativeOperation<"alterUsers", Services> = {
   authorize: onCluster("alter"),
   audit: ({ users }) => users.map(({ change, name }) => `${change} user:${name}`),
   quota: "time",

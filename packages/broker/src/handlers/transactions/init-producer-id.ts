@@ -3,10 +3,13 @@
 // gets its epochs from their coordinator.
 
 import { MillraceError } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { ConnectionOperation } from "../base/handler.js";
 
-export const initProducerId: ConnectionOperation<"initProducerId"> = {
+type Services = Needs<"groups" | "producerIds">;
+
+export const initProducerId: ConnectionOperation<"initProducerId", Services> = {
   authorize: onCluster("idempotentWrite"),
   audit: "none",
   quota: "time",

@@ -2,14 +2,16 @@
 
 import { isMillraceError, MillraceError, readBatchHeader } from "@millrace/protocol";
 import { type ListedTransaction, oldest } from "@millrace/transactions";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { AppendRequest, Partition } from "../../partitions/partition.js";
 import { hasJoined, isTransactional } from "../../partitions/transaction-records.js";
 import { clusterResource, groupResource, onCluster } from "../../requests/authorization.js";
 import type { NativeOperation } from "../base/handler.js";
 import { refuseRepeats } from "../base/repeats.js";
 
-export const endTxn: NativeOperation<"endTxn"> = {
+type Services = Needs<"groups" | "shards">;
+
+export const endTxn: NativeOperation<"endTxn", Services> = {
   // The coordinator checks who owns the transaction.
   authorize: {
     cluster: "idempotentWrite",
@@ -39,7 +41,7 @@ export const endTxn: NativeOperation<"endTxn"> = {
  * Those that this node coordinates, and that have not ended. `producers`: as in `listTransactions`.
  */
 export async function transactionsOf(
-  { groups }: Pick<BrokerServices, "groups">,
+  { groups }: Needs<"groups">,
   producers: readonly string[],
 ): Promise<readonly ListedTransaction[]> {
   const coordinators = groups.allTransactions();
@@ -49,7 +51,7 @@ export async function transactionsOf(
   return lists.flat();
 }
 
-export const listTransactions: NativeOperation<"listTransactions"> = {
+export const listTransactions: NativeOperation<"listTransactions", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -59,7 +61,7 @@ export const listTransactions: NativeOperation<"listTransactions"> = {
     })),
 };
 
-export const abortTransaction: NativeOperation<"abortTransaction"> = {
+export const abortTransaction: NativeOperation<"abortTransaction", Services> = {
   authorize: onCluster("alter"),
   audit: ({ producerId }) => [`transaction of producer ${producerId}`],
   quota: "time",
@@ -79,7 +81,7 @@ export const abortTransaction: NativeOperation<"abortTransaction"> = {
  * when the coordinator is asked (KIP-890), undefined when there is nothing to join.
  */
 export function joinTransaction(
-  broker: BrokerServices,
+  broker: Services,
   partition: Partition,
   { acks, batch, owner }: Pick<AppendRequest, "acks" | "batch"> & { readonly owner: string },
 ): true | Promise<unknown> | undefined {
@@ -112,14 +114,14 @@ function headerOf(batch: Uint8Array): ReturnType<typeof readBatchHeader> | undef
   }
 }
 
-export const coordinateTxn: NativeOperation<"coordinateTxn"> = {
+export const coordinateTxn: NativeOperation<"coordinateTxn", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",
   handle: async (broker, request) => ({ body: { answer: await broker.shards.serve(request) } }),
 };
 
-export const writeTxnMarkers: NativeOperation<"writeTxnMarkers"> = {
+export const writeTxnMarkers: NativeOperation<"writeTxnMarkers", Services> = {
   authorize: { callers: "nodes" },
   audit: "none",
   quota: "exempt",

@@ -4,12 +4,14 @@ import { topicConfig } from "@millrace/controller";
 import { groupConfig } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { groupText, settingsText, topicText } from "../../requests/audit-texts.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { configResource, resourceTypes } from "./config-entries.js";
+
+type Services = Needs<"controller">;
 
 type Request = RequestOf<"incrementalAlterConfigs">;
 type Resource = Request["resources"][number];
@@ -56,7 +58,7 @@ function problemWith({ configs, resourceType }: Resource): Problem | undefined {
 }
 
 async function alterGroup(
-  { controller }: BrokerServices,
+  { controller }: Services,
   { configs, resourceName: groupId }: Resource,
   validateOnly: boolean,
 ): Promise<Problem | undefined> {
@@ -69,11 +71,7 @@ async function alterGroup(
     .then(() => undefined, problemOf);
 }
 
-async function alter(
-  broker: BrokerServices,
-  { resources, validateOnly }: Request,
-  call: KafkaCall,
-) {
+async function alter(broker: Services, { resources, validateOnly }: Request, call: KafkaCall) {
   const problems = resources.map(problemWith);
   for (const [index, resource] of resources.entries()) {
     if (resource.resourceType === resourceTypes.group) {
@@ -147,7 +145,7 @@ const authorize = {
   entries: [{ list: "resources", answers: "responses", resource: configResource }],
 } as const;
 
-export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs"> = {
+export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs", Services> = {
   authorize,
   audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
   quota: "time",
@@ -157,7 +155,7 @@ export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs"> 
 
 /** The older request names the whole configuration: what it leaves out goes back to the default. */
 function replacement(
-  broker: BrokerServices,
+  broker: Services,
   { configs, resourceName, resourceType }: RequestOf<"alterConfigs">["resources"][number],
 ): Resource {
   const { image } = broker.controller;
@@ -178,7 +176,7 @@ function replacement(
   };
 }
 
-export const alterConfigs: KafkaOperation<"alterConfigs"> = {
+export const alterConfigs: KafkaOperation<"alterConfigs", Services> = {
   authorize,
   audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
   quota: "time",

@@ -7,7 +7,7 @@ import {
   groupConfigKeys,
 } from "@millrace/controller/internal";
 import { topicConfigKeys } from "@millrace/storage";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
 import { topicDefaultKeys, topicDefaultMeaning } from "../../config/topic-default-keys.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
@@ -16,6 +16,8 @@ import type { Resource } from "../../security/access.js";
 import { LOG_DIRECTORY } from "../cluster/log-directories.js";
 import { brokerAddresses } from "../translation/addresses.js";
 import type { KafkaCall } from "../translation/handler.js";
+
+type Services = Needs<"advertisedUrl" | "config" | "controller" | "logins" | "nodeId">;
 
 /** Kafka's `ConfigResource.Type`. */
 export const resourceTypes = {
@@ -104,7 +106,7 @@ function brokerSynonyms(name: string, given: string | undefined, standard: strin
 
 /** `planned`: the own entries of a topic that does not exist yet. */
 export const topicConfigEntries = (
-  broker: BrokerServices,
+  broker: Services,
   topic: string,
   planned?: ReadonlyMap<string, string>,
 ): ConfigEntry[] =>
@@ -142,7 +144,7 @@ const HOUR_MS = 3_600_000;
 const REPLICAS_USUAL = 3;
 
 /** Returns the keys of Kafka that programs read to size their topics or to identify a broker. */
-function derivedEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] {
+function derivedEntries(broker: Services, call: KafkaCall): ConfigEntry[] {
   const { config, controller, nodeId } = broker;
   const brokerCount = controller.image.brokers.size;
   const automatic = brokerCount >= REPLICAS_USUAL ? REPLICAS_USUAL : 1;
@@ -174,7 +176,7 @@ function derivedEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] 
   ];
 }
 
-export function brokerConfigEntries(broker: BrokerServices, call: KafkaCall): ConfigEntry[] {
+export function brokerConfigEntries(broker: Services, call: KafkaCall): ConfigEntry[] {
   const given = broker.config.entries;
   const entries = [
     ...Object.entries<BrokerConfigKey>(brokerConfigKeys).map(([name, key]) =>
@@ -201,7 +203,7 @@ export function brokerConfigEntries(broker: BrokerServices, call: KafkaCall): Co
 }
 
 /** Every group has these settings of the broker. */
-const fixedGroupEntries = ({ config }: BrokerServices): ConfigEntry[] =>
+const fixedGroupEntries = ({ config }: Services): ConfigEntry[] =>
   (["consumer.session.timeout.ms", "consumer.heartbeat.interval.ms"] as const).map((name) => {
     const brokerKey = `group.${name}` as const;
     const { default: standard, documentation } = brokerConfigKeys[brokerKey];
@@ -220,7 +222,7 @@ const shareDefaultKeys = {
   "share.session.timeout.ms": "group.consumer.session.timeout.ms",
 } as const;
 
-export function groupConfigEntries(broker: BrokerServices, groupId: string): ConfigEntry[] {
+export function groupConfigEntries(broker: Services, groupId: string): ConfigEntry[] {
   const own = groupConfig(broker.controller.image, groupId);
   const inherited = (name: GroupConfigKeyName): Synonym[] => {
     if (name === "share.auto.offset.reset" || name === "share.isolation.level") {

@@ -2,7 +2,7 @@
 
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, NAMES_MAX, topicNameProblem } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf } from "../translation/topics.js";
@@ -15,11 +15,15 @@ import {
   topicConfigEntries,
 } from "./config-entries.js";
 
+type Services = Needs<
+  "advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "partitions"
+>;
+
 type Resource = RequestOf<"describeConfigs">["resources"][number];
 
 /** @throws MillraceError */
 function entriesOf(
-  broker: BrokerServices,
+  broker: Services,
   { resourceName: name, resourceType }: Resource,
   call: KafkaCall,
 ): readonly ConfigEntry[] {
@@ -66,7 +70,7 @@ const nothing = ({ resourceName, resourceType }: Resource) => ({
   configs: [],
 });
 
-export const describeConfigs: KafkaOperation<"describeConfigs"> = {
+export const describeConfigs: KafkaOperation<"describeConfigs", Services> = {
   authorize: {
     topic: "describeConfigs",
     group: "describeConfigs",

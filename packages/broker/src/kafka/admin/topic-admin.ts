@@ -4,12 +4,17 @@ import type { ChosenReplicas } from "@millrace/controller";
 import { NO_UUID, type RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
+import type { Needs } from "../../broker-services.js";
 import { settingsText, topicIdText, topicText } from "../../requests/audit-texts.js";
 import { namedTopic, topicResource } from "../../requests/authorization.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { topicConfigEntries } from "./config-entries.js";
+
+type Services = Needs<
+  "advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "partitions" | "runtime"
+>;
 
 type Wished = RequestOf<"createTopics">["topics"][number];
 
@@ -67,7 +72,7 @@ function byName(topics: readonly Wished[]): Map<string, NativeTopic | Problem> {
   return found;
 }
 
-export const createTopics: KafkaOperation<"createTopics"> = {
+export const createTopics: KafkaOperation<"createTopics", Services> = {
   authorize: {
     topic: "create",
     entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
@@ -116,7 +121,7 @@ export const createTopics: KafkaOperation<"createTopics"> = {
   }),
 };
 
-export const deleteTopics: KafkaOperation<"deleteTopics"> = {
+export const deleteTopics: KafkaOperation<"deleteTopics", Services> = {
   authorize: {
     topic: "delete",
     entries: [
@@ -166,7 +171,7 @@ export const deleteTopics: KafkaOperation<"deleteTopics"> = {
   }),
 };
 
-export const createPartitions: KafkaOperation<"createPartitions"> = {
+export const createPartitions: KafkaOperation<"createPartitions", Services> = {
   authorize: {
     topic: "alter",
     entries: [{ list: "topics", answers: "results", resource: namedTopic }],

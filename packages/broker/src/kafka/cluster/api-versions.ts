@@ -2,7 +2,10 @@
 
 import { apis, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import type { KafkaOperation } from "../translation/handler.js";
+
+type Services = Needs<"clusterId" | "nodeId">;
 
 type ServedApi = ResponseInput<"apiVersions">["apiKeys"][number];
 
@@ -49,7 +52,9 @@ function features(version: number, served: readonly string[]) {
   };
 }
 
-export function apiVersions(names: () => readonly string[]): KafkaOperation<"apiVersions"> {
+export function apiVersions(
+  names: () => readonly string[],
+): KafkaOperation<"apiVersions", Services> {
   const served = (): ServedApi[] =>
     names().map((name) => {
       const { key, versions } = apis[name as keyof typeof apis];

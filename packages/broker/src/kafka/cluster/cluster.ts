@@ -1,12 +1,14 @@
 // The brokers of the cluster, for DescribeCluster.
 
 import { errorCode } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { urlOf } from "../../handlers/cluster/metadata.js";
 import { hostAndPort } from "../translation/addresses.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import { KafkaRefusal } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
+
+type Services = Needs<"advertisedUrl" | "clusterId" | "controller" | "nodeId">;
 
 const BROKERS = 1;
 const CONTROLLERS = 2;
@@ -14,7 +16,7 @@ const MISMATCHED_ENDPOINT_TYPE = 114;
 const UNSUPPORTED_ENDPOINT_TYPE = 115;
 
 /** Returns every registered broker that has an address for this client, fenced ones too. */
-export function registeredBrokers(broker: BrokerServices, call: KafkaCall) {
+export function registeredBrokers(broker: Services, call: KafkaCall) {
   return [...broker.controller.image.brokers.values()].flatMap((entry) => {
     const { nodeId: brokerId, rack } = entry;
     const url = urlOf(broker, entry, call);
@@ -23,7 +25,7 @@ export function registeredBrokers(broker: BrokerServices, call: KafkaCall) {
   });
 }
 
-export const describeCluster: KafkaOperation<"describeCluster"> = {
+export const describeCluster: KafkaOperation<"describeCluster", Services> = {
   authorize: {},
   audit: "none",
   quota: "time",

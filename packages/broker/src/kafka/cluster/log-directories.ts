@@ -1,15 +1,18 @@
 // Log directories for Kafka's tools. A broker has exactly one.
 
+import type { Needs } from "../../broker-services.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+type Services = Needs<"controller" | "figures" | "partitions">;
 
 /** The directory's name for clients. They are not told its path. */
 export const LOG_DIRECTORY = "data";
 const REPLICA_NOT_AVAILABLE = 9;
 const LOG_DIR_NOT_FOUND = 57;
 
-export const describeLogDirs: KafkaOperation<"describeLogDirs"> = {
+export const describeLogDirs: KafkaOperation<"describeLogDirs", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -47,7 +50,7 @@ export const describeLogDirs: KafkaOperation<"describeLogDirs"> = {
 };
 
 /** Moves nothing. The rollback file of `kafka-reassign-partitions` names the one directory. */
-export const alterReplicaLogDirs: KafkaOperation<"alterReplicaLogDirs"> = {
+export const alterReplicaLogDirs: KafkaOperation<"alterReplicaLogDirs", Services> = {
   authorize: onCluster("alter"),
   audit: "none",
   quota: "time",

@@ -4,7 +4,7 @@ import type { TopicImage } from "@millrace/controller";
 import { NO_UUID } from "@millrace/kafka-protocol";
 import { errorCode, topicNameProblem } from "@millrace/protocol";
 import { printable } from "@millrace/runtime";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { createTopics } from "../../handlers/admin/create-topics.js";
 import type { CallConnection } from "../../handlers/base/handler.js";
 import { topicText } from "../../requests/audit-texts.js";
@@ -13,6 +13,18 @@ import { authorizedOperations } from "../translation/authorized-operations.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+type Services = Needs<
+  | "advertisedUrl"
+  | "audit"
+  | "clusterId"
+  | "config"
+  | "controller"
+  | "freshMetadata"
+  | "nodeId"
+  | "partitions"
+  | "runtime"
+>;
 
 const CREATION_TIMEOUT_MS = 10_000;
 const LEADER_NOT_AVAILABLE = errorCode("LEADER_NOT_AVAILABLE");
@@ -43,7 +55,7 @@ const missing = (name: string | null, code: number, topicId = NO_UUID) => ({
 
 /** The result names the reason for each topic that could not be created. */
 async function create(
-  broker: BrokerServices,
+  broker: Services,
   names: readonly string[],
   call: KafkaCall,
 ): Promise<Map<string, number>> {
@@ -68,7 +80,7 @@ async function create(
 const explained = new WeakSet<CallConnection>();
 
 /** The client only learns that the topic does not exist, and retries for a while. */
-function explainMissing({ runtime }: BrokerServices, topic: string, { caller }: KafkaCall): void {
+function explainMissing({ runtime }: Services, topic: string, { caller }: KafkaCall): void {
   if (!explained.has(caller)) {
     explained.add(caller);
     const { clientId } = caller;
@@ -79,7 +91,7 @@ function explainMissing({ runtime }: BrokerServices, topic: string, { caller }: 
   }
 }
 
-export const metadata: KafkaOperation<"metadata"> = {
+export const metadata: KafkaOperation<"metadata", Services> = {
   authorize: { topic: "describe" },
   audit: "none",
   quota: "time",

@@ -4,18 +4,19 @@
 import { METADATA_TOPIC } from "@millrace/controller";
 import { NO_UUID } from "@millrace/kafka-protocol";
 import type { ResponseOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { describeQuorum as describeNatively } from "../../handlers/cluster/quorum.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { UNKNOWN_TOPIC } from "../translation/topics.js";
 import { registeredBrokers } from "./cluster.js";
 
+type Services = Needs<
+  "advertisedUrl" | "clusterId" | "controller" | "nodeId" | "nodes" | "runtime"
+>;
+
 /** Returns the controller's view; this broker's own if the controller cannot be reached. */
-async function quorumOf(
-  broker: BrokerServices,
-  call: KafkaCall,
-): Promise<ResponseOf<"describeQuorum">> {
+async function quorumOf(broker: Services, call: KafkaCall): Promise<ResponseOf<"describeQuorum">> {
   const { body: own } = await describeNatively.handle(broker, {}, call);
   if (own.controllerId < 0) {
     return own;
@@ -37,7 +38,7 @@ const unknown = {
   observers: [],
 };
 
-export const describeQuorum: KafkaOperation<"describeQuorum"> = {
+export const describeQuorum: KafkaOperation<"describeQuorum", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",

@@ -3,12 +3,15 @@
 import type { PartitionImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type ResponseOf as NativeResponseOf } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { topicText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+type Services = Needs<"controller" | "partitions" | "runtime">;
 
 const UNCLEAN = 1;
 const noProblem = { errorCode: errorCode("NONE"), errorMessage: null };
@@ -29,7 +32,7 @@ function byTopic<Entry extends { readonly name: string }, Result>(
 
 type Elected = NativeResponseOf<"electLeaders">["partitions"][number];
 
-export const electLeaders: KafkaOperation<"electLeaders"> = {
+export const electLeaders: KafkaOperation<"electLeaders", Services> = {
   authorize: onCluster("alter"),
   audit: ({ electionType, topicPartitions }) => [
     electionType === 0 ? "preferred" : "unclean",
@@ -81,61 +84,67 @@ const changesReplicationFactor = (
   replicas !== null &&
   replicas.length !== partition.replicas.length - partition.removingReplicas.length;
 
-export const alterPartitionReassignments: KafkaOperation<"alterPartitionReassignments"> = {
-  authorize: onCluster("alter"),
-  audit: ({ topics }) => topics.map(({ name }) => topicText(name)),
-  quota: "time",
-  async handle(broker, { allowReplicationFactorChange, timeoutMs, topics }, call) {
-    const isRefused = (name: string, { partitionIndex, replicas }: Reassignment): boolean =>
-      !allowReplicationFactorChange &&
-      changesReplicationFactor(topicOf(broker, name)?.partitions[partitionIndex], replicas);
-    const allowed = topics
-      .map(({ name, partitions }) => ({
-        name,
-        partitions: partitions.filter((one) => !isRefused(name, one)),
-      }))
-      .filter(({ partitions }) => partitions.length > 0);
-    const refused = new Set(
-      topics.flatMap(({ name, partitions }) => partitions.filter((one) => isRefused(name, one))),
-    );
-    const request = {
-      topics: allowed.map(({ name, partitions }) => ({
-        name,
-        replicationFactor: -1,
-        partitions: partitions.map(({ partitionIndex, replicas }) => ({
-          partition: partitionIndex,
-          replicas,
+export const alterPartitionReassignments: KafkaOperation<"alterPartitionReassignments", Services> =
+  {
+    authorize: onCluster("alter"),
+    audit: ({ topics }) => topics.map(({ name }) => topicText(name)),
+    quota: "time",
+    async handle(broker, { allowReplicationFactorChange, timeoutMs, topics }, call) {
+      const isRefused = (name: string, { partitionIndex, replicas }: Reassignment): boolean =>
+        !allowReplicationFactorChange &&
+        changesReplicationFactor(topicOf(broker, name)?.partitions[partitionIndex], replicas);
+      const allowed = topics
+        .map(({ name, partitions }) => ({
+          name,
+          partitions: partitions.filter((one) => !isRefused(name, one)),
+        }))
+        .filter(({ partitions }) => partitions.length > 0);
+      const refused = new Set(
+        topics.flatMap(({ name, partitions }) => partitions.filter((one) => isRefused(name, one))),
+      );
+      const request = {
+        topics: allowed.map(({ name, partitions }) => ({
+          name,
+          replicationFactor: -1,
+          partitions: partitions.map(({ partitionIndex, replicas }) => ({
+            partition: partitionIndex,
+            replicas,
+          })),
         })),
-      })),
-      timeoutMs,
-    };
-    const { partitions: altered } = await ask(broker, "alterPartitionReassignments", request, call);
-    const results = new Map(altered.map((one) => [`${one.name} ${one.partition}`, one]));
-    return {
-      ...noProblem,
-      allowReplicationFactorChange,
-      responses: topics.map(({ name, partitions }) => ({
-        name,
-        partitions: partitions.map((asked) => {
-          const { partitionIndex } = asked;
-          if (refused.has(asked)) {
-            return { partitionIndex, ...OTHER_REPLICATION_FACTOR };
-          }
-          // An error of the whole topic is stored under partition -1.
-          const found = results.get(`${name} ${partitionIndex}`) ?? results.get(`${name} -1`);
-          return {
-            partitionIndex,
-            errorCode: kafkaCode(found?.errorCode ?? UNKNOWN_TOPIC),
-            errorMessage: found?.errorMessage ?? null,
-          };
-        }),
-      })),
-    };
-  },
-  refuse: (_, problem) => ({ ...problem, responses: [] }),
-};
+        timeoutMs,
+      };
+      const { partitions: altered } = await ask(
+        broker,
+        "alterPartitionReassignments",
+        request,
+        call,
+      );
+      const results = new Map(altered.map((one) => [`${one.name} ${one.partition}`, one]));
+      return {
+        ...noProblem,
+        allowReplicationFactorChange,
+        responses: topics.map(({ name, partitions }) => ({
+          name,
+          partitions: partitions.map((asked) => {
+            const { partitionIndex } = asked;
+            if (refused.has(asked)) {
+              return { partitionIndex, ...OTHER_REPLICATION_FACTOR };
+            }
+            // An error of the whole topic is stored under partition -1.
+            const found = results.get(`${name} ${partitionIndex}`) ?? results.get(`${name} -1`);
+            return {
+              partitionIndex,
+              errorCode: kafkaCode(found?.errorCode ?? UNKNOWN_TOPIC),
+              errorMessage: found?.errorMessage ?? null,
+            };
+          }),
+        })),
+      };
+    },
+    refuse: (_, problem) => ({ ...problem, responses: [] }),
+  };
 
-export const listPartitionReassignments: KafkaOperation<"listPartitionReassignments"> = {
+export const listPartitionReassignments: KafkaOperation<"listPartitionReassignments", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",

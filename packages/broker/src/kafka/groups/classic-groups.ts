@@ -2,12 +2,15 @@
 // members' subscriptions and assignments are bytes that the broker does not read.
 
 import { MillraceError } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { ofGroup } from "../../requests/authorization.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { cut } from "../translation/text-limits.js";
+
+type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
 
 /** From this version on a new member is given its id first, and joins with it (KIP-394). */
 const KNOWN_MEMBERS_FROM = 4;
@@ -26,7 +29,7 @@ const noBytes = new Uint8Array(0);
 /** Bytes that outlive their request: they are views of its message. */
 const kept = (bytes: Uint8Array): Uint8Array => Uint8Array.from(bytes);
 
-export const joinGroup: KafkaOperation<"joinGroup"> = {
+export const joinGroup: KafkaOperation<"joinGroup", Services> = {
   authorize: { group: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -87,7 +90,7 @@ const notJoined = (errorCode: number, memberId: string, version: number) => ({
 
 const MEMBER_ID_REQUIRED = 79;
 
-export const syncGroup: KafkaOperation<"syncGroup"> = {
+export const syncGroup: KafkaOperation<"syncGroup", Services> = {
   authorize: { group: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -106,7 +109,7 @@ export const syncGroup: KafkaOperation<"syncGroup"> = {
   refuse: (_, { errorCode }) => ({ errorCode, assignment: noBytes }),
 };
 
-export const heartbeat: KafkaOperation<"heartbeat"> = {
+export const heartbeat: KafkaOperation<"heartbeat", Services> = {
   authorize: { group: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",
@@ -121,7 +124,7 @@ export const heartbeat: KafkaOperation<"heartbeat"> = {
 
 const LISTS_MEMBERS_FROM = 3;
 
-export const leaveGroup: KafkaOperation<"leaveGroup"> = {
+export const leaveGroup: KafkaOperation<"leaveGroup", Services> = {
   authorize: { group: "read", whole: ofGroup },
   audit: "none",
   quota: "exempt",

@@ -4,11 +4,13 @@
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { connectionOf } from "../../handlers/groups/groups.js";
 import { groupResource, topicResource } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { subscriptionAfter } from "./subscriptions.js";
+
+type Services = Needs<"config" | "controller" | "groups" | "runtime">;
 
 type Heartbeat = RequestOf<"consumerGroupHeartbeat">;
 
@@ -18,7 +20,7 @@ const LEAVES_FOR_A_MOMENT = -2;
 /** A member that has no partitions, or has yet to give up or take over some, asks again soon. */
 const UNSETTLED_INTERVAL_MS = 500;
 
-async function leave(broker: BrokerServices, request: Heartbeat): Promise<void> {
+async function leave(broker: Services, request: Heartbeat): Promise<void> {
   const { groupId, instanceId, memberEpoch, memberId } = request;
   await broker.groups.of(groupId).leave({
     groupId,
@@ -28,7 +30,7 @@ async function leave(broker: BrokerServices, request: Heartbeat): Promise<void> 
 }
 
 /** @throws MillraceError `FENCED_INSTANCE_ID` if another member has the request's instance id */
-function refuseTakenInstance(broker: BrokerServices, request: Heartbeat): void {
+function refuseTakenInstance(broker: Services, request: Heartbeat): void {
   const { groupId, instanceId, memberId } = request;
   const owner = broker.groups.of(groupId).memberWithInstance(groupId, instanceId);
   if (owner !== undefined && owner !== memberId) {
@@ -53,7 +55,7 @@ function byTopic(entries: readonly Partitions[]): Partitions[] {
 const countOf = (entries: readonly Partitions[]): number =>
   entries.reduce((sum, { partitions }) => sum + partitions.length, 0);
 
-export const consumerGroupHeartbeat: KafkaOperation<"consumerGroupHeartbeat"> = {
+export const consumerGroupHeartbeat: KafkaOperation<"consumerGroupHeartbeat", Services> = {
   authorize: {
     group: "read",
     topic: "read",

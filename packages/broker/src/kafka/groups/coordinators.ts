@@ -2,17 +2,19 @@
 // the same way.
 
 import { errorCode } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { findCoordinator as findNatively } from "../../handlers/groups/groups.js";
 import { groupResource } from "../../requests/authorization.js";
 import { hostAndPort } from "../translation/addresses.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 
+type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
+
 const TRANSACTION = 1;
 
 async function find(
-  broker: BrokerServices,
+  broker: Services,
   { keys, keyType }: { readonly keys: readonly string[]; readonly keyType: number },
   call: KafkaCall,
 ) {
@@ -43,7 +45,7 @@ const nowhere = (key: string, code: number, errorMessage: string | null) => ({
   errorMessage,
 });
 
-export const findCoordinator: KafkaOperation<"findCoordinator"> = {
+export const findCoordinator: KafkaOperation<"findCoordinator", Services> = {
   authorize: {
     group: "describe",
     // Only the keys of groups need a permission.

@@ -3,7 +3,7 @@
 
 import { encodeConsumerAssignment, type ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { deleteGroups as deleteNatively, shown } from "../../handlers/groups/groups.js";
 import { groupText, topicText } from "../../requests/audit-texts.js";
 import { groupResource, namedTopic } from "../../requests/authorization.js";
@@ -23,6 +23,8 @@ import {
   stateOf,
 } from "./group-descriptions.js";
 
+type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId" | "partitions">;
+
 const NOT_FOUND = errorCode("GROUP_ID_NOT_FOUND");
 const noBytes = new Uint8Array(0);
 
@@ -36,7 +38,7 @@ function filterOf(wanted: readonly string[]): (value: string) => boolean {
   return (value) => names.size === 0 || names.has(value.toLowerCase());
 }
 
-export const listGroups: KafkaOperation<"listGroups"> = {
+export const listGroups: KafkaOperation<"listGroups", Services> = {
   authorize: { group: "describe" },
   audit: "none",
   quota: "time",
@@ -63,11 +65,7 @@ type OldGroup = ResponseInput<"describeGroups">["groups"][number];
 /** Before this version an unknown group is no error: it is dead (KIP-1043). */
 const UNKNOWN_IS_ERROR_FROM = 6;
 
-function describeOld(
-  broker: BrokerServices,
-  group: Described,
-  { access, version }: KafkaCall,
-): OldGroup {
+function describeOld(broker: Services, group: Described, { access, version }: KafkaCall): OldGroup {
   const { groupId, members, state, type } = group;
   if (group.errorCode !== 0 || type === "share") {
     const problem = group.errorCode || NOT_FOUND;
@@ -137,7 +135,7 @@ const nothing = (groupId: string, code: number): OldGroup => ({
   members: [],
 });
 
-export const describeGroups: KafkaOperation<"describeGroups"> = {
+export const describeGroups: KafkaOperation<"describeGroups", Services> = {
   authorize: {
     group: "describe",
     entries: [{ list: "groups", answers: "groups", resource: groupResource }],
@@ -167,7 +165,7 @@ export const describeGroups: KafkaOperation<"describeGroups"> = {
 const CONSUMER_MEMBER = 1;
 
 /** Returns the subscription as the member sent it, without the topics that its regex matches. */
-function subscriptionOf(broker: BrokerServices, groupId: string, member: DescribedMember) {
+function subscriptionOf(broker: Services, groupId: string, member: DescribedMember) {
   const { memberId, settings } = member;
   const regex = broker.groups.of(groupId).subscriptionOf({ groupId, memberId })?.regex;
   const named = regex && new Set(regex.named);
@@ -177,7 +175,7 @@ function subscriptionOf(broker: BrokerServices, groupId: string, member: Describ
   };
 }
 
-export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe"> = {
+export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe", Services> = {
   authorize: {
     group: "describe",
     entries: [{ list: "groupIds", answers: "groups", resource: groupResource }],
@@ -212,7 +210,7 @@ export const consumerGroupDescribe: KafkaOperation<"consumerGroupDescribe"> = {
   }),
 };
 
-export const deleteGroups: KafkaOperation<"deleteGroups"> = {
+export const deleteGroups: KafkaOperation<"deleteGroups", Services> = {
   authorize: {
     group: "delete",
     entries: [{ list: "groupsNames", answers: "results", resource: groupResource }],
@@ -238,7 +236,7 @@ export const deleteGroups: KafkaOperation<"deleteGroups"> = {
  * The topics that the members read.
  * @throws MillraceError when the topics cannot be determined
  */
-function topicsInUse(broker: BrokerServices, group: Described): ReadonlySet<string> {
+function topicsInUse(broker: Services, group: Described): ReadonlySet<string> {
   const { groupId, members, state, type } = group;
   const protocolType = classicOf(group)?.protocolType ?? "consumer";
   if (members.length > 0 && protocolType !== "consumer") {
@@ -258,7 +256,7 @@ function topicsInUse(broker: BrokerServices, group: Described): ReadonlySet<stri
   );
 }
 
-export const offsetDelete: KafkaOperation<"offsetDelete"> = {
+export const offsetDelete: KafkaOperation<"offsetDelete", Services> = {
   authorize: {
     group: "delete",
     topic: "read",

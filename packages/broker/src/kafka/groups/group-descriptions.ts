@@ -1,16 +1,18 @@
 // The parts that Kafka's descriptions of classic, consumer and share groups have in common.
 
 import type { ResponseOf as NativeResponseOf, TopicId } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { consumerGroupDescribe as describeNatively } from "../../handlers/groups/groups.js";
 import { authorizedOperations } from "../translation/authorized-operations.js";
 import type { KafkaCall } from "../translation/handler.js";
+
+type Services = Needs<"advertisedUrl" | "controller" | "groups" | "nodeId">;
 
 export type Described = NativeResponseOf<"consumerGroupDescribe">["groups"][number];
 export type DescribedMember = Described["members"][number];
 
 export async function describeAll(
-  broker: BrokerServices,
+  broker: Services,
   groupIds: readonly string[],
   call: KafkaCall,
 ): Promise<readonly Described[]> {
@@ -19,7 +21,7 @@ export async function describeAll(
 }
 
 /** Partitions with the names of their topics; those of deleted topics are left out. */
-export function named(broker: BrokerServices, entries: DescribedMember["partitions"]) {
+export function named(broker: Services, entries: DescribedMember["partitions"]) {
   return entries.flatMap(({ topicId, partitions }) => {
     const topicName = broker.controller.image.topicsById.get(topicId)?.name;
     return topicName === undefined ? [] : [{ topicId: topicId as TopicId, topicName, partitions }];
@@ -42,7 +44,7 @@ export const hostOf = (address: string | null): string =>
   `/${(address ?? "").replace(/:\d+$/, "")}`;
 
 /** Returns the fields of a member that consumer groups and share groups both report. */
-export const memberFields = (broker: BrokerServices, member: DescribedMember) => ({
+export const memberFields = (broker: Services, member: DescribedMember) => ({
   memberId: member.memberId,
   memberEpoch: member.memberEpoch,
   clientId: member.clientId ?? "",

@@ -4,7 +4,7 @@
 import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode } from "@millrace/protocol";
 import type { TransactionName } from "@millrace/transactions";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { commitOffsets as commitNatively } from "../../handlers/groups/groups.js";
 import { namedTopic, ofGroup } from "../../requests/authorization.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
@@ -13,6 +13,10 @@ import { ask, validate } from "../translation/native.js";
 import { identifierProblem } from "../translation/text-limits.js";
 import { topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
 
+type Services = Needs<
+  "advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions"
+>;
+
 type Committed = RequestOf<"offsetCommit">["topics"][number];
 
 /**
@@ -20,10 +24,7 @@ type Committed = RequestOf<"offsetCommit">["topics"][number];
  * itself when an offset is out of range). The offset is resolved at the partition's leader before
  * it is stored.
  */
-async function definite(
-  broker: BrokerServices,
-  { name, partitions }: Committed,
-): Promise<Committed> {
+async function definite(broker: Services, { name, partitions }: Committed): Promise<Committed> {
   const topic = topicOf(broker, name);
   const resolve = async (entry: Committed["partitions"][number]): Promise<typeof entry> => {
     const leader = topic?.partitions[entry.partitionIndex]?.leader ?? -1;
@@ -69,7 +70,7 @@ type Commit = Pick<
 
 /** `transaction`: the offsets count once it is committed. */
 export async function commitOffsets(
-  broker: BrokerServices,
+  broker: Services,
   request: Commit,
   { call, transaction }: { readonly call: KafkaCall; readonly transaction?: TransactionName },
 ) {
@@ -118,7 +119,7 @@ export const refusedOffsets = (
   })),
 });
 
-export const offsetCommit: KafkaOperation<"offsetCommit"> = {
+export const offsetCommit: KafkaOperation<"offsetCommit", Services> = {
   authorize: {
     group: "read",
     topic: "read",
@@ -145,7 +146,7 @@ const nothing = (partitionIndex: number) => ({
 });
 
 async function committed(
-  broker: BrokerServices,
+  broker: Services,
   {
     groupId,
     requireStable,
@@ -202,7 +203,7 @@ async function committed(
 
 const LISTS_GROUPS_FROM = 8;
 
-export const offsetFetch: KafkaOperation<"offsetFetch"> = {
+export const offsetFetch: KafkaOperation<"offsetFetch", Services> = {
   authorize: { group: "describe", topic: "describe" },
   audit: "none",
   quota: "exempt",

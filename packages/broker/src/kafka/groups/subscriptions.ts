@@ -5,10 +5,12 @@
 import type { HeartbeatRequest } from "@millrace/groups";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, topicNameProblem } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { CallConnection } from "../../handlers/base/handler.js";
 import type { KafkaCall } from "../translation/handler.js";
 import { compileRegex } from "../translation/regular-expressions.js";
+
+type Services = Needs<"controller" | "groups">;
 
 type Subscription = Pick<HeartbeatRequest, "regex" | "settings">;
 
@@ -31,7 +33,7 @@ export const legalNames = (names: readonly string[]): string[] =>
 
 /** Returns the topics that match and that the client may read. Internal topics never match. */
 async function matchingTopics(
-  broker: BrokerServices,
+  broker: Services,
   source: string,
   { access, caller }: KafkaCall,
 ): Promise<string[]> {
@@ -60,7 +62,7 @@ async function matchingTopics(
  * @throws MillraceError `INVALID_REQUEST`, or Kafka's `INVALID_REGULAR_EXPRESSION`
  */
 export async function subscriptionAfter(
-  broker: BrokerServices,
+  broker: Services,
   request: RequestOf<"consumerGroupHeartbeat">,
   call: KafkaCall,
 ): Promise<Subscription> {

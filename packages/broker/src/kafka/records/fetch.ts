@@ -3,7 +3,7 @@
 
 import type { RequestOf as KafkaRequestOf } from "@millrace/kafka-protocol";
 import { errorCode, type RequestOf, type ResponseOf } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { ReadRange } from "../../fetching/fetch-reader.js";
 import { readStoredBatches, type StoredSlice } from "../../fetching/stored-batches.js";
 import { longPoll, releaseAll } from "../../handlers/records/fetch.js";
@@ -12,6 +12,23 @@ import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 import { dropsAbortedRecords } from "./client-faults.js";
+
+type Services = Needs<
+  | "brokerWatch"
+  | "config"
+  | "controller"
+  | "controllerLink"
+  | "figures"
+  | "newestReplicaSession"
+  | "nodeId"
+  | "parkedFetches"
+  | "partitions"
+  | "quotas"
+  | "replicaSessions"
+  | "responses"
+  | "runtime"
+  | "sessions"
+>;
 
 type Wanted = RequestOf<"fetch">["partitions"][number];
 type Sent = Pick<StoredSlice, "aborted" | "chunks">;
@@ -73,7 +90,7 @@ interface Bounds {
  * wait: kafkajs never moves past it, and would ask again without a pause.
  */
 async function read(
-  broker: BrokerServices,
+  broker: Services,
   { wanted, bounds }: { readonly wanted: Map<string, Wanted>; readonly bounds: Bounds },
   call: KafkaCall,
 ): Promise<ReadonlyMap<string, PartitionAnswer>> {
@@ -133,7 +150,7 @@ function wantedPartition(
   };
 }
 
-export const fetch: KafkaOperation<"fetch"> = {
+export const fetch: KafkaOperation<"fetch", Services> = {
   authorize: { topic: "read" },
   audit: "none",
   quota: "fetch",

@@ -2,7 +2,7 @@
 
 import type { RequestOf, ResponseInput } from "@millrace/kafka-protocol";
 import { errorCode, type TopicId, type WireErrorName } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { deleteRecords as deleteNatively } from "../../handlers/records/delete-records.js";
 import { listAll } from "../../handlers/records/list-offsets.js";
 import type { Isolation, Partition } from "../../partitions/partition.js";
@@ -11,6 +11,8 @@ import { namedTopic, topicResource } from "../../requests/authorization.js";
 import { kafkaCode } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { logReady, topicOf, translated, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+type Services = Needs<"controller" | "partitions" | "runtime">;
 
 /** The last stable offset or the high watermark. Kafka's clients read markers, and so reach it. */
 const latest = (partition: Partition, isolation: Isolation): number =>
@@ -26,7 +28,7 @@ const sentinels = new Map<number, (partition: Partition) => number>([
   [-6, ({ wholeLog }) => wholeLog.copy?.tier.endOffset ?? -1],
 ]);
 
-export const listOffsets: KafkaOperation<"listOffsets"> = {
+export const listOffsets: KafkaOperation<"listOffsets", Services> = {
   authorize: {
     topic: "describe",
     entries: [{ list: "topics", answers: "topics", resource: namedTopic }],
@@ -74,7 +76,7 @@ type EpochAnswer = ResponseInput<"offsetForLeaderEpoch">["topics"][number]["part
  * Consumers ask it after a change of leaders: what they read beyond the response was lost
  * (KIP-320).
  */
-export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch"> = {
+export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch", Services> = {
   authorize: {
     topic: "describe",
     entries: [
@@ -109,7 +111,7 @@ export const offsetForLeaderEpoch: KafkaOperation<"offsetForLeaderEpoch"> = {
 };
 
 async function epochEnd(
-  broker: BrokerServices,
+  broker: Services,
   topicId: TopicId | undefined,
   { currentLeaderEpoch, leaderEpoch, partition }: EpochQuestion,
 ): Promise<EpochAnswer> {
@@ -139,7 +141,7 @@ async function epochEnd(
   return { partition, errorCode: 0, leaderEpoch: epoch, endOffset };
 }
 
-export const deleteRecords: KafkaOperation<"deleteRecords"> = {
+export const deleteRecords: KafkaOperation<"deleteRecords", Services> = {
   authorize: {
     topic: "delete",
     entries: [{ list: "topics", answers: "topics", resource: namedTopic }],

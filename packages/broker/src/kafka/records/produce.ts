@@ -9,7 +9,7 @@ import {
   type TopicId,
   type WireErrorName,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import type { Answer } from "../../handlers/base/handler.js";
 import { appendBatches } from "../../handlers/records/produce.js";
 import { topicResource } from "../../requests/authorization.js";
@@ -18,6 +18,19 @@ import { kafkaCode } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { logReady, topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
 import { readsLeaderHints } from "./client-faults.js";
+
+type Services = Needs<
+  | "advertisedUrl"
+  | "controller"
+  | "extensions"
+  | "figures"
+  | "groups"
+  | "nodeId"
+  | "partitions"
+  | "registration"
+  | "runtime"
+  | "shards"
+>;
 
 type Produced = Pick<
   ResponseOf<"produce">["partitions"][number],
@@ -66,7 +79,7 @@ const ABORTABLE_FROM = 11;
 
 /** Gives a refusal the code and the fields that Kafka gives it. */
 function asKafkaRefuses(
-  { partitions }: BrokerServices,
+  { partitions }: Services,
   produced: Produced,
   {
     call,
@@ -91,7 +104,7 @@ function asKafkaRefuses(
 
 /** One partition. The batch takes its place in the append order before this function returns. */
 function append(
-  broker: BrokerServices,
+  broker: Services,
   { topic, partition, records }: Batch,
   { request, call }: { readonly request: Promised; readonly call: KafkaCall },
 ): Produced | Promise<Produced> {
@@ -137,7 +150,7 @@ function answerOf(topic: Topic, produced: Produced, leaders: Set<number> | undef
   };
 }
 
-export const produce: KafkaOperation<"produce"> = {
+export const produce: KafkaOperation<"produce", Services> = {
   authorize: {
     topic: "write",
     // The handler checks the topics that are named by id.

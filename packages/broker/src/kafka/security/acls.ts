@@ -5,7 +5,7 @@
 import { allAcls, type MetadataImage } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { type AclRule, aclOperations, MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { inParts } from "../../handlers/base/in-parts.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { ruleText } from "../../requests/audit-texts.js";
@@ -13,6 +13,8 @@ import { onCluster } from "../../requests/authorization.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation, Problem } from "../translation/handler.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
+
+type Services = Needs<"controller">;
 
 /** "Any" in filters, in all of Kafka's enumerations. */
 const ANY = 1;
@@ -124,7 +126,7 @@ export const found = (image: MetadataImage, filter: Filter): readonly AclRule[] 
 
 const noProblem = { errorCode: 0, errorMessage: null };
 
-export const describeAcls: KafkaOperation<"describeAcls"> = {
+export const describeAcls: KafkaOperation<"describeAcls", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -148,7 +150,7 @@ type Outcome = typeof noProblem | Problem;
 
 /** One command of the controller for all: each takes it as long for one rule as for a hundred. */
 async function create(
-  { controller }: Pick<BrokerServices, "controller">,
+  { controller }: Needs<"controller">,
   creations: readonly Creation[],
 ): Promise<readonly Outcome[]> {
   const rules: AclRule[] = [];
@@ -179,7 +181,7 @@ function creationText(creation: RequestOf<"createAcls">["creations"][number]): s
   }
 }
 
-export const createAcls: KafkaOperation<"createAcls"> = {
+export const createAcls: KafkaOperation<"createAcls", Services> = {
   authorize: onCluster("alter"),
   audit: ({ creations }) => creations.map(creationText),
   quota: "time",
@@ -191,7 +193,7 @@ export const createAcls: KafkaOperation<"createAcls"> = {
   refuse: ({ creations }, problem) => ({ results: creations.map(() => problem) }),
 };
 
-export const deleteAcls: KafkaOperation<"deleteAcls"> = {
+export const deleteAcls: KafkaOperation<"deleteAcls", Services> = {
   authorize: onCluster("alter"),
   audit: ({ filters }, image) =>
     filters.flatMap((filter) => found(image, filter).map((rule) => ruleText("remove", rule))),

@@ -4,12 +4,15 @@
 import { EACH, type QuotaEntity } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { MillraceError, type QuotaKey, quotaKeys } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { quotaText } from "../../requests/audit-texts.js";
 import { onCluster } from "../../requests/authorization.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { NAME_LENGTH_MAX, PRINCIPAL_LENGTH_MAX } from "../translation/text-limits.js";
+
+type Services = Needs<"controller">;
 
 /** Kafka's types of entities, by what they are called here. */
 const entityTypes = { user: "user", clientId: "client-id" } as const;
@@ -80,7 +83,7 @@ function matches(
   return areMet && (!strict || entity.length === components.length);
 }
 
-export const describeClientQuotas: KafkaOperation<"describeClientQuotas"> = {
+export const describeClientQuotas: KafkaOperation<"describeClientQuotas", Services> = {
   authorize: onCluster("describeConfigs"),
   audit: "none",
   quota: "time",
@@ -93,7 +96,7 @@ export const describeClientQuotas: KafkaOperation<"describeClientQuotas"> = {
   refuse: (_, problem) => ({ ...problem, entries: null }),
 };
 
-export const alterClientQuotas: KafkaOperation<"alterClientQuotas"> = {
+export const alterClientQuotas: KafkaOperation<"alterClientQuotas", Services> = {
   authorize: onCluster("alterConfigs"),
   audit: ({ entries, validateOnly }) =>
     validateOnly

@@ -2,10 +2,13 @@
 // The users are those of all clients.
 
 import { errorCode, MillraceError } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import type { Credentials } from "../../handlers/base/handler.js";
 import { type LoginStep, lifetimeOf } from "../../security/login.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
+
+type Services = Needs<"logins" | "runtime">;
 
 /** After version 0 of the handshake the mechanism's messages follow without a header. */
 const WRAPS_TOKENS_FROM = 1;
@@ -24,7 +27,7 @@ export async function loginStep(credentials: Credentials, token: Uint8Array): Pr
   return step;
 }
 
-export const saslHandshake: KafkaOperation<"saslHandshake"> = {
+export const saslHandshake: KafkaOperation<"saslHandshake", Services> = {
   authorize: { callers: "anyone" },
   audit: "none",
   quota: "exempt",
@@ -44,7 +47,7 @@ export const saslHandshake: KafkaOperation<"saslHandshake"> = {
   refuse: (_, problem) => ({ errorCode: problem.errorCode, mechanisms: [] }),
 };
 
-export const saslAuthenticate: KafkaOperation<"saslAuthenticate"> = {
+export const saslAuthenticate: KafkaOperation<"saslAuthenticate", Services> = {
   authorize: { callers: "anyone" },
   audit: "none",
   quota: "exempt",

@@ -10,7 +10,7 @@ import {
 } from "@millrace/controller";
 import type { RequestOf } from "@millrace/kafka-protocol";
 import { errorCode, MillraceError } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { assertNoToken } from "../../handlers/security/authenticate.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { Verifier } from "../../security/scram-exchange.js";
@@ -18,6 +18,8 @@ import { SCRAM_SHA_512_MECHANISM, scramHash } from "../../security/scram-hashes.
 import { credentialFor, storedCredentials } from "../../security/user-credentials.js";
 import { KafkaRefusal, problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
+
+type Services = Needs<"controller" | "freshMetadata" | "runtime">;
 
 /** By Kafka's number. */
 const mechanisms: ReadonlyMap<number, string> = new Map([
@@ -43,7 +45,10 @@ function credentialsOf(image: MetadataImage, user: string): Map<string, Verifier
   );
 }
 
-export const describeUserScramCredentials: KafkaOperation<"describeUserScramCredentials"> = {
+export const describeUserScramCredentials: KafkaOperation<
+  "describeUserScramCredentials",
+  Services
+> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -75,7 +80,7 @@ type Alteration = Upsertion | Request["deletions"][number];
 
 /** Derives the keys from the salted password (RFC 5802, section 3). @throws KafkaRefusal */
 function credentialOf(
-  { runtime }: BrokerServices,
+  { runtime }: Services,
   mechanism: string,
   { iterations, salt, saltedPassword }: Upsertion,
 ): Verifier {
@@ -98,11 +103,7 @@ function credentialOf(
 }
 
 /** Returns the one change that applies all of a user's alterations. @throws MillraceError */
-function changeOf(
-  broker: BrokerServices,
-  name: string,
-  alterations: readonly Alteration[],
-): UserChange {
+function changeOf(broker: Services, name: string, alterations: readonly Alteration[]): UserChange {
   const { image } = broker.controller;
   if (name === "") {
     throw new KafkaRefusal(UNACCEPTABLE_CREDENTIAL, "a user's name has at least one character");
@@ -138,7 +139,7 @@ const ATTEMPTS_MAX = 5;
 
 /** @throws MillraceError */
 async function alter(
-  broker: BrokerServices,
+  broker: Services,
   name: string,
   alterations: readonly Alteration[],
 ): Promise<void> {
@@ -166,7 +167,7 @@ function byUser({ deletions, upsertions }: Request): Map<string, Alteration[]> {
   return users;
 }
 
-export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredentials"> = {
+export const alterUserScramCredentials: KafkaOperation<"alterUserScramCredentials", Services> = {
   authorize: onCluster("alter"),
   audit: ({ deletions, upsertions }) => [
     ...deletions.map(({ name }) => `deleteCredential user:${name}`),

@@ -3,12 +3,14 @@
 import { errorCode } from "@millrace/protocol";
 import type { Log } from "@millrace/storage";
 import type { ListedTransaction } from "@millrace/transactions";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { namedTopic, onCluster } from "../../requests/authorization.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { compileRegex } from "../translation/regular-expressions.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+type Services = Needs<"controller" | "groups" | "partitions" | "runtime">;
 
 const TRANSACTIONAL_ID_NOT_FOUND = 105;
 
@@ -31,7 +33,7 @@ const knownStates = [
 ];
 
 /** Lists the transactional ids that this broker coordinates. */
-export const listTransactions: KafkaOperation<"listTransactions"> = {
+export const listTransactions: KafkaOperation<"listTransactions", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -79,7 +81,7 @@ const nothing = (transactionalId: string, code: number) => ({
   topics: [],
 });
 
-async function describe(broker: BrokerServices, transactionalId: string) {
+async function describe(broker: Services, transactionalId: string) {
   const coordinator = broker.groups.transactionsIn(broker.groups.partitionOf(transactionalId));
   const [found] = await coordinator.submit<"list">({ kind: "list", transactionalId });
   if (found === undefined) {
@@ -101,7 +103,7 @@ async function describe(broker: BrokerServices, transactionalId: string) {
   };
 }
 
-export const describeTransactions: KafkaOperation<"describeTransactions"> = {
+export const describeTransactions: KafkaOperation<"describeTransactions", Services> = {
   authorize: onCluster("describe"),
   audit: "none",
   quota: "time",
@@ -117,7 +119,7 @@ export const describeTransactions: KafkaOperation<"describeTransactions"> = {
   }),
 };
 
-export const describeProducers: KafkaOperation<"describeProducers"> = {
+export const describeProducers: KafkaOperation<"describeProducers", Services> = {
   authorize: {
     topic: "read",
     entries: [{ list: "topics", answers: "topics", resource: namedTopic }],

@@ -1,12 +1,17 @@
 // Ids for idempotent producers, and for those that write transactions.
 
 import { MillraceError } from "@millrace/protocol";
+import type { Needs } from "../../broker-services.js";
 import { initProducerId as initNatively } from "../../handlers/transactions/init-producer-id.js";
 import { clusterResource, transactionResource } from "../../requests/authorization.js";
 import type { KafkaOperation } from "../translation/handler.js";
 import { takeOver } from "./transactions.js";
 
-export const initProducerId: KafkaOperation<"initProducerId"> = {
+type Services = Needs<
+  "advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions" | "producerIds"
+>;
+
+export const initProducerId: KafkaOperation<"initProducerId", Services> = {
   authorize: {
     cluster: "idempotentWrite",
     transactionalId: "write",

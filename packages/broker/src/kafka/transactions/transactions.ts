@@ -11,7 +11,7 @@ import {
   type WireErrorName,
 } from "@millrace/protocol";
 import { EPOCH_MAX, type TopicPartitions, type TransactionName } from "@millrace/transactions";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import {
   clusterResource,
   groupResource,
@@ -22,6 +22,10 @@ import { commitOffsets, refusedOffsets } from "../groups/offsets.js";
 import { problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation } from "../translation/handler.js";
 import { topicOf, UNKNOWN_TOPIC } from "../translation/topics.js";
+
+type Services = Needs<
+  "advertisedUrl" | "controller" | "groups" | "nodeId" | "nodes" | "partitions" | "producerIds"
+>;
 
 /** Another partition of the request was refused. */
 const OPERATION_NOT_ATTEMPTED = 55;
@@ -61,7 +65,7 @@ function nameOf(producerId: ProducerId, epoch: number): TransactionName {
 
 /** The first epoch of a transactional id, or the next one after another client had it. */
 export async function takeOver(
-  broker: BrokerServices,
+  broker: Services,
   request: {
     readonly transactionalId: string;
     readonly former: TransactionName | null;
@@ -88,7 +92,7 @@ interface Topic {
 
 /** All partitions are added, or none. */
 async function add(
-  broker: BrokerServices,
+  broker: Services,
   {
     topics,
     ...name
@@ -138,7 +142,7 @@ const outcome = (name: string, partitions: readonly number[], partitionErrorCode
   resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex, partitionErrorCode })),
 });
 
-function problemWith(broker: BrokerServices, { name, partitions }: Topic, call: KafkaCall): number {
+function problemWith(broker: Services, { name, partitions }: Topic, call: KafkaCall): number {
   const forbidden = call.access.problem("topic", name);
   if (forbidden !== undefined) {
     return problemOf(forbidden).errorCode;
@@ -149,7 +153,7 @@ function problemWith(broker: BrokerServices, { name, partitions }: Topic, call: 
 
 /** The client announces its partitions itself. */
 const announce = (
-  broker: BrokerServices,
+  broker: Services,
   request: TransactionName & {
     readonly transactionalId: string;
     readonly partitions: readonly TopicPartitions[];
@@ -166,7 +170,7 @@ const announce = (
 const ADD_PARTITIONS = { fenced: 2, abortable: 5 };
 const LISTS_TRANSACTIONS_FROM = 4;
 
-export const addPartitionsToTxn: KafkaOperation<"addPartitionsToTxn"> = {
+export const addPartitionsToTxn: KafkaOperation<"addPartitionsToTxn", Services> = {
   // The handler checks each topic.
   authorize: {
     cluster: "idempotentWrite",
@@ -217,16 +221,13 @@ export const addPartitionsToTxn: KafkaOperation<"addPartitionsToTxn"> = {
 };
 
 /** Where the offsets of a group are: one more partition that the transaction writes to. */
-async function offsetsOf(
-  broker: BrokerServices,
-  groupId: string,
-): Promise<readonly TopicPartitions[]> {
+async function offsetsOf(broker: Services, groupId: string): Promise<readonly TopicPartitions[]> {
   await broker.groups.locate(groupId);
   const topic = topicOf(broker, CONSUMER_OFFSETS_TOPIC);
   return [{ topicId: topic?.topicId ?? "", partitions: [broker.groups.partitionOf(groupId)] }];
 }
 
-export const addOffsetsToTxn: KafkaOperation<"addOffsetsToTxn"> = {
+export const addOffsetsToTxn: KafkaOperation<"addOffsetsToTxn", Services> = {
   authorize: {
     cluster: "idempotentWrite",
     transactionalId: "write",
@@ -250,7 +251,7 @@ export const addOffsetsToTxn: KafkaOperation<"addOffsetsToTxn"> = {
   refuse: (_, problem) => ({ errorCode: problem.errorCode }),
 };
 
-export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit"> = {
+export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit", Services> = {
   authorize: {
     transactionalId: "write",
     group: "read",
@@ -279,7 +280,7 @@ export const txnOffsetCommit: KafkaOperation<"txnOffsetCommit"> = {
 
 const GIVES_EPOCHS_FROM = 5;
 
-export const endTxn: KafkaOperation<"endTxn"> = {
+export const endTxn: KafkaOperation<"endTxn", Services> = {
   authorize: {
     cluster: "idempotentWrite",
     transactionalId: "write",

@@ -1,9 +1,11 @@
 // Where Kafka's clients reach the brokers: host and port of the addresses that Millrace's clients
 // are told.
 
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
 import { brokerEntries } from "../../handlers/cluster/metadata.js";
 import type { Call } from "../../requests/operation.js";
+
+type Services = Needs<"advertisedUrl" | "controller" | "nodeId">;
 
 export interface BrokerAddress {
   readonly nodeId: number;
@@ -22,7 +24,7 @@ export function hostAndPort(url: string): { host: string; port: number } {
   };
 }
 
-export function brokerAddresses(broker: BrokerServices, call: Call): BrokerAddress[] {
+export function brokerAddresses(broker: Services, call: Call): BrokerAddress[] {
   return brokerEntries(broker, call).map(({ nodeId, url, rack }) => ({
     nodeId,
     ...hostAndPort(url),

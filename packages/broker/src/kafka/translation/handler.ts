@@ -3,7 +3,6 @@
 // metadata.
 
 import type { ApiName, RequestOf, ResponseInput } from "@millrace/kafka-protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { ConnectionCall } from "../../handlers/base/handler.js";
 import type { Authorization } from "../../requests/authorization.js";
 import type { Operation } from "../../requests/operation.js";
@@ -42,7 +41,7 @@ interface Entries<N extends ApiName> {
 export type KafkaAnswer<N extends ApiName> = ResponseInput<N> | undefined;
 
 /** An API that both protocols have needs the same permissions in both. */
-export interface KafkaOperation<N extends ApiName, Services = BrokerServices>
+export interface KafkaOperation<N extends ApiName, Services = unknown>
   extends Operation<RequestOf<N>, KafkaAnswer<N>, KafkaCall, Services> {
   readonly authorize: Authorization<RequestOf<N>> & { readonly entries?: readonly Entries<N>[] };
   /**

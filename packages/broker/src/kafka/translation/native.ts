@@ -11,13 +11,14 @@ import {
   type ResponseOf,
   type Schema,
 } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
 import type { ConnectionCall, ConnectionOperation } from "../../handlers/base/handler.js";
-import {
-  type CoreApiName,
-  coreOperations,
-  type NativeOperations,
-} from "../../handlers/native-operations.js";
+import { type CoreApiName, coreOperations } from "../../handlers/native-operations.js";
+
+type ServicesOf<N extends CoreApiName> = (typeof coreOperations)[N] extends {
+  readonly handle: (services: infer Services, ...rest: never[]) => unknown;
+}
+  ? Services
+  : never;
 
 /** @throws MillraceError `INVALID_REQUEST` if the native schema refuses the request */
 export function validate<N extends ApiName>(name: N, request: RequestOf<N>): void {
@@ -30,13 +31,15 @@ export function validate<N extends ApiName>(name: N, request: RequestOf<N>): voi
 
 /** @throws MillraceError as `validate`, and what the handler throws */
 export async function ask<N extends CoreApiName>(
-  broker: BrokerServices,
+  broker: ServicesOf<N>,
   name: N,
   request: RequestOf<N>,
   call: ConnectionCall,
 ): Promise<ResponseOf<N>> {
   validate(name, request);
-  const operations: Pick<NativeOperations, CoreApiName> = coreOperations;
-  const operation: ConnectionOperation<N> = operations[name];
+  const operations: {
+    readonly [Name in CoreApiName]: ConnectionOperation<Name, ServicesOf<Name>>;
+  } = coreOperations;
+  const operation = operations[name];
   return (await operation.handle(broker, request, call)).body;
 }

@@ -3,11 +3,13 @@
 import type { TopicImage } from "@millrace/controller";
 import { visibleTopic } from "@millrace/controller/internal";
 import { errorCode, type TopicId } from "@millrace/protocol";
-import type { BrokerServices } from "../../broker-services.js";
+import type { Needs } from "../../broker-services.js";
+
+type Services = Needs<"controller" | "partitions">;
 
 export const UNKNOWN_TOPIC = errorCode("UNKNOWN_TOPIC_OR_PARTITION");
 
-export const topicOf = (broker: BrokerServices, name: string): TopicImage | undefined =>
+export const topicOf = (broker: Services, name: string): TopicImage | undefined =>
   visibleTopic(broker.controller.image, name);
 
 interface Entry {
@@ -21,7 +23,7 @@ interface Entry {
  * instead may send again what others have taken already.
  */
 export function logReady(
-  { partitions }: BrokerServices,
+  { partitions }: Services,
   { partition, topicId }: Entry,
 ): Promise<unknown> | undefined {
   const lookup = partitions.find(topicId, partition);
@@ -40,7 +42,7 @@ interface Named<P> {
  * into the order and shape of the question. `unknown` answers for the rest.
  */
 export async function translated<P, Request extends Entry, Answer extends Entry, Response>(
-  broker: BrokerServices,
+  broker: Services,
   topics: readonly Named<P>[],
   way: {
     readonly ask: (topicId: TopicId, partition: P) => Request;
