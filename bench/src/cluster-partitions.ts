@@ -4,20 +4,18 @@
 // go on after a broker was killed, and to have that broker in sync again; how large a snapshot of the metadata is; and what it costs
 // while nothing happens. With `--brokers 1` what remains of that. All of it on one machine. Linux.
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { inspect, parseArgs } from "node:util";
 import { silentLogger } from "@millrace/runtime";
+import { BrokerProcess } from "@millrace/tests/broker-process";
 import { Millrace, type PartitionDescription } from "millrace";
-import { processFigures } from "./broker-process.js";
+import { processFigures } from "./process-figures.js";
 
-const cli = fileURLToPath(new URL("../../packages/cli/dist/main.cjs", import.meta.url));
 const topic = "many";
 /** A start is followed by compilation, garbage collection and checkpoints, which are no idle cost. */
 const SETTLE_MS = 30_000;
@@ -58,35 +56,34 @@ class Broker {
   readonly #directory: string;
   readonly #flags: readonly string[];
   readonly #secret: string;
-  #child: ChildProcess | undefined;
+  readonly #port: number;
+  #process: BrokerProcess | undefined;
 
   constructor(port: number, { urls, secret, directory }: ClusterOptions) {
     this.url = `ws://127.0.0.1:${port}`;
+    this.#port = port;
     this.#secret = secret;
     this.#directory = join(directory, `broker-${port}`);
     this.#flags = [
-      ...["--port", String(port), "--data-dir", this.#directory],
-      ...["--set", SNAPSHOT_INTERVAL, "--json", "--log-level", "error"],
+      ...["--set", SNAPSHOT_INTERVAL, "--log-level", "error"],
       ...(urls.length > 1 ? ["--join", urls.join(",")] : []),
     ];
   }
 
   get pid(): number {
-    return this.#child?.pid ?? 0;
+    return this.#process?.pid ?? 0;
   }
 
   /** Resolves when it serves. */
   async start(): Promise<void> {
-    const child = spawn(process.execPath, [cli, "start", ...this.#flags], {
-      stdio: ["ignore", "pipe", "inherit"],
-      env: { ...process.env, MILLRACE_CLUSTER_SECRET: this.#secret },
+    this.#process = await BrokerProcess.start({
+      dataDirectory: this.#directory,
+      port: this.#port,
+      arguments: this.#flags,
+      environment: { MILLRACE_CLUSTER_SECRET: this.#secret },
+      showsLog: true,
     });
-    this.#child = child;
-    const line = await new Promise<string>((resolve, reject) => {
-      child.stdout.once("data", (chunk: Buffer) => resolve(chunk.toString()));
-      child.once("exit", (code) => reject(new Error(`a broker ended with ${code}`)));
-    });
-    this.nodeId = (JSON.parse(line) as { nodeId: number }).nodeId;
+    this.nodeId = Number(this.#process.listening["nodeId"]);
   }
 
   /** Of the newest snapshot of the metadata. */
@@ -100,12 +97,7 @@ class Broker {
   }
 
   async end(signal: NodeJS.Signals): Promise<void> {
-    const child = this.#child;
-    if (child !== undefined && child.exitCode === null && child.signalCode === null) {
-      const exited = new Promise((resolve) => child.once("exit", resolve));
-      child.kill(signal);
-      await exited;
-    }
+    await this.#process?.kill(signal);
   }
 }
 

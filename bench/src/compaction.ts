@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Millrace } from "millrace";
-import { BrokerProcess } from "./broker-process.js";
+import { ScratchBroker } from "./scratch-broker.js";
 
 const { values } = parseArgs({
   options: {
@@ -135,7 +135,7 @@ interface Directory {
   readonly isCleaning: boolean;
 }
 
-function look(broker: BrokerProcess): Directory {
+function look(broker: ScratchBroker): Directory {
   const path = join(broker.dataDirectory, `${TABLE}-0`);
   let bytes = 0;
   let segments = 0;
@@ -151,7 +151,7 @@ function look(broker: BrokerProcess): Directory {
 }
 
 /** Resolves when the cleaning is over; calls back while it goes on. */
-async function cleaned(broker: BrokerProcess, before: Directory): Promise<number> {
+async function cleaned(broker: ScratchBroker, before: Directory): Promise<number> {
   const startedAt = performance.now();
   let quietSince = startedAt;
   let hasBegun = false;
@@ -179,7 +179,7 @@ async function cleaned(broker: BrokerProcess, before: Directory): Promise<number
   }
 }
 
-await using broker = await BrokerProcess.start({
+await using broker = await ScratchBroker.start({
   parent: values.directory,
   config: { "log.cleaner.backoff.ms": "1000", "log.retention.check.interval.ms": "3600000" },
 });

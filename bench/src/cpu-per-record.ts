@@ -8,7 +8,8 @@ import { join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import type * as Sdk from "millrace";
-import { BrokerProcess, cpuMicroseconds } from "./broker-process.js";
+import { cpuMicroseconds } from "./process-figures.js";
+import { ScratchBroker } from "./scratch-broker.js";
 
 const { values } = parseArgs({
   options: {
@@ -24,7 +25,7 @@ const VALUE = "v".repeat(100);
 const workloads = { awaited: [1, 1_000], batched: [1_000, 50] } as const;
 
 interface Side {
-  readonly broker: BrokerProcess;
+  readonly broker: ScratchBroker;
   readonly client: Sdk.Millrace;
   readonly producer: Sdk.Producer;
 }
@@ -37,7 +38,7 @@ interface Cost {
 }
 
 async function open(checkout: string): Promise<Side> {
-  const broker = await BrokerProcess.start({ cli: join(checkout, "packages/cli/dist/main.cjs") });
+  const broker = await ScratchBroker.start({ cli: join(checkout, "packages/cli/dist/main.cjs") });
   const entry = pathToFileURL(join(checkout, "apps/sdk/dist/index.js"));
   const { Millrace } = (await import(entry.href)) as typeof Sdk;
   const client = new Millrace(broker.url);

@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { ClusterClient } from "@millrace/client-core";
 import { silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
-import { BrokerProcess } from "./broker-process.js";
+import { ScratchBroker } from "./scratch-broker.js";
 
 const MEMBERS_PER_GROUP = 10;
 const GROUPS = [10, 100, 1_000];
@@ -76,7 +76,7 @@ interface Row {
 }
 
 async function measure(groups: number): Promise<Row> {
-  await using broker = await BrokerProcess.start();
+  await using broker = await ScratchBroker.start();
   const runtime = createNodeRuntime({ logger: silentLogger });
   const over = new AbortController();
   setMaxListeners(0, over.signal);

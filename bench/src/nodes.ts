@@ -7,7 +7,8 @@
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { Millrace } from "millrace";
-import { BrokerProcess, cpuMicroseconds, threadMicroseconds } from "./broker-process.js";
+import { cpuMicroseconds, threadMicroseconds } from "./process-figures.js";
+import { ScratchBroker } from "./scratch-broker.js";
 
 const { values } = parseArgs({
   options: {
@@ -34,7 +35,7 @@ interface Round {
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
 /** The first node is the parent of the others. */
-function nodePids({ pid }: BrokerProcess): number[] {
+function nodePids({ pid }: ScratchBroker): number[] {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8");
   return [pid, ...children.split(" ").filter(Boolean).map(Number)];
 }
@@ -60,7 +61,7 @@ async function writeAndRead(client: Millrace): Promise<void> {
   await Promise.all([read(), ...Array.from({ length: CALLS_AT_ONCE }, write)]);
 }
 
-async function measure(broker: BrokerProcess, client: Millrace): Promise<Round> {
+async function measure(broker: ScratchBroker, client: Millrace): Promise<Round> {
   const pids = nodePids(broker);
   const loopTimes = (): number[] => pids.map((pid) => threadMicroseconds(pid, pid));
   const [cpuBefore, loopsBefore] = [sum(pids.map(cpuMicroseconds)), loopTimes()];
@@ -78,11 +79,11 @@ function spread(numbers: readonly number[]): string {
   return `${sorted[sorted.length >> 1]} (${sorted[0]} to ${sorted.at(-1)})`;
 }
 
-const layouts: { nodes: number; broker: BrokerProcess; client: Millrace; rounds: Round[] }[] = [];
+const layouts: { nodes: number; broker: ScratchBroker; client: Millrace; rounds: Round[] }[] = [];
 try {
   let port = Number(values.port);
   for (const nodes of values.nodes.split(",").map(Number)) {
-    const broker = await BrokerProcess.start({ flags: [`--nodes=${nodes}`, `--port=${port}`] });
+    const broker = await ScratchBroker.start({ flags: [`--nodes=${nodes}`, `--port=${port}`] });
     const client = new Millrace(broker.url);
     layouts.push({ nodes, broker, client, rounds: [] });
     await client.admin().createTopic(topic, { partitions: PARTITIONS });

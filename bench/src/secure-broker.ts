@@ -3,12 +3,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Millrace } from "millrace";
-import { BrokerProcess } from "./broker-process.js";
+import { ScratchBroker } from "./scratch-broker.js";
 
 const PASSWORD = "only for this measurement";
 
 export interface SecureBroker {
-  readonly process: BrokerProcess;
+  readonly process: ScratchBroker;
   readonly port: string;
   /** As its administrator, or as another user that it has. */
   connect(options?: { readonly username?: string; readonly isEncrypted?: boolean }): Millrace;
@@ -16,7 +16,7 @@ export interface SecureBroker {
 
 /** With the user "load", who may do nothing yet. The caller disposes of the process. */
 export async function startSecureBroker(cli?: string): Promise<SecureBroker> {
-  const process = await BrokerProcess.start({ cli, flags: ["--secure", "--host=127.0.0.1"] });
+  const process = await ScratchBroker.start({ cli, flags: ["--secure", "--host=127.0.0.1"] });
   const { dataDirectory, url } = process;
   const port = new URL(url).port;
   const ca = readFileSync(join(dataDirectory, "tls", "authority.pem"), "utf8");

@@ -6,8 +6,8 @@
 
 import { parseArgs } from "node:util";
 import type { Millrace } from "millrace";
-import { cpuSeconds } from "./broker-process.js";
 import { Latencies, timeOneByOne } from "./latencies.js";
+import { cpuSeconds } from "./process-figures.js";
 import { startSecureBroker } from "./secure-broker.js";
 
 const { values } = parseArgs({

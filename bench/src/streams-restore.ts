@@ -13,7 +13,7 @@ import { getHeapStatistics } from "node:v8";
 import { Streams } from "@millrace/streams";
 import { diskStore } from "@millrace/streams/disk";
 import { Millrace, text } from "millrace";
-import { BrokerProcess } from "./broker-process.js";
+import { ScratchBroker } from "./scratch-broker.js";
 
 const PARTITIONS = 4;
 const SEND_RECORDS = 10_000;
@@ -98,7 +98,7 @@ async function sendRound(
 }
 
 async function main(folder: string): Promise<void> {
-  await using broker = await BrokerProcess.start();
+  await using broker = await ScratchBroker.start();
   await using client = new Millrace(broker.url);
   const rows: Record<string, object> = {};
   for (const keys of [100_000, 1_000_000]) {

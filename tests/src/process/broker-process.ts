@@ -1,10 +1,10 @@
-// A broker as a process of its own, started through the command line's built output, for tests that kill it.
+// A broker as a process of its own, started through the command line's built output, for tests and benchmarks.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { appendFileSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-const cli = fileURLToPath(new URL("../../../packages/cli/dist/main.cjs", import.meta.url));
+const ownCli = fileURLToPath(new URL("../../../packages/cli/dist/main.cjs", import.meta.url));
 
 /** A start takes a second on an idle machine, and can take a minute on a loaded one. */
 const START_TIMEOUT_MS = 120_000;
@@ -22,12 +22,16 @@ export interface BrokerProcessOptions {
   /** 0 (default): a free port. */
   readonly port?: number;
   readonly arguments?: readonly string[];
+  /** The built command line. Default: this checkout's. */
+  readonly cli?: string | undefined;
   /** What runs it. Default: what runs the caller. */
   readonly program?: string;
   /** A command before it, that becomes it: `nsenter`, for example. */
   readonly through?: readonly string[];
   /** Gets all that it writes to standard error, too. */
   readonly logFile?: string;
+  /** Copies its log to the standard error of this process. */
+  readonly showsLog?: boolean;
   readonly environment?: Readonly<Record<string, string>>;
   /** Kills it, also while it starts. */
   readonly signal?: AbortSignal;
@@ -132,8 +136,9 @@ function spawnBroker(options: BrokerProcessOptions): {
   exited: Promise<Exit>;
   log: { text: string };
 } {
+  const { cli = ownCli } = options;
   if (!existsSync(cli)) {
-    throw new Error("packages/cli/dist is missing: run `npm run build` first (`npm test` does)");
+    throw new Error(`${cli} is missing: run \`npm run build\` first (\`npm test\` does)`);
   }
   const [program = process.execPath, ...before] = [
     ...(options.through ?? []),
@@ -163,6 +168,9 @@ function spawnBroker(options: BrokerProcessOptions): {
   const log = { text: "" };
   child.stderr?.on("data", (chunk: Buffer) => {
     log.text = (log.text + chunk.toString()).slice(-65_536);
+    if (options.showsLog === true) {
+      process.stderr.write(chunk);
+    }
     if (options.logFile !== undefined) {
       appendFileSync(options.logFile, chunk);
     }
