@@ -1,4 +1,4 @@
-// npm run kafkajs-suite -- FOLDER [PATTERN]
+// npm run verify -- kafkajs-suite FOLDER [PATTERN]
 //
 // Runs kafkajs' own tests against a cluster of three Millrace brokers, and says how many pass and why others do not. FOLDER is a
 // checkout of kafkajs v2.2.4 in which `npm install` was run. Its tests expect brokers at the ports 9092, 9095 and 9098, the same with
@@ -170,8 +170,8 @@ function report({ numPassedTests, numPendingTests, testResults }) {
 }
 
 const [folder, pattern = "src/"] = process.argv.slice(2);
-if (folder === undefined) {
-  console.error("usage: npm run kafkajs-suite -- FOLDER [PATTERN]");
+if (folder === undefined || folder === "--help") {
+  console.error("usage: npm run verify -- kafkajs-suite FOLDER [PATTERN]");
   process.exit(2);
 }
 const home = mkdtempSync(join(tmpdir(), "millrace-kafkajs-"));

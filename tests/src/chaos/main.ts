@@ -1,4 +1,4 @@
-// npm run chaos
+// npm run verify -- chaos
 //
 // Three or four brokers as processes, each on a machine of its own as far as the network is concerned; real clients; a storm of faults
 // drawn from a seed; and a checker of what the clients saw. Rounds of a minute, each with a new cluster and the next seed, until the

@@ -1,4 +1,4 @@
-// npm run churn
+// npm run verify -- churn
 //
 // A consumer group of real processes under load. `random`: members are killed, frozen, stopped and started all the time.
 // `rolling`: each member in turn is stopped and started again. `kill`, `freeze`: one member goes, and its partitions are taken

@@ -48,13 +48,13 @@ describe("options of a command", () => {
 
   it("are listed with their texts and defaults", () => {
     const help = helpOf("storm", "Blows.", options);
-    expect(help).toContain("npm run storm -- [options]\n\nBlows.\n");
+    expect(help).toContain("npm run verify -- storm [options]\n\nBlows.\n");
     expect(help).toMatch(/--minutes N +how long it lasts \(default 5\)/);
     expect(help).toMatch(/--flush TEXT +the setting: sync, os \(default sync\)/);
   });
 
   it.each([
-    [["--help"], 0, /^npm run raft-search -- \[options\]\n.*--terms N/s, /^$/],
+    [["--help"], 0, /^npm run verify -- raft-search \[options\]\n.*--terms N/s, /^$/],
     [["--terms", "abc"], 1, /^$/, /^--terms takes a whole number, not "abc" .*\n$/],
     [["--term", "1"], 1, /^$/, /^Unknown option '--term' .*\n$/],
   ])("end a command with %j", (typed, code, stdout, stderr) => {
@@ -69,7 +69,7 @@ describe("options of a command", () => {
     const values = readOptions(options, ["--seed", "1", "--only", "power loss,kill", "--keep"]);
     const line = commandLine("storm", { ...values, seed: 2 });
     expect(line).toBe(
-      'npm run storm -- --minutes 5 --rounds 20 --seed 2 --only "power loss,kill" --flush sync --keep',
+      'npm run verify -- storm --minutes 5 --rounds 20 --seed 2 --only "power loss,kill" --flush sync --keep',
     );
   });
 });

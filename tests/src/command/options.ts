@@ -1,4 +1,4 @@
-// The options of the commands here (`npm run chaos -- --minutes 5`) as data: from it they are read, checked and explained.
+// Reads, checks and explains the options of a harness: `npm run verify -- chaos --minutes 5`.
 
 import { parseArgs } from "node:util";
 
@@ -88,7 +88,7 @@ export function helpOf(command: string, about: string, options: Options): string
     const otherwise = usual === undefined ? "" : ` (default ${usual})`;
     return `  ${`--${name}${value}`.padEnd(18)} ${help}${texts}${otherwise}`;
   });
-  return [`npm run ${command} -- [options]`, "", about, "", ...lines].join("\n");
+  return [`npm run verify -- ${command} [options]`, "", about, "", ...lines].join("\n");
 }
 
 /** Ends the process. */
@@ -125,5 +125,5 @@ export function commandLine(command: string, values: Readonly<Record<string, unk
     const text = String(value);
     return value === true ? `--${name}` : `--${name} ${text.includes(" ") ? `"${text}"` : text}`;
   });
-  return ["npm run", command, "--", ...words].join(" ");
+  return ["npm run verify --", command, ...words].join(" ");
 }

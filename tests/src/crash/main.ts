@@ -1,4 +1,4 @@
-// npm run crash
+// npm run verify -- crash
 //
 // Real processes, the real file system, kill -9 at random moments. Exit code 1 when anything acknowledged is lost,
 // duplicated or out of order, or something is there that was never sent, or a partition is damaged; with --expect-loss

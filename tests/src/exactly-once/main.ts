@@ -1,4 +1,4 @@
-// npm run exactly-once
+// npm run verify -- exactly-once
 //
 // Real processes: orders come in, a service makes an invoice of each, and kill -9 hits the service, the broker or both at a random
 // moment. Exit code 1 when an order has no invoice, or more than one.

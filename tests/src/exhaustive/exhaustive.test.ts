@@ -12,7 +12,7 @@ const { compute } = createNodeRuntime();
 
 const command = fileURLToPath(new URL("../../dist/exhaustive/main.js", import.meta.url));
 
-/** A sample of what `npm run exhaustive` does in full; primes, so that every bit of a byte has its turn. */
+/** A sample of what `npm run verify -- exhaustive` does in full; primes, so that every bit of a byte has its turn. */
 const STRIDES = { truncation: 31, "bit flip": 31, "zeroed sector": 3, "state files": 31 } as const;
 /** The bit flips of one place take ten seconds on an idle machine. */
 const TIMEOUT_MS = 600_000;

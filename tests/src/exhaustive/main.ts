@@ -1,4 +1,4 @@
-// npm run exhaustive
+// npm run verify -- exhaustive
 //
 // Damages a 64 KiB segment in every way there is (each truncation length, each single bit, each zeroed sector), with the
 // recovery point before, within and behind it; then every state file beside it, bit by bit. Recovers and reads each with

@@ -1,4 +1,4 @@
-// npm run failover
+// npm run verify -- failover
 //
 // Three brokers as processes, and a producer that sends a record every few milliseconds with acks=all. How long does it wait for
 // its next acknowledgement when the leader is killed, frozen or stopped, or a follower is? The broker that decides the metadata is

@@ -1,4 +1,4 @@
-// npm run fuzz
+// npm run verify -- fuzz
 //
 // Sends frames that are nearly right to a broker of its own, in every state that a connection can be in, while an honest client
 // goes on. Half of them go to a broker that is open to everybody, half to the same one when it serves only who logs in. Exit code 1

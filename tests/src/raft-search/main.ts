@@ -1,4 +1,4 @@
-// npm run raft-search
+// npm run verify -- raft-search
 //
 // Visits every state that three nodes with the real core can get into, within these bounds, and looks whether Raft's promises hold
 // in each. Exit code 1 when one does not.

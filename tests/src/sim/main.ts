@@ -1,4 +1,4 @@
-// npm run sim
+// npm run verify -- sim
 //
 // Runs seeds of a suite and prints what they saw. A failure prints its seed and the command that replays it.
 

@@ -3,7 +3,7 @@ import { regressions } from "./regressions.js";
 import type { Suite } from "./suite.js";
 import { suites } from "./suites.js";
 
-/** A fixed share of each suite, and a planted bug that shows soon. `npm run sim` runs any number, and plants them all. */
+/** A fixed share of each suite, and a planted bug that shows soon. The `sim` harness runs all of them. */
 const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: string }>> = {
   broker: { seeds: 4, bug: "skip-crc-at-recovery" },
   storage: { seeds: 10, bug: "skip-crc-on-reads" },
@@ -19,7 +19,7 @@ const shares: Readonly<Record<string, { readonly seeds: number; readonly bug?: s
 };
 
 const replay = ({ name }: Suite, seed: number): string =>
-  `npm run sim -- --suite ${name} --seed ${seed}`;
+  `npm run verify -- sim --suite ${name} --seed ${seed}`;
 
 describe.each([...suites])("the suite $name", (suite) => {
   const { seeds, bug } = shares[suite.name] ?? { seeds: 5 };

@@ -1,4 +1,4 @@
-// npm run soak
+// npm run verify -- soak
 //
 // A broker at half of what it can do here, with small topics whose segments are deleted all the time, while clients, topics, transactions
 // and members come and go. Exit code 1 when the broker's memory, its open files or its disk use grow, when the group falls behind, or when a visit

@@ -1,4 +1,4 @@
-// npm run streams:disaster
+// npm run verify -- streams-disaster
 //
 // Real processes: 200,000 flights flow through the flights application on three brokers, which lose
 // all their disks half way. The application continues on a restored broker or a promoted mirror,
@@ -33,7 +33,7 @@ const {
   seed,
   store,
   way,
-} = commandOptions("streams:disaster", about, {
+} = commandOptions("streams-disaster", about, {
   way: { kind: "text", of: ["restore", "promote"], default: "restore", help: "the recovery" },
   store: { kind: "text", of: ["disk", "memory"], default: "disk", help: "the state's place" },
   rounds: { kind: "count", default: 10, help: "how many disasters" },

@@ -1,4 +1,4 @@
-// npm run streams:kill
+// npm run verify -- streams-kill
 //
 // Real processes: the flights application grows from one worker to three and shrinks again, while
 // kill -9 hits a worker, the broker or both. Exit code 1 when the results differ from those of SQL.
@@ -21,7 +21,7 @@ const PATIENCE_MS = 120_000;
 const WORKER = fileURLToPath(new URL("flights-worker.js", import.meta.url));
 
 const about = "Kills the workers of a stream application, its broker, or both.";
-const { rounds, seed } = commandOptions("streams:kill", about, {
+const { rounds, seed } = commandOptions("streams-kill", about, {
   rounds: { kind: "count", default: 50, help: "how many kills" },
   seed: { kind: "seed", help: "the same moments again" },
 });

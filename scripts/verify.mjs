@@ -1,0 +1,44 @@
+// npm run verify -- NAME [options]
+//
+// Runs one of the long harnesses of docs/verification.md. Without a name it lists them.
+
+import { fileURLToPath } from "node:url";
+
+/** Each harness's program, relative to the root, and its purpose. */
+const harnesses = new Map([
+  ["sim", ["tests/dist/sim/main.js", "simulates faults in virtual time, from a seed"]],
+  ["exhaustive", ["tests/dist/exhaustive/main.js", "damages a log in every possible way"]],
+  ["raft-search", ["tests/dist/raft-search/main.js", "visits every state of three Raft nodes"]],
+  ["crash", ["tests/dist/crash/main.js", "kills a broker under load, or cuts its power"]],
+  ["exactly-once", ["tests/dist/exactly-once/main.js", "kills a transactional service"]],
+  ["streams-kill", ["tests/dist/streams/kill-rounds.js", "kills stream workers and their broker"]],
+  ["streams-disaster", ["tests/dist/streams/disasters.js", "removes all disks under a stream"]],
+  ["churn", ["tests/dist/churn/main.js", "kills, freezes and restarts group members"]],
+  ["failover", ["tests/dist/failover/main.js", "times each kind of failover"]],
+  ["chaos", ["tests/dist/chaos/main.js", "injects random faults into a real cluster"]],
+  ["soak", ["tests/dist/soak/main.js", "looks for leaks under a long load"]],
+  ["fuzz", ["tests/dist/fuzz/main.js", "sends mutated requests to a broker"]],
+  ["kafkajs-suite", ["scripts/kafkajs-suite.mjs", "runs the tests of a kafkajs checkout"]],
+]);
+
+const usage = [
+  "npm run verify -- NAME [options]",
+  "",
+  ...Array.from(harnesses, ([name, [, purpose]]) => `  ${name.padEnd(18)}${purpose}`),
+  "",
+  "npm run verify -- NAME --help lists the options of a harness.",
+].join("\n");
+
+const name = process.argv[2] ?? "--help";
+const [path] = harnesses.get(name) ?? [];
+if (name === "--help") {
+  console.log(usage);
+} else if (path === undefined) {
+  console.error(`There is no harness "${name}". The name comes before the options:\n\n${usage}`);
+  process.exitCode = 1;
+} else {
+  // The harness runs in this process, so it receives signals and sets the exit code itself.
+  const program = new URL(`../${path}`, import.meta.url);
+  process.argv.splice(1, 2, fileURLToPath(program));
+  await import(program.href);
+}
