@@ -185,7 +185,7 @@ export class Broker {
         const own = await this.metrics(withPartitions);
         return (await siblings?.metrics(own, withPartitions)) ?? own;
       },
-      guards: this.#services,
+      guards: { ...this.#services, ...this.#features.deprecatedGuards },
       routes: this.#parts.flatMap(({ routes = [] }) => routes),
       otherUrls: (name) => clientUrls(this.#options.controller.image, name),
     });

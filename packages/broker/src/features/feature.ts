@@ -31,6 +31,8 @@ export interface RunningFeature<Api extends ApiName = never, KafkaApi extends Ka
   /** The calls from the core that this feature serves. */
   readonly extensions?: Extensions;
   readonly shares?: SharedServices;
+  /** Objects that a release exposed, for `deprecated-guards.ts`. New features have none. */
+  readonly exposed?: Readonly<Record<string, unknown>>;
 }
 
 export type Feature = (broker: FeatureContext) => RunningFeature;

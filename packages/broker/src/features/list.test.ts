@@ -2,6 +2,7 @@
 
 import { apis as kafkaApis } from "@millrace/kafka-protocol";
 import { afterEach, expect, it, vi } from "vitest";
+import { BrokerListener } from "../network/listener.js";
 import { KafkaClient } from "../testing/kafka-client.js";
 import {
   batchOf,
@@ -15,11 +16,14 @@ import {
 import type { WireClient } from "../testing/wire-client.js";
 import type { Feature } from "./feature.js";
 import { features } from "./list.js";
+import { loadMirrors } from "./mirrors/feature.js";
 
 // The tests change the list, so they need a copy and a process of their own.
 vi.mock("./list.js", async (original) => ({
   features: [...(await original<typeof import("./list.js")>()).features],
 }));
+
+await loadMirrors();
 
 const list = features as Feature[];
 const all = [...features];
@@ -96,5 +100,17 @@ it("a topic that enforces schemas refuses records without the registry", () => {
     expect(await produce(client, topicId, batch)).toMatchObject({
       errorMessage: expect.stringContaining("built without the feature for schemas"),
     });
+  });
+});
+
+it("the listener's guards keep the members that a release exposed", () => {
+  const serve = vi.spyOn(BrokerListener.prototype, "serve");
+  return World.run(async () => {
+    const guards = serve.mock.calls[0]?.[0].guards;
+    serve.mockRestore();
+    await guards?.schedulers.prepare();
+    expect(guards?.schedulers.all()).toHaveLength(4);
+    expect(guards?.queues.counts).toMatchObject({ lockExpired: 0 });
+    expect((await guards?.endpoints.get("mirrors")())?.progress()).toEqual({ mirrors: [] });
   });
 });

@@ -30,6 +30,7 @@ import { originProblem } from "../security/origin.js";
 import { RepeatedWarnings } from "../util/repeated-warnings.js";
 import type { BootstrapListener } from "./bootstrap-listener.js";
 import { UNAUTHENTICATED_MAX } from "./connections.js";
+import type { DeprecatedGuards } from "./deprecated-guards.js";
 
 /** A further port for clients in another network, such as those outside a container. */
 export interface NamedListener {
@@ -85,7 +86,7 @@ export interface ConnectionAcceptor {
   /** Where clients reach the cluster's other brokers. */
   otherUrls(listenerName?: string): readonly string[];
   /** The services through which HTTP requests log in and run their operations. */
-  readonly guards: BrokerServices;
+  readonly guards: BrokerServices & DeprecatedGuards;
   /** The HTTP routes of the broker's features. */
   readonly routes?: readonly Route[];
 }

@@ -36,7 +36,7 @@ import type { Tiering } from "./whole-log.js";
 /** The calls from partitions into features. */
 export interface PartitionExtensions {
   readonly subjects?: SubjectLookup;
-  readonly remoteLogs?: Tiering["remote"];
+  readonly remoteLogs?: () => Tiering["remote"];
 }
 
 export interface PartitionSetOptions {
@@ -84,7 +84,7 @@ const SHARED_MESSAGE_BYTES_MAX = 256 * 1024 * 1024;
 export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
-  readonly #tiering: Tiering;
+  readonly tiering: Tiering;
   readonly #expiredBatches: ExpiredBatches;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
@@ -102,7 +102,13 @@ export class PartitionSet {
   private constructor(options: PartitionSetOptions) {
     this.#options = options;
     const { controller, extensions, runtime } = options;
-    this.#tiering = { runtime, controller, remote: () => extensions?.remoteLogs?.() };
+    this.tiering = {
+      runtime,
+      controller,
+      get remote() {
+        return extensions?.remoteLogs?.();
+      },
+    };
     this.#logger = options.runtime.logger.child({ component: "partitions" });
     this.#expiredBatches = new ExpiredBatches(options.runtime.clock, this.#logger);
     this.#contents = new CompressedContents(options.runtime);
@@ -438,7 +444,7 @@ export class PartitionSet {
       checks,
       replication,
       traffic,
-      tiering: this.#tiering,
+      tiering: this.tiering,
       changes: runtime.diagnostics.channel("millrace:partition"),
       onSuspension: (changed) => this.#followLeadership(changed),
     });

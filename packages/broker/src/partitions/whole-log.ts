@@ -46,8 +46,8 @@ export interface RemoteLogs {
 export interface Tiering {
   readonly runtime: Pick<ServerRuntime, "clock" | "logger" | "stalls">;
   readonly controller: Pick<ClusterMetadata, "image" | "submit">;
-  /** Returns undefined without `remote.storage.url`, and until its code is loaded. */
-  readonly remote: () => RemoteLogs | undefined;
+  /** Undefined without `remote.storage.url`, and until its code is loaded. */
+  readonly remote: RemoteLogs | undefined;
 }
 
 export interface WholeLogOptions {
@@ -138,7 +138,7 @@ export class WholeLog {
    */
   prepare(offset: Offset): RemoteState | undefined {
     return this.isRemote(offset)
-      ? (this.#options.tiering?.remote()?.prepare(this, offset) ?? "failed")
+      ? (this.#options.tiering?.remote?.prepare(this, offset) ?? "failed")
       : undefined;
   }
 
@@ -257,7 +257,7 @@ export class WholeLog {
   }
 
   get #remote(): RemoteLogs {
-    const remote = this.#options.tiering?.remote();
+    const remote = this.#options.tiering?.remote;
     if (remote === undefined) {
       const message = `cannot reach the tiered records of ${this.local.topic}-${this.local.partition}: the broker is starting, or lacks remote.storage.url`;
       throw new MillraceError("KAFKA_STORAGE_ERROR", message);

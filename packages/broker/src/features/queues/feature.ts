@@ -24,6 +24,7 @@ export function queues(
   return {
     operations: withServices(broker, operations),
     kafkaOperations: withServices(broker, kafkaOperations),
+    exposed: { queues: broker.queues },
     async metrics(text) {
       for (const [name, count] of Object.entries(broker.queues.counts)) {
         const outcome = name === "lockExpired" ? "lock_expired" : name;

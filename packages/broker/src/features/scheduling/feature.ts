@@ -20,6 +20,7 @@ export function scheduling(core: FeatureContext): RunningFeature<keyof typeof op
       },
     },
     shares: { schedulers },
+    exposed: { schedulers },
     metrics(text) {
       for (const [outcome, count] of Object.entries(schedulers.counts)) {
         text.add("millrace_scheduled_records_total", count, { outcome });
