@@ -1,7 +1,7 @@
 import type { TopicMetadata } from "@millrace/client-core";
 import { errorCode, MillraceError, NAMES_MAX, type WireErrorName } from "@millrace/protocol";
 import { describe, expect, it } from "vitest";
-import { type Reply, ScriptedCluster } from "./test-support/scripted-cluster.js";
+import { AdminScript, type Reply } from "./test-support/scripted-cluster.js";
 
 const failing = (name: WireErrorName): Reply => {
   return () => {
@@ -38,7 +38,7 @@ const topic = (name: string, leaders: readonly number[]): TopicMetadata => ({
 
 describe("createTopic", () => {
   it("asks the controller, with -1 for what the broker decides and text for every value", async () => {
-    const cluster = new ScriptedCluster(created());
+    const cluster = new AdminScript(created());
     const config = { "retention.ms": 5, "cleanup.policy": "delete" };
     const result = await cluster.admin.createTopic("orders", { config });
     expect(result).toEqual({
@@ -66,7 +66,7 @@ describe("createTopic", () => {
   });
 
   it("throws the topic's error", async () => {
-    const cluster = new ScriptedCluster(created({ orders: "TOPIC_ALREADY_EXISTS" }));
+    const cluster = new AdminScript(created({ orders: "TOPIC_ALREADY_EXISTS" }));
     await expect(cluster.admin.createTopic("orders")).rejects.toMatchObject({
       code: "TOPIC_ALREADY_EXISTS",
       details: { topic: "orders" },
@@ -74,14 +74,14 @@ describe("createTopic", () => {
   });
 
   it("takes an existing topic for success with ifNotExists, and says that it was there", async () => {
-    const cluster = new ScriptedCluster(created({ orders: "TOPIC_ALREADY_EXISTS" }));
+    const cluster = new AdminScript(created({ orders: "TOPIC_ALREADY_EXISTS" }));
     cluster.topics.set("orders", topic("orders", [0, 0, 0]));
     const result = await cluster.admin.createTopic("orders", { ifNotExists: true, partitions: 9 });
     expect(result).toMatchObject({ topicId: "id-orders", partitions: 3, created: false });
   });
 
   it("does not ask again when the topic is created but the disk refused its logs", async () => {
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       created({ orders: "KAFKA_STORAGE_ERROR" }),
       created({ orders: "TOPIC_ALREADY_EXISTS" }),
     );
@@ -92,7 +92,7 @@ describe("createTopic", () => {
   });
 
   it("admits that it may have created the topic itself when the first answer got lost", async () => {
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       failing("NETWORK_EXCEPTION"),
       created({ orders: "TOPIC_ALREADY_EXISTS" }),
     );
@@ -103,7 +103,7 @@ describe("createTopic", () => {
   });
 
   it("refuses an illegal name without asking anybody", async () => {
-    const cluster = new ScriptedCluster(created());
+    const cluster = new AdminScript(created());
     await expect(cluster.admin.createTopic("a/b")).rejects.toMatchObject({
       code: "INVALID_TOPIC_EXCEPTION",
     });
@@ -113,7 +113,7 @@ describe("createTopic", () => {
 
 describe("calls about several topics", () => {
   it("return one result each, in order", async () => {
-    const cluster = new ScriptedCluster(created({ b: "INVALID_CONFIG" }));
+    const cluster = new AdminScript(created({ b: "INVALID_CONFIG" }));
     const results = await cluster.admin.createTopics([{ name: "a" }, { name: "b" }, { name: "c" }]);
     expect(results.map(({ ok, name }) => [ok, name])).toEqual([
       [true, "a"],
@@ -124,7 +124,7 @@ describe("calls about several topics", () => {
   });
 
   it("ask again only for those whose error is worth it", async () => {
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       created({ b: "INVALID_CONFIG", c: "BROKER_OVERLOADED" }),
       created(),
     );
@@ -134,7 +134,7 @@ describe("calls about several topics", () => {
   });
 
   it("give the last error of an item that never succeeded, beside the results of the others", async () => {
-    const cluster = new ScriptedCluster(created({ b: "BROKER_OVERLOADED" }));
+    const cluster = new AdminScript(created({ b: "BROKER_OVERLOADED" }));
     const results = await cluster.admin.createTopics([{ name: "a" }, { name: "b" }]);
     expect(results[0]).toMatchObject({ ok: true, name: "a" });
     expect(results[1]).toMatchObject({ ok: false, error: { code: "BROKER_OVERLOADED" } });
@@ -142,7 +142,7 @@ describe("calls about several topics", () => {
   });
 
   it("take several requests when there are more than one may name", async () => {
-    const cluster = new ScriptedCluster(created());
+    const cluster = new AdminScript(created());
     const topics = Array.from({ length: NAMES_MAX + 1 }, (_, index) => ({ name: `t${index}` }));
     const results = await cluster.admin.createTopics(topics);
     expect(results.map(({ name }) => name)).toEqual(topics.map(({ name }) => name));
@@ -150,7 +150,7 @@ describe("calls about several topics", () => {
   });
 
   it("throw when the request as a whole failed", async () => {
-    const cluster = new ScriptedCluster(failing("CLUSTER_AUTHORIZATION_FAILED"));
+    const cluster = new AdminScript(failing("CLUSTER_AUTHORIZATION_FAILED"));
     await expect(cluster.admin.createTopics([{ name: "a" }])).rejects.toMatchObject({
       code: "CLUSTER_AUTHORIZATION_FAILED",
     });
@@ -169,7 +169,7 @@ describe("calls about several topics", () => {
     it.each(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"] as const)(
       "succeed when the topic is gone and the first answer was lost (%s)",
       async (lost) => {
-        const cluster = new ScriptedCluster(failing(lost), gone);
+        const cluster = new AdminScript(failing(lost), gone);
         const [result] = await cluster.admin.deleteTopics(["orders"]);
         expect(result).toEqual({ ok: true, name: "orders", topicId: null });
       },
@@ -177,8 +177,8 @@ describe("calls about several topics", () => {
 
     it("fail when the topic was never there, or an earlier attempt surely did nothing", async () => {
       for (const cluster of [
-        new ScriptedCluster(gone),
-        new ScriptedCluster(failing("NOT_CONTROLLER"), gone),
+        new AdminScript(gone),
+        new AdminScript(failing("NOT_CONTROLLER"), gone),
       ]) {
         const [result] = await cluster.admin.deleteTopics(["orders"]);
         expect(result).toMatchObject({
@@ -193,13 +193,13 @@ describe("calls about several topics", () => {
   });
 
   it("report a topic that the answer leaves out", async () => {
-    const cluster = new ScriptedCluster(() => ({ topics: [] }));
+    const cluster = new AdminScript(() => ({ topics: [] }));
     const [result] = await cluster.admin.deleteTopics(["orders"]);
     expect(result).toMatchObject({ ok: false, error: { code: "PROTOCOL_VIOLATION" } });
   });
 
   it("ask nobody about nothing", async () => {
-    const cluster = new ScriptedCluster(created());
+    const cluster = new AdminScript(created());
     expect(await cluster.admin.createTopics([])).toEqual([]);
     expect(cluster.asked).toEqual([]);
   });
@@ -207,7 +207,7 @@ describe("calls about several topics", () => {
 
 describe("createPartitions", () => {
   it("lets the same client's producers see the new partitions at once", async () => {
-    const cluster = new ScriptedCluster(({ body }) => ({
+    const cluster = new AdminScript(({ body }) => ({
       topics: body.topics.map(({ name }: { name: string }) => ({
         name,
         topicId: `id-${name}`,
@@ -231,7 +231,7 @@ describe("listTopics", () => {
         isInternal: name.startsWith("__"),
       })),
     };
-    const cluster = new ScriptedCluster(() => answer);
+    const cluster = new AdminScript(() => answer);
     const names = (await cluster.admin.listTopics()).map(({ name }) => name);
     const all = await cluster.admin.listTopics({ includeInternal: true });
     expect(names).toEqual(["a", "b"]);
@@ -252,7 +252,7 @@ describe("listOffsets", () => {
   });
 
   it("asks each leader about its partitions and puts the answers in order", async () => {
-    const cluster = new ScriptedCluster(found);
+    const cluster = new AdminScript(found);
     cluster.topics.set("orders", topic("orders", [7, 8, 7]));
     const offsets = await cluster.admin.listOffsets("orders", { timestamp: 1000 });
     expect(offsets).toEqual([
@@ -268,7 +268,7 @@ describe("listOffsets", () => {
   });
 
   it("asks a leader several times for more than one request may look up", async () => {
-    const cluster = new ScriptedCluster(found);
+    const cluster = new AdminScript(found);
     cluster.topics.set("orders", topic("orders", Array(25_000).fill(7)));
     const offsets = await cluster.admin.listOffsets("orders", { timestamp: 1000 });
     expect(offsets.map(({ partition }) => partition)).toEqual([...Array(25_000).keys()]);
@@ -281,14 +281,14 @@ describe("listOffsets", () => {
     ["latest", -1],
     ["maxTimestamp", -3],
   ] as const)("asks for %s as %d", async (at, timestamp) => {
-    const cluster = new ScriptedCluster(found);
+    const cluster = new AdminScript(found);
     cluster.topics.set("orders", topic("orders", [1]));
     await cluster.admin.listOffsets("orders", at);
     expect(cluster.asked[0]?.body.partitions[0].timestamp).toBe(timestamp);
   });
 
   it("refuses a timestamp that would mean something else on the wire", async () => {
-    const cluster = new ScriptedCluster(found);
+    const cluster = new AdminScript(found);
     cluster.topics.set("orders", topic("orders", [1]));
     await expect(cluster.admin.listOffsets("orders", { timestamp: -2 })).rejects.toMatchObject({
       code: "INVALID_ARGUMENT",
@@ -296,7 +296,7 @@ describe("listOffsets", () => {
   });
 
   it("waits for a leader, and names a partition that does not exist", async () => {
-    const cluster = new ScriptedCluster(found);
+    const cluster = new AdminScript(found);
     cluster.topics.set("orders", topic("orders", [-1]));
     await expect(cluster.admin.listOffsets("orders", "latest")).rejects.toMatchObject({
       code: "LEADER_NOT_AVAILABLE",
@@ -317,10 +317,10 @@ describe("listOffsets", () => {
         errorMessage: null,
       })),
     });
-    const cluster = new ScriptedCluster(stale, found);
+    const cluster = new AdminScript(stale, found);
     cluster.topics.set("orders", topic("orders", [1]));
     expect((await cluster.admin.listOffsets("orders", "latest"))[0]?.offset).toBe(10);
-    const hopeless = new ScriptedCluster(stale);
+    const hopeless = new AdminScript(stale);
     hopeless.topics.set("orders", topic("orders", [1]));
     await expect(hopeless.admin.listOffsets("orders", "latest")).rejects.toMatchObject({
       code: "UNKNOWN_TOPIC_ID",
@@ -331,7 +331,7 @@ describe("listOffsets", () => {
 
 describe("deleteRecords", () => {
   it("writes the high watermark as -1 and gives the new first offset", async () => {
-    const cluster = new ScriptedCluster(({ body }) => ({
+    const cluster = new AdminScript(({ body }) => ({
       partitions: body.partitions.map((asked: { partition: number }) => ({
         ...asked,
         errorCode: 0,
@@ -367,7 +367,7 @@ describe("configurations", () => {
   });
 
   it("are changed key by key: set, delete, append, subtract", async () => {
-    const cluster = new ScriptedCluster(echoed);
+    const cluster = new AdminScript(echoed);
     await cluster.admin.alterConfig(
       { topic: "orders" },
       {
@@ -393,14 +393,14 @@ describe("configurations", () => {
   });
 
   it("refuse a change that changes nothing", async () => {
-    const cluster = new ScriptedCluster(echoed);
+    const cluster = new AdminScript(echoed);
     await expect(cluster.admin.alterConfig({ topic: "orders" }, {})).rejects.toMatchObject({
       code: "INVALID_ARGUMENT",
     });
   });
 
   it("of a broker are asked for at that broker, the others anywhere", async () => {
-    const cluster = new ScriptedCluster(echoed);
+    const cluster = new AdminScript(echoed);
     const results = await cluster.admin.describeConfigs(
       [{ topic: "orders" }, { broker: 3 }, "cluster"],
       { keys: ["a"] },
@@ -420,7 +420,7 @@ describe("configurations", () => {
 
 describe("close", () => {
   it("leaves a client alone that is not its own, and refuses further calls", async () => {
-    const cluster = new ScriptedCluster(created());
+    const cluster = new AdminScript(created());
     const { admin } = cluster;
     await Promise.all([admin.close(), admin.close()]);
     expect(cluster.closed).toBe(0);
@@ -430,7 +430,7 @@ describe("close", () => {
 
 describe("replicas", () => {
   it("are asked for by number or by name, and each partition answers for itself", async () => {
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       () => ({ partitions: [{ name: "t", partition: -1, errorCode: 0, errorMessage: null }] }),
       () => ({
         partitions: [
@@ -458,7 +458,7 @@ describe("replicas", () => {
   });
 
   it("throw the topic's error when their number cannot be", async () => {
-    const cluster = new ScriptedCluster(() => ({
+    const cluster = new AdminScript(() => ({
       partitions: [{ name: "t", partition: -1, errorCode: 38, errorMessage: "1 to 2 replicas" }],
     }));
     await expect(cluster.admin.alterReplicationFactor("t", 3)).rejects.toMatchObject({
@@ -467,7 +467,7 @@ describe("replicas", () => {
   });
 
   it("lead after an election of all topics, or of those named", async () => {
-    const cluster = new ScriptedCluster(() => ({
+    const cluster = new AdminScript(() => ({
       partitions: [{ name: "t", partition: 0, errorCode: 0, errorMessage: null, leaderId: 2 }],
     }));
     expect(await cluster.admin.electLeaders("preferred")).toEqual([
@@ -481,7 +481,7 @@ describe("replicas", () => {
   });
 
   it("leave a broker, which is then forgotten, once, although the answer got lost", async () => {
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       () => ({ partitionCount: 4 }),
       () => {
         throw new MillraceError("NETWORK_EXCEPTION");
@@ -508,7 +508,7 @@ it("asks each partition's leader for its figures, and says which do not answer",
   const topic = (...partitions: object[]) => ({
     topics: [{ name: "t", topicId: "id", errorCode: 0, errorMessage: null, partitions }],
   });
-  const cluster = new ScriptedCluster(({ target }) => {
+  const cluster = new AdminScript(({ target }) => {
     const nodeId = (target as { nodeId?: number }).nodeId ?? 1;
     if (nodeId === 3) {
       throw new MillraceError("NETWORK_EXCEPTION");

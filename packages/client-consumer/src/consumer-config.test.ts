@@ -2,11 +2,11 @@ import { isMillraceError } from "@millrace/protocol";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Consumer } from "./consumer.js";
-import { create, ScriptedCluster } from "./test-support/scripted-cluster.js";
+import { ConsumerScript, create } from "./test-support/scripted-cluster.js";
 
 /** Plain JavaScript may pass anything. */
 const consumerWith = (options: object): Consumer =>
-  new Consumer({ client: new ScriptedCluster(), ...options } as never);
+  new Consumer({ client: new ConsumerScript(), ...options } as never);
 
 describe("consumer options", () => {
   it.each([

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { firstRecords } from "./first-records.js";
-import { Partition, ScriptedCluster } from "./test-support/scripted-cluster.js";
+import { ConsumerScript, Partition } from "./test-support/scripted-cluster.js";
 
 const setTimer = (delayMs: number, callback: () => void) => {
   const timer = setTimeout(callback, delayMs);
@@ -8,8 +8,8 @@ const setTimer = (delayMs: number, callback: () => void) => {
 };
 
 test("finds first records, and none before a marker, although metadata is slow", async () => {
-  const { runtime } = new ScriptedCluster();
-  const cluster = new ScriptedCluster({ ...runtime, clock: { ...runtime.clock, setTimer } });
+  const { runtime } = new ConsumerScript();
+  const cluster = new ConsumerScript({ ...runtime, clock: { ...runtime.clock, setTimer } });
   const [filled, marked] = [new Partition(), new Partition()];
   filled.append(["a", "b"]);
   marked.append(["marker"], { isControl: true });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { ScriptedCluster } from "../test-support/scripted-cluster.js";
+import { AdminScript } from "../test-support/scripted-cluster.js";
 
 describe("who decides", () => {
   const voter = (nodeId: number, flushedOffset: number) => ({ nodeId, flushedOffset, silentMs: 0 });
   const answer = { controllerId: 2, term: 7, metadataVersion: 3 };
 
   it("is asked again at the controller, which alone knows how far the voters are", async () => {
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       () => ({ ...answer, endOffset: -1, voters: [voter(1, -1), voter(2, -1)] }),
       () => ({ ...answer, endOffset: 42, voters: [voter(1, 40), voter(2, 42)] }),
     );
@@ -17,7 +17,7 @@ describe("who decides", () => {
 
   it("is changed, and upgraded", async () => {
     const upgrade = { from: 2, to: 3, olderBrokers: [] };
-    const cluster = new ScriptedCluster(
+    const cluster = new AdminScript(
       () => ({}),
       () => upgrade,
       () => ({ brokers: [] }),
@@ -32,7 +32,7 @@ describe("who decides", () => {
   });
 
   it("names the older brokers that a controller of an earlier release takes for current", async () => {
-    const cluster = new ScriptedCluster(({ api, target }) => {
+    const cluster = new AdminScript(({ api, target }) => {
       const isNew = target.nodeId === 1;
       return api === "describeCluster"
         ? { brokers: [0, 1, 2].map((nodeId) => ({ nodeId })) }

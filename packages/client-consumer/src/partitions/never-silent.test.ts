@@ -5,7 +5,7 @@ import { MillraceError } from "@millrace/protocol";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { inTime } from "../test-support/in-time.js";
-import { Partition, type ScriptedCluster } from "../test-support/scripted-cluster.js";
+import { type ConsumerScript, Partition } from "../test-support/scripted-cluster.js";
 import type { PartitionHealth } from "./consumer-health.js";
 
 const PARTITIONS = 2;
@@ -31,7 +31,7 @@ const step = fc.record({
 function isTrue(
   health: PartitionHealth,
   truth: {
-    readonly cluster: ScriptedCluster;
+    readonly cluster: ConsumerScript;
     readonly isPaused: boolean;
     readonly isBusy: boolean;
   },

@@ -1,4 +1,4 @@
-// A cluster of one node in memory, scripted by the tests of this package.
+// The consumer's script: one topic in memory, with fetch sessions and long polls.
 
 import type { RequestOptions, TopicMetadata } from "@millrace/client-core";
 import {
@@ -10,29 +10,21 @@ import {
   type RequestOf,
   type WireErrorName,
 } from "@millrace/protocol";
+import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import {
-  type AbortSignalLike,
-  type ClientRuntime,
-  crc32c,
-  silentDiagnostics,
-  silentLogger,
-} from "@millrace/runtime";
-import type { ClusterPort } from "../cluster-port.js";
+  type Answered,
+  type Asked,
+  compute,
+  ScriptedCluster,
+  TOPIC_ID,
+  topicT,
+} from "../../../client-core/src/test-support/scripted-cluster.js";
 import { Consumer } from "../consumer.js";
 import type { ConsumerOptions } from "../consumer-config.js";
 import { partitionKey } from "../partitions/partition-state.js";
 import type { DeadLetterProducer } from "../processing/dead-letters.js";
 
-export const TOPIC_ID = "00000000-0000-4000-8000-000000000001";
-export const compute: ClientRuntime["compute"] = {
-  crc32c,
-  codecs: ["none"],
-  compress: () => Promise.reject(new Error("not here")),
-  decompress: () => Promise.reject(new Error("not here")),
-  sha256: () => Promise.reject(new Error("not here")),
-  hmacSha256: () => Promise.reject(new Error("not here")),
-  pbkdf2Sha256: () => Promise.reject(new Error("not here")),
-};
+export { compute, TOPIC_ID };
 
 interface StoredBatch {
   readonly baseOffset: number;
@@ -91,16 +83,13 @@ function partitionAt(partitions: readonly Partition[], index: number): Partition
 type Fetch = RequestOf<"fetch">;
 
 /** A cluster of one node with one topic, with incremental fetch sessions and long polls. */
-export class ScriptedCluster implements ClusterPort {
-  readonly runtime: ClientRuntime;
+export class ConsumerScript extends ScriptedCluster {
   partitions: Partition[] = [new Partition()];
   topicId = TOPIC_ID;
   isTopicGone = false;
   readonly fetches: Fetch[] = [];
   /** Answered (or thrown) instead of the next fetches, in this order. */
   readonly failures: (WireErrorName | MillraceError)[] = [];
-  /** While set, nothing reaches the cluster: each request fails with it, or is never answered. */
-  outage: MillraceError | "silence" | undefined;
   /** Leads all partitions that have a leader. */
   leaderId = 0;
   /** Nodes that are gone; the cluster goes on without them. */
@@ -111,61 +100,24 @@ export class ScriptedCluster implements ClusterPort {
   #session = new Map<string, Fetch["partitions"][number]>();
   readonly #parked = new Set<() => void>();
 
-  /** Without a runtime time stands still, and sleepers wake at once. */
-  constructor(runtime?: ClientRuntime) {
-    const timers = { cancel: () => {} };
-    this.runtime = runtime ?? {
-      clock: {
-        nowMs: () => 0,
-        monotonicMs: () => 0,
-        setTimer: () => timers,
-        sleep: () => Promise.resolve(),
-        defer: (callback) => void Promise.resolve().then(callback),
-      },
-      random: { fill: (target) => target, float: () => 0, below: () => 0 },
-      network: { dial: () => Promise.reject(new Error("no network")) },
-      compute,
-      logger: silentLogger,
-      diagnostics: silentDiagnostics,
-    };
+  protected describe(): TopicMetadata {
+    const leaders = this.partitions.map(({ leaderEpoch }, partition) => ({
+      leaderId: this.leaderless.has(partition) ? -1 : this.leaderId,
+      leaderEpoch,
+    }));
+    return topicT(leaders, { topicId: this.topicId });
   }
 
-  readonly metadata: ClusterPort["metadata"] = {
-    cachedTopic: () => this.#topic(),
-    topic: async (name) => {
-      if (this.isTopicGone || name !== "t") {
-        throw new MillraceError("UNKNOWN_TOPIC_OR_PARTITION");
-      }
-      return this.#topic();
-    },
-    refresh: () => this.#reach(),
-  };
-  close = () => Promise.resolve();
+  protected override lookUp(name: string): TopicMetadata | undefined {
+    return this.isTopicGone || name !== "t" ? undefined : this.describe();
+  }
 
-  request: ClusterPort["request"] = (async (target, api, body, options) => {
-    await this.#reach(options);
-    if (typeof target === "object" && "nodeId" in target && this.goneNodes.has(target.nodeId)) {
-      throw new MillraceError("CONNECTION_FAILED", `the cluster has no node ${target.nodeId}`);
+  protected answer({ api, body, target }: Asked, { signal }: RequestOptions) {
+    const { nodeId = -1 } = target as { readonly nodeId?: number };
+    if (this.goneNodes.has(nodeId)) {
+      throw new MillraceError("CONNECTION_FAILED", `the cluster has no node ${nodeId}`);
     }
-    if (api === "listOffsets") {
-      return {
-        body: this.#listOffsets(body as RequestOf<"listOffsets">),
-        records: new Uint8Array(),
-      };
-    }
-    return this.#fetch(body as Fetch, options?.signal);
-  }) as ClusterPort["request"];
-
-  async #reach({ timeoutMs = 30_000, signal }: RequestOptions = {}): Promise<void> {
-    if (this.outage === "silence") {
-      await new Promise((_, reject) => {
-        const fail = (): void => reject(new MillraceError("REQUEST_TIMED_OUT"));
-        this.runtime.clock.setTimer(timeoutMs, fail);
-        signal?.addEventListener("abort", () => reject(new MillraceError("ABORTED")));
-      });
-    } else if (this.outage !== undefined) {
-      throw this.outage;
-    }
+    return api === "listOffsets" ? { body: this.#listOffsets(body) } : this.#fetch(body, signal);
   }
 
   /** The topic is deleted and created again, with these partitions. */
@@ -190,18 +142,6 @@ export class ScriptedCluster implements ClusterPort {
     }
   }
 
-  #topic(): TopicMetadata {
-    const partitions = this.partitions.map((_, partition) => ({
-      partition,
-      leaderId: this.leaderless.has(partition) ? -1 : this.leaderId,
-      leaderEpoch: partitionAt(this.partitions, partition).leaderEpoch,
-      replicas: [0],
-      isr: [0],
-    }));
-    const { topicId } = this;
-    return { name: "t", topicId, isInternal: false, maxMessageBytes: 1_000_000, partitions };
-  }
-
   #listOffsets({ partitions }: RequestOf<"listOffsets">) {
     return {
       partitions: partitions.map(({ topicId, partition, timestamp }) => {
@@ -223,7 +163,7 @@ export class ScriptedCluster implements ClusterPort {
     };
   }
 
-  async #fetch(body: Fetch, signal: AbortSignalLike | undefined): Promise<unknown> {
+  async #fetch(body: Fetch, signal: AbortSignalLike | undefined): Promise<Answered> {
     this.fetches.push(body);
     const failure = this.failures.shift();
     if (failure instanceof MillraceError) {
@@ -302,11 +242,11 @@ export function create(
   options: Options = {},
   runtime?: ClientRuntime,
 ): {
-  cluster: ScriptedCluster;
+  cluster: ConsumerScript;
   consumer: Consumer;
   log: Partition;
 } {
-  const cluster = new ScriptedCluster(runtime);
+  const cluster = new ConsumerScript(runtime);
   const consumer = new Consumer({
     client: cluster,
     ...(options.partitions === undefined ? { topics: "t" } : {}),

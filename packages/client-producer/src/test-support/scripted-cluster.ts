@@ -1,6 +1,6 @@
-// A cluster of one node whose answers the test gives, and producers on it. Only tests import it.
+// The producer's script: one topic, whose produce requests the test answers.
 
-import type { TopicMetadata } from "@millrace/client-core";
+import type { RequestOptions, TopicMetadata } from "@millrace/client-core";
 import {
   type BatchHeader,
   batchHeaders,
@@ -12,15 +12,16 @@ import {
   readBatch,
   type WireErrorName,
 } from "@millrace/protocol";
+import type { Clock, Timer } from "@millrace/runtime";
 import {
-  type ClientRuntime,
-  type Clock,
-  crc32c,
-  silentDiagnostics,
-  silentLogger,
-  type Timer,
-} from "@millrace/runtime";
-import type { ClusterPort } from "../cluster-port.js";
+  type Answered,
+  type Asked,
+  compute,
+  ScriptedCluster,
+  scriptedRuntime,
+  TOPIC_ID,
+  topicT,
+} from "../../../client-core/src/test-support/scripted-cluster.js";
 import { Producer } from "../producer.js";
 import type { ProducerOptions } from "../producer-config.js";
 
@@ -58,17 +59,6 @@ export async function settle(): Promise<void> {
   }
 }
 
-const TOPIC_ID = "00000000-0000-4000-8000-000000000001";
-const compute: ClientRuntime["compute"] = {
-  crc32c,
-  codecs: ["none"],
-  compress: () => Promise.reject(new Error("not here")),
-  decompress: () => Promise.reject(new Error("not here")),
-  sha256: () => Promise.reject(new Error("not here")),
-  hmacSha256: () => Promise.reject(new Error("not here")),
-  pbkdf2Sha256: () => Promise.reject(new Error("not here")),
-};
-
 type Produce = RequestOf<"produce">;
 interface Held {
   readonly batches: readonly { header: BatchHeader; values: string[]; partition: number }[];
@@ -77,10 +67,8 @@ interface Held {
   fail(code: "NETWORK_EXCEPTION" | "CONNECTION_FAILED"): void;
 }
 
-/** A cluster of one node with one topic, whose produce requests the test answers. */
-export class ScriptedCluster implements ClusterPort {
-  readonly clock = new ManualClock();
-  readonly runtime: ClientRuntime;
+export class ProducerScript extends ScriptedCluster {
+  readonly clock: ManualClock;
   readonly held: Held[] = [];
   readonly logs = new Map<number, string[]>();
   isHolding = false;
@@ -93,73 +81,51 @@ export class ScriptedCluster implements ClusterPort {
   topicError: MillraceError | undefined;
   #isTopicKnown = false;
 
-  constructor() {
-    let random = 0;
-    this.runtime = {
-      clock: this.clock,
-      random: { fill: (target) => target, float: () => 0.5, below: (bound) => random++ % bound },
-      network: { dial: () => Promise.reject(new Error("no network")) },
-      compute,
-      logger: silentLogger,
-      diagnostics: silentDiagnostics,
-    };
+  constructor(clock = new ManualClock()) {
+    super(scriptedRuntime(clock));
+    this.clock = clock;
   }
-
-  readonly metadata: ClusterPort["metadata"] = {
-    cachedTopic: (name) => (this.#isTopicKnown && name === "t" ? this.#topic() : undefined),
-    topic: async (name) => {
-      if (this.isSilent) {
-        await new Promise(() => {});
-      }
-      if (this.topicError !== undefined || name !== "t") {
-        throw this.topicError ?? new MillraceError("UNKNOWN_TOPIC_OR_PARTITION");
-      }
-      this.#isTopicKnown = true;
-      return this.#topic();
-    },
-    refresh: async () => {},
-    learnLeader: () => {},
-  };
-
-  maxFrameBytes = () => undefined;
-  retry: ClusterPort["retry"] = (operation) => operation(0, 1_000);
-  close = () => Promise.resolve();
-
-  request: ClusterPort["request"] = (async (_target, api, body, options) => {
-    if (api === "initProducerId") {
-      return { body: { producerId: 7, producerEpoch: 0 }, records: new Uint8Array() };
-    }
-    if (api === "endTxn") {
-      return { body: { producerEpoch: 1 }, records: new Uint8Array() };
-    }
-    if (this.isAway) {
-      return new Promise((_, reject) => {
-        options?.onWaiting?.(() => {
-          reject(new MillraceError("CONNECTION_FAILED"));
-          return true;
-        });
-      });
-    }
-    return this.#produce(body as Produce, options?.records ?? []);
-  }) as ClusterPort["request"];
 
   get log(): string[] {
     return this.logs.get(0) ?? [];
   }
 
-  #topic(): TopicMetadata {
-    const partitions = Array.from({ length: this.partitionCount }, (_, partition) => ({
-      partition,
-      leaderId: 0,
-      leaderEpoch: 0,
-      replicas: [0],
-      isr: [0],
-    }));
-    const { maxMessageBytes } = this;
-    return { name: "t", topicId: TOPIC_ID, isInternal: false, maxMessageBytes, partitions };
+  protected describe(name: string): TopicMetadata | undefined {
+    const { maxMessageBytes, partitionCount: length } = this;
+    const leaders = Array.from({ length }, () => ({ leaderId: 0, leaderEpoch: 0 }));
+    return this.#isTopicKnown && name === "t" ? topicT(leaders, { maxMessageBytes }) : undefined;
   }
 
-  #produce(body: Produce, records: readonly Uint8Array[]): Promise<unknown> {
+  protected override lookUp(name: string) {
+    if (this.isSilent) {
+      return new Promise<never>(() => {});
+    }
+    if (this.topicError !== undefined) {
+      throw this.topicError;
+    }
+    this.#isTopicKnown ||= name === "t";
+    return this.describe(name);
+  }
+
+  protected answer({ api, body }: Asked, options: RequestOptions): Answered | Promise<Answered> {
+    if (api === "initProducerId") {
+      return { body: { producerId: 7, producerEpoch: 0 } };
+    }
+    if (api === "endTxn") {
+      return { body: { producerEpoch: 1 } };
+    }
+    if (this.isAway) {
+      return new Promise((_, reject) => {
+        options.onWaiting?.(() => {
+          reject(new MillraceError("CONNECTION_FAILED"));
+          return true;
+        });
+      });
+    }
+    return this.#produce(body, options.records ?? []);
+  }
+
+  #produce(body: Produce, records: readonly Uint8Array[]): Promise<Answered> {
     const batches = records.map((bytes, index) => {
       const [first] = batchHeaders(bytes);
       const batch = readBatch(bytes, 0, { compute, maxDecompressedBytes: 1 }) as RecordBatch;
@@ -185,7 +151,7 @@ export class ScriptedCluster implements ClusterPort {
     });
   }
 
-  #answer(batches: Held["batches"], code: () => number): unknown {
+  #answer(batches: Held["batches"], code: () => number): Answered {
     const partitions = batches.map(({ partition, values }) => {
       const log = this.logs.get(partition) ?? [];
       const baseOffset = code() === 0 ? log.length : -1;
@@ -206,15 +172,15 @@ export class ScriptedCluster implements ClusterPort {
       };
     });
     const response: ResponseOf<"produce"> = { partitions };
-    return { body: response, records: new Uint8Array() };
+    return { body: response };
   }
 }
 
 export function create(options: ProducerOptions = {}): {
-  cluster: ScriptedCluster;
+  cluster: ProducerScript;
   producer: Producer;
 } {
-  const cluster = new ScriptedCluster();
+  const cluster = new ProducerScript();
   return { cluster, producer: new Producer({ client: cluster, ...options }) };
 }
 

@@ -1,10 +1,10 @@
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
-import { record, ScriptedCluster, settle } from "../test-support/scripted-cluster.js";
+import { ProducerScript, record, settle } from "../test-support/scripted-cluster.js";
 import { type Transaction, Transactions } from "./transactions.js";
 
 it("takes a new producer id when the cluster has forgotten the one of the last transaction", async () => {
-  const cluster = new ScriptedCluster();
+  const cluster = new ProducerScript();
   const transactions = new Transactions(cluster);
   await transactions.run((tx) => tx.send(record("in the evening")));
   cluster.isHolding = true;
@@ -17,7 +17,7 @@ it("takes a new producer id when the cluster has forgotten the one of the last t
 });
 
 it("waits until the leader of a partition has heard of the producer", async () => {
-  const cluster = new ScriptedCluster();
+  const cluster = new ProducerScript();
   cluster.retry = async (operation) => {
     const again = (error: unknown) =>
       isMillraceError(error) && error.retriable ? operation(1, 1_000) : Promise.reject(error);
@@ -33,7 +33,7 @@ it("waits until the leader of a partition has heard of the producer", async () =
 });
 
 it("waits for brokers as long as send does, though they would have rolled back by then", async () => {
-  const cluster = new ScriptedCluster();
+  const cluster = new ProducerScript();
   const { clock, request } = cluster;
   const unreachable = new MillraceError("CONNECTION_FAILED");
   cluster.retry = async (operation, { timeoutMs = 0 } = {}) => {
@@ -69,7 +69,7 @@ it("waits for brokers as long as send does, though they would have rolled back b
 });
 
 it("tries a hundred producers: what is refused with the last is an error", async () => {
-  const cluster = new ScriptedCluster();
+  const cluster = new ProducerScript();
   cluster.isHolding = true;
   const first = new Transactions(cluster).run((tx) => tx.send(record("never")));
   first.catch(() => undefined);
@@ -83,7 +83,7 @@ it("tries a hundred producers: what is refused with the last is an error", async
 });
 
 it("lets the brokers work on some at a time, and the others wait in order", async () => {
-  const cluster = new ScriptedCluster();
+  const cluster = new ProducerScript();
   cluster.isHolding = true;
   const transactions = new Transactions(cluster);
   const values = Array.from({ length: 500 }, (_, index) => String(index));
@@ -103,7 +103,7 @@ it("lets the brokers work on some at a time, and the others wait in order", asyn
 });
 
 it("holds 16 MiB of text", async () => {
-  const transactions = new Transactions(new ScriptedCluster());
+  const transactions = new Transactions(new ProducerScript());
   const megabytes = (count: number) => (tx: Transaction) => {
     for (let index = 0; index < count; index++) {
       tx.send(record("a".repeat(999_900)));
@@ -115,6 +115,6 @@ it("holds 16 MiB of text", async () => {
 
 it("says what it expects when it gets no callback", async () => {
   const records = [record("as for send")] as unknown as () => void;
-  const running = new Transactions(new ScriptedCluster()).run(records);
+  const running = new Transactions(new ProducerScript()).run(records);
   await expect(running).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
 });
