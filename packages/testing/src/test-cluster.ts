@@ -1,7 +1,7 @@
 // Several test brokers as one cluster. Each is a TestBroker with faults of its own; here are the
 // things that concern all of them.
 
-import { MillraceError } from "@millrace/protocol";
+import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { nodeClock } from "@millrace/runtime/node";
 import { type ConsumerRecord, Millrace, type TopicSettings } from "millrace";
@@ -31,6 +31,7 @@ export class TestCluster implements AsyncDisposable {
   readonly urls: readonly string[];
   readonly #clients = new Set<Millrace>();
   readonly #own: Millrace;
+  readonly #createdTopics = new Set<string>();
   readonly #store: DefaultObjectStore;
   #closing: Promise<void> | undefined;
 
@@ -95,7 +96,16 @@ export class TestCluster implements AsyncDisposable {
    * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ...
    */
   async createTopic(name: string, settings: TopicSettings = {}): Promise<void> {
-    await this.#own.admin().createTopic(name, settings);
+    try {
+      await this.#own.admin().createTopic(name, settings);
+    } catch (error) {
+      // On a busy machine a response can be lost, and the repeated request finds its own topic.
+      const mayBeOwn = isMillraceError(error) && error.details["mayBeOwn"] === true;
+      if (!mayBeOwn || this.#createdTopics.has(name)) {
+        throw error;
+      }
+    }
+    this.#createdTopics.add(name);
   }
 
   /**
