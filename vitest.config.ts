@@ -109,6 +109,9 @@ const project = (test: TestUserConfig): ViteUserConfig => mergeConfig(common, { 
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    // A green run prints only its totals. `--reporter=default` lists every file.
+    reporters: ["minimal"],
+    silent: "passed-only",
     projects: [
       project({
         name: "shared",

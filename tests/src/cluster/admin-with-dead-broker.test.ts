@@ -109,7 +109,8 @@ it("answers every admin call after the controller is killed", async () => {
     "tokens.revoke": async () => admin.tokens.revoke((await asAnn().tokens.create()).tokenId),
     "acls.add": () => admin.acls.add([rule]),
     "acls.list": () => admin.acls.list(),
-    "acls.check": () => admin.acls.check({ ...rule, principal: null }),
+    "acls.check": () =>
+      admin.acls.check({ principal: null, operation: "read", resourceType: "topic", name: "t" }),
     "acls.remove": () => admin.acls.remove([rule]),
     "acls.enforce": () => admin.acls.enforce(false),
     "quotas.alter": () => admin.quotas.alter({ user: "ann" }, { producer_byte_rate: 1e6 }),

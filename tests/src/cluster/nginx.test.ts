@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { silentLogger } from "@millrace/runtime";
 import { type RunningServer, startServer } from "@millrace/server";
 import { Millrace } from "millrace";
 import { afterEach, describe, expect, it } from "vitest";
@@ -84,7 +85,7 @@ describe.skipIf(!hasNginx)("brokers behind nginx", () => {
     const port = await freePort();
     const servers = await startBrokers(directory, port);
     await startNginx(directory, configuration(port, servers));
-    const client = new Millrace(`ws://127.0.0.1:${port}`);
+    const client = new Millrace({ bootstrap: `ws://127.0.0.1:${port}`, logger: silentLogger });
     closings.push(() => client.close());
     await client.admin().createTopic("t", { partitions: 3, replicationFactor: 1 });
     const { partitions } = await client.admin().describeTopic("t");

@@ -26,7 +26,9 @@ async function send(...records: readonly (readonly [key: string, value: string])
 function life(topic: string, count: number): Promise<string> {
   const program = fileURLToPath(new URL("../../dist/groups/poison-worker.js", import.meta.url));
   const parameters = [program, broker.url, topic, String(count), "3"];
-  const worker = spawn(process.execPath, parameters, { stdio: "inherit" });
+  const worker = spawn(process.execPath, parameters, { stdio: ["ignore", "ignore", "pipe"] });
+  // The console shows it if the test fails.
+  worker.stderr.on("data", (chunk) => console.error(String(chunk)));
   return new Promise((resolve) =>
     worker.once("exit", (code, signal) => resolve(signal ?? String(code))),
   );

@@ -27,7 +27,9 @@ afterEach(async () => {
 
 export async function start(options: ServerOptions = {}): Promise<RunningServer> {
   const dataDirectory = join(directory, "data");
-  const server = await startServer({ port: 0, dataDirectory, logger: silentLogger, ...options });
+  // The level is for the further processes of `nodes`, which cannot use the logger.
+  const quiet = { logger: silentLogger, logLevel: "silent" } as const;
+  const server = await startServer({ port: 0, dataDirectory, ...quiet, ...options });
   closings.push(() => server.stop());
   return server;
 }

@@ -17,7 +17,9 @@ export async function loadAltered(alter: (file: string, text: string) => string)
     for (const name of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
       if (name.endsWith(".js")) {
         const path = join(folder, name);
-        writeFileSync(path, alter(name.slice(0, -3), readFileSync(path, "utf8")));
+        // The source map would point to sources that are not copied.
+        const text = readFileSync(path, "utf8").replace(/^\/\/# sourceMappingURL=.*$/m, "");
+        writeFileSync(path, alter(name.slice(0, -3), text));
       }
     }
     const { href } = pathToFileURL(join(folder, "testing", "index.js"));
