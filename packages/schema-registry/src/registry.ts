@@ -3,7 +3,8 @@
 
 import { type Coordinator, type Shard, Store } from "@millrace/coordinator";
 import type { Clock } from "@millrace/runtime";
-import { type Call, PlainText } from "./operations/call.js";
+import { timeSlices } from "@millrace/runtime/internal";
+import { PlainText } from "./operations/call.js";
 import { isChange, type OperationName, operations } from "./operations/operations.js";
 import { RegistryError } from "./registry-error.js";
 import type { Hashing } from "./state/fingerprint.js";
@@ -56,13 +57,7 @@ async function plan(
   request: RegistryRequest,
   { clock, compute }: RegistryRuntime,
 ): Promise<Outcome> {
-  let sinceMs = clock.monotonicMs();
-  const yieldTurn = async (): Promise<void> => {
-    await new Promise<void>((resolve) => clock.defer(resolve));
-    sinceMs = clock.monotonicMs();
-  };
-  const pause: Call["pause"] = () =>
-    clock.monotonicMs() - sinceMs >= SLICE_MS ? yieldTurn() : undefined;
+  const pause = timeSlices(clock, SLICE_MS);
   const { body, idRange, may, operation, parameters, subject } = request;
   try {
     const call = { state, hashing: compute, subject, parameters, body, idRange, may, pause };

@@ -6,7 +6,7 @@ import type { HttpRequest, HttpResponse } from "@millrace/runtime";
 import type { BrokerServices } from "../broker-services.js";
 import type { Health } from "../monitoring/health.js";
 import type { Caller } from "../requests/caller.js";
-import { execute } from "../requests/execute.js";
+import { execute, type PipelineServices } from "../requests/execute.js";
 import { type Call, createCall, type Operation } from "../requests/operation.js";
 import type { User } from "../security/login.js";
 
@@ -101,13 +101,40 @@ export function operationRoute<Request, Response>(
     ...options,
     access: "operation",
     run: (broker, caller, request, body) =>
-      execute(broker, operation, {
+      executeRoute(broker, operation, {
         name: options.name,
         request: decode(request, body),
-        call: createCall(broker, caller),
-        requestBytes: body.length,
+        caller,
+        body,
         encode,
-        sizeOf: (response) => response.body.length,
       }),
   };
+}
+
+interface RouteCall<Request, Response, Reply> {
+  readonly name: string;
+  readonly request: Request;
+  readonly caller: Caller;
+  /** The bytes of the request, which count against the caller's quota. */
+  readonly body: Uint8Array;
+  readonly encode: (response: Response) => Reply;
+}
+
+/** Executes a route's operation, for a request that came over HTTP or inside a native request. */
+export function executeRoute<
+  Request,
+  Response,
+  Reply extends Pick<HttpResponse, "body">,
+  Services extends PipelineServices,
+>(
+  broker: Services,
+  operation: Operation<Request, Response, Call, Services>,
+  { body, caller, ...exchange }: RouteCall<Request, Response, Reply>,
+): Reply | Promise<Reply> {
+  return execute(broker, operation, {
+    ...exchange,
+    call: createCall(broker, caller),
+    requestBytes: body.length,
+    sizeOf: (reply) => reply.body.length,
+  });
 }

@@ -1,7 +1,8 @@
 // The client behind a request, as operations see it. A caller has no socket: a connection is one
 // for all of its requests, and `createCaller` makes one for a client without a connection.
 
-import type { AbortSignalLike, Clock, ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
+import type { AbortSignalLike, ConnectionSecurity, ServerRuntime } from "@millrace/runtime";
+import { timeSlices } from "@millrace/runtime/internal";
 import { Sender } from "../partitions/sender.js";
 import type { User } from "../security/login.js";
 import type { Logins } from "../security/logins.js";
@@ -103,18 +104,6 @@ export function createCaller(
     },
     responses,
     inTurn: (work) => work(),
-    steps: () => timedSteps(runtime.clock),
-  };
-}
-
-function timedSteps(clock: Clock): Steps {
-  let sinceMs = clock.monotonicMs();
-  const yieldTurn = async (): Promise<void> => {
-    await new Promise<void>((resolve) => clock.defer(resolve));
-    sinceMs = clock.monotonicMs();
-  };
-  return {
-    next: (mustWait) =>
-      mustWait || clock.monotonicMs() - sinceMs >= STEP_MS ? yieldTurn() : undefined,
+    steps: () => ({ next: timeSlices(runtime.clock, STEP_MS) }),
   };
 }

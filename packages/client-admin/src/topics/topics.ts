@@ -129,7 +129,7 @@ export interface PartitionDescription {
   /** null: none, or its leader did not answer. */
   readonly openTransaction: OpenTransaction | null;
   /**
-   * What keeps a tiered partition's oldest segment on disk: "retention" (`local.retention.*` equal
+   * The reason that a tiered partition keeps its oldest segment: "retention" (`local.retention.*` equal
    * `retention.*`), "segment-roll", "replication", "transaction", "upload" or "local-retention".
    * null: it has no records on disk, is not tiered, or its leader did not answer.
    */

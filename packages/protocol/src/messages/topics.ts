@@ -148,7 +148,7 @@ export const partitionDescription = tuple({
     null,
   ),
   /**
-   * What keeps a tiered partition's oldest segment on disk: "retention", "segment-roll",
+   * The reason that a tiered partition keeps its oldest segment: "retention", "segment-roll",
    * "replication", "transaction", "upload" or "local-retention". null: it has none, or is not tiered.
    */
   evictionWaitsFor: optional(nullable(text(64)), null),

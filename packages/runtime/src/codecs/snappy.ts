@@ -5,6 +5,7 @@
 // against what the elements can give before anything is allocated.
 
 import type { PooledBuffer } from "../buffer-pool.js";
+import { viewOf } from "./byte-copier.js";
 import { kernelFailure, malformed, tooLarge } from "./codec-errors.js";
 import { RESUME_AT } from "./kernels/layout.js";
 import { readUint32 } from "./little-endian.js";
@@ -150,7 +151,7 @@ export function joinSnappyStreams(bytes: Uint8Array): Uint8Array {
 }
 
 function readFraming(bytes: Uint8Array): Uint8Array[] {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   if (view.getInt32(12) > 1) {
     throw malformed("Snappy framing of a newer version");
   }

@@ -6,3 +6,4 @@ export { kafkaFramingProblem } from "../codecs/kafka-framing.js";
 export { joinSnappyStreams } from "../codecs/snappy.js";
 export { RETRY_PAUSE_MS, type RetryReport, retry, stallReport } from "../retry.js";
 export { type Stall, StallMonitor, type Work, withStallMonitor } from "../stall-monitor.js";
+export { timeSlices } from "../time-slices.js";

@@ -3,20 +3,25 @@
 import { isMillraceError, MillraceError, type ResponseOf, reasonOf } from "@millrace/protocol";
 import { type Clock, printable } from "@millrace/runtime";
 
-export const causes = [
-  "unreachable",
-  "stalled",
-  "login",
-  "trimmed",
-  "diverged",
-  "recreated",
-  "deleted",
-  "conflict",
-  "other",
-] as const;
-export type Cause = (typeof causes)[number];
+/** Whether only an operator can end a problem of each cause. */
+const needsOperator = {
+  unreachable: false,
+  stalled: false,
+  login: true,
+  trimmed: true,
+  diverged: true,
+  recreated: true,
+  deleted: true,
+  conflict: true,
+  other: false,
+};
+export type Cause = keyof typeof needsOperator;
+export const causes = Object.keys(needsOperator) as readonly Cause[];
 
 export type Problem = ResponseOf<"describeMirrors">["mirrors"][number]["problems"][number];
+
+/** Returns whether waiting cannot end the problem. A later release may report an unknown cause. */
+export const isIncurable = ({ cause }: Problem): boolean => needsOperator[cause as Cause] === true;
 
 /** Shorter failures are normal while leaders change. */
 const GRACE_MS = 3_000;

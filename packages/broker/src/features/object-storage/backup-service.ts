@@ -4,6 +4,7 @@ import { readBarrier, roundsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
 import { createAbortController } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
+import { backupAgeMs } from "./backup-age.js";
 import { Archive } from "./backups/archive.js";
 import { collectGarbage } from "./backups/collect-garbage.js";
 import { hasSlept } from "./backups/has-slept.js";
@@ -69,9 +70,7 @@ export class BackupService {
 
   /** The age of the last complete backup; without one, the time since this broker's start. */
   get ageMs(): number {
-    const { controller, runtime } = this.#context.broker;
-    const { completeMs } = roundsOf(controller.image);
-    return Math.max(0, runtime.clock.nowMs() - (completeMs < 0 ? this.#startedMs : completeMs));
+    return backupAgeMs(this.#context.broker, this.#startedMs);
   }
 
   /** Why the backups are not in order; undefined if they are. */

@@ -5,6 +5,7 @@ import { roundsOf } from "@millrace/controller/internal";
 import { remoteStorageUrl } from "../../config/remote-storage-url.js";
 import type { Part } from "../../wiring/part.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import { backupAgeMs } from "./backup-age.js";
 import type { BackupService } from "./backup-service.js";
 import * as operations from "./operations.js";
 import { strandedRestores } from "./topic-restore/stranded-restores.js";
@@ -72,8 +73,10 @@ function stoppedBackups({ controller, runtime }: FeatureContext): Pick<Part, "me
   runtime.logger.warn({ lastBackup }, "backups are off: this broker has no remote.storage.url");
   return {
     metrics(text) {
-      const ageMs = runtime.clock.nowMs() - roundsOf(controller.image).completeMs;
-      text.add("millrace_backup_age_seconds", Math.max(0, ageMs) / 1000);
+      text.add(
+        "millrace_backup_age_seconds",
+        backupAgeMs({ controller, runtime }, completeMs) / 1000,
+      );
     },
   };
 }

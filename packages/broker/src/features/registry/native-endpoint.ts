@@ -3,15 +3,12 @@
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import { createTextEncoder } from "@millrace/runtime";
 import { RegistryError } from "@millrace/schema-registry";
-import type { Needs } from "../../broker-services.js";
 import { decodeParams, parseQuery, splitAt } from "../../http/query.js";
+import { executeRoute } from "../../http/route.js";
 import { Router } from "../../http/router.js";
 import type { Caller } from "../../requests/caller.js";
-import { execute } from "../../requests/execute.js";
-import { createCall } from "../../requests/operation.js";
+import type { PipelineServices } from "../../requests/execute.js";
 import type { RegistryAdapter } from "./registry-routes.js";
-
-type Services = Needs<"audit" | "callers" | "controller" | "quotas" | "runtime">;
 
 export type RegistryEndpoint = (
   request: RequestOf<"schemaRegistry">,
@@ -26,7 +23,7 @@ const failure = (status: number, code: number, message: string) => ({
 });
 
 export function nativeEndpoint(
-  broker: Services,
+  broker: PipelineServices,
   adapters: readonly RegistryAdapter[],
 ): RegistryEndpoint {
   const router = new Router<RegistryAdapter>();
@@ -43,13 +40,12 @@ export function nativeEndpoint(
     const bytes = encoder.encode(request.body ?? "");
     const target = { params: decodeParams(match.params), query: parseQuery(query) };
     try {
-      return await execute(broker, operation, {
+      return await executeRoute(broker, operation, {
         name,
         request: decode({ ...target, http: { headers: {} } }, bytes),
-        call: createCall(broker, caller),
-        requestBytes: bytes.length,
+        caller,
+        body: bytes,
         encode: (body) => ({ status: 200, body }),
-        sizeOf: ({ body }) => body.length,
       });
     } catch (error) {
       // Other errors, such as a missing permission, keep their native codes.

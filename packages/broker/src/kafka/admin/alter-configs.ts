@@ -138,19 +138,23 @@ const changeText = ({ configs, resourceName, resourceType }: Configured): string
     })),
   );
 
-const authorize = {
-  topic: "alterConfigs",
-  group: "alterConfigs",
-  cluster: "alterConfigs",
-  entries: [{ list: "resources", answers: "responses", resource: configResource }],
+/** The declarations that both requests share. */
+const declared = {
+  authorize: {
+    topic: "alterConfigs",
+    group: "alterConfigs",
+    cluster: "alterConfigs",
+    entries: [{ list: "resources", answers: "responses", resource: configResource }],
+  },
+  audit: ({ resources, validateOnly }: RequestOf<"alterConfigs">) =>
+    validateOnly ? [] : resources.map(changeText),
+  quota: "time",
+  refuse,
 } as const;
 
 export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs", Services> = {
-  authorize,
-  audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
-  quota: "time",
+  ...declared,
   handle: alter,
-  refuse,
 };
 
 /** The older request names the whole configuration: what it leaves out goes back to the default. */
@@ -177,12 +181,9 @@ function replacement(
 }
 
 export const alterConfigs: KafkaOperation<"alterConfigs", Services> = {
-  authorize,
-  audit: ({ resources, validateOnly }) => (validateOnly ? [] : resources.map(changeText)),
-  quota: "time",
+  ...declared,
   handle(broker, { resources, validateOnly }, call) {
     const changes = resources.map((resource) => replacement(broker, resource));
     return alter(broker, { resources: changes, validateOnly }, call);
   },
-  refuse,
 };

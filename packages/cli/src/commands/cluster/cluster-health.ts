@@ -21,6 +21,7 @@ import {
   type OutputOptions,
 } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
+import { counted } from "../../terminal/numbers.js";
 import { escapeControls } from "../../terminal/text.js";
 import { workWatchOf } from "../groups/work-watch.js";
 
@@ -31,9 +32,6 @@ interface HealthOptions extends ClientOptions, OutputOptions {
 
 /** It may have stopped just now. */
 const CONTROLLER_MS = 2_000;
-
-const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 /** One line for each problem, the worst first. */
 export function healthLines(

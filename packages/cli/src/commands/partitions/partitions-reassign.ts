@@ -17,6 +17,7 @@ import {
   type OutputOptions,
 } from "../../options.js";
 import { jsonText } from "../../terminal/json.js";
+import { counted } from "../../terminal/numbers.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
 import { spreadPlan } from "./spread-plan.js";
@@ -33,8 +34,6 @@ function parseNodes(text: string): number[] {
   }
   return text.split(",").map(Number);
 }
-
-const partitionsText = (count: number): string => `${count} partition${count === 1 ? "" : "s"}`;
 
 /** Each partition prefers another leader. */
 const rotated = (nodes: readonly number[], by: number): readonly number[] =>
@@ -73,11 +72,11 @@ async function spreadChanges(
 
 function outcomeText(topic: string, count: number, { cancel, spread }: ReassignOptions): string {
   if (cancel === true) {
-    return `Replicas stay where they were: ${partitionsText(count)} of ${topic}.`;
+    return `Replicas stay where they were: ${counted(count, "partition")} of ${topic}.`;
   }
   return spread === true && count === 0
     ? `No replica of ${topic} was moved.`
-    : `Reassignment started: ${partitionsText(count)} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
+    : `Reassignment started: ${counted(count, "partition")} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
 }
 
 async function reassignPartitions(

@@ -12,7 +12,12 @@ import { ownSocket } from "../sockets/own-socket.js";
 import type { PartialMessage, PartialMessages } from "../sockets/partial-messages.js";
 import { addressOf, localAddressOf } from "../sockets/socket-address.js";
 import { securityOf } from "../tls/tls-security.js";
-import { frameMemory, joinWritesOfTurn, writeFramed } from "../websocket/websocket-frame.js";
+import {
+  frameMemory,
+  joinWritesOfTurn,
+  sendIfLarge,
+  writeFramed,
+} from "../websocket/websocket-frame.js";
 
 const SIZE_BYTES = 4;
 const BROKEN = 1_006;
@@ -108,6 +113,7 @@ export class LengthPrefixedConnection implements AcceptedConnection {
     const frame = frameMemory(SIZE_BYTES, payloadBytes);
     frame.writeInt32BE(payloadBytes);
     writeFramed(this.#socket, { frame, payloadAt: SIZE_BYTES, chunks, onLeft });
+    sendIfLarge(this.#socket);
   }
 
   pauseReading(): void {

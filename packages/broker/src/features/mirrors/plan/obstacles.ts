@@ -2,21 +2,13 @@
 // operator can end, because a blocked source and a read-only copy are an outage.
 
 import { emptySelection } from "../notes.js";
-import type { Problem } from "../problems.js";
+import { isIncurable, type Problem } from "../problems.js";
 import type { SourceView } from "../sources/source.js";
 import type { Drain } from "./promotion.js";
 import type { Round } from "./round.js";
 
 /** A fault that an operator has just ended stays in the brokers' reports for a moment. */
 const PATIENCE_MS = 2_000;
-const incurable: readonly string[] = [
-  "login",
-  "trimmed",
-  "diverged",
-  "recreated",
-  "deleted",
-  "conflict",
-];
 
 /** Needs the round's progress. Returns whether every partition can still reach its source's end. */
 export function canFinish(round: Round, view: SourceView): boolean {
@@ -73,7 +65,7 @@ async function obstacleOf(round: Round): Promise<string | undefined> {
   } else if (round.topics("copying").length === 0 && round.problems.isEmpty) {
     return emptySelection(round.mirror);
   }
-  const found = round.reported?.find(({ cause }) => incurable.includes(cause));
+  const found = round.reported?.find(isIncurable);
   return found && describe(found);
 }
 
