@@ -39,6 +39,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
   readonly partition: number;
   /** The first record handed out: those below the position asked for are left out. */
   readonly firstOffset: Offset;
+  /** The last offset handed out: a loop's `until` may cut the batch short. */
   readonly lastOffset: Offset;
   /** The partition's end as consumers see it, when the batch was fetched. */
   readonly highWatermark: Offset;
@@ -53,6 +54,7 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
       readonly partition: number;
       readonly position: Offset;
       readonly highWatermark: Offset;
+      readonly stopOffset: Offset;
     },
     batch: RecordBatch,
     onCorrupt: OnCorrupt,
@@ -61,14 +63,15 @@ export class ConsumerBatch implements Iterable<ConsumerRecord> {
     this.topic = place.topic;
     this.partition = place.partition;
     this.firstOffset = Math.max(place.position, batch.header.baseOffset);
-    this.lastOffset = batch.header.lastOffset;
+    const { lastOffset } = batch.header;
+    this.lastOffset = lastOffset < place.stopOffset ? lastOffset : place.stopOffset - 1;
     this.highWatermark = place.highWatermark;
     this.#batch = batch;
     this.#onCorrupt = onCorrupt;
     this.#filter = filter;
   }
 
-  /** Records in the batch; those left out at its beginning included. */
+  /** Records in the batch; those left out at its beginning or end included. */
   get recordCount(): number {
     return this.#batch.header.recordCount;
   }
@@ -124,7 +127,7 @@ class BatchRecords implements IterableIterator<ConsumerRecord> {
     const walker = this.#walker;
     while (!this.#isSkipped) {
       try {
-        if (!walker.next()) {
+        if (!walker.next() || walker.offset > batch.lastOffset) {
           break;
         }
         const isForOthers =

@@ -198,6 +198,7 @@ const consumerHabits: OptionHints = {
   partitionsConsumedConcurrently: "write run(handler, { concurrency })",
   mode: 'the only mode is "queue", for consumer() of a Millrace or for new QueueConsumer()',
   signal: "that is for records(), batches() and run()",
+  until: "that is for records() and batches()",
 };
 
 /** The options as they hold; `topics` or `partitions` is empty. */
@@ -208,6 +209,8 @@ export type ConsumerConfig = Omit<
   /** Names only. */
   readonly topics: readonly string[];
   readonly group: GroupConfig | undefined;
+  /** Whether the caller has named a start, with `from` or with the offset of a partition. */
+  readonly hasChosenStart: boolean;
   readonly partitions: readonly AssignedPartition[];
 };
 
@@ -271,6 +274,8 @@ export function readConsumerOptions(options: ConsumerConstructorOptions): Consum
     topics: [...new Set(topicNames)].filter((topic) => !isPattern(topic)),
     partitions,
     group,
+    hasChosenStart:
+      options.from !== undefined || partitions.some(({ offset }) => offset !== undefined),
   };
   return { client, ownsClient, config };
 }

@@ -1,8 +1,11 @@
 // The inside of a consumer: connects fetching, delivery, the group and the run, reacts to the
 // errors of partitions, and closes the parts in order.
 
+import { type OptionTable, optional, readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, TopicPartition } from "@millrace/protocol";
+import { ReadBound } from "./bounds/read-bound.js";
+import { type ConsumerIterationOptions, type EndPosition, endPosition } from "./bounds/until.js";
 import type { ClusterPort } from "./cluster-port.js";
 import {
   type ConsumerConfig,
@@ -28,7 +31,13 @@ import { settled } from "./processing/run-end.js";
 import type { RunOptions } from "./processing/run-options.js";
 import { Readiness } from "./readiness.js";
 import { BatchReader } from "./reading/batch-reader.js";
-import { Delivery } from "./reading/delivery.js";
+import { Delivery, signalOption } from "./reading/delivery.js";
+import type { LoopOptions } from "./reading/iterators.js";
+
+const loopOptions = {
+  signal: signalOption,
+  until: optional(endPosition),
+} satisfies OptionTable<ConsumerIterationOptions>;
 
 export class ConsumerCore {
   /**
@@ -51,6 +60,8 @@ export class ConsumerCore {
   readonly readiness: Readiness;
   #run: { readonly run: Run; readonly done: Promise<void> } | undefined;
   readonly pauses = new Pauses();
+  /** Called when a position moves over offsets without a record. */
+  onPassed: ((state: PartitionState) => void) | undefined;
   #hasStarted = false;
   #closing: Promise<void> | undefined;
 
@@ -75,11 +86,11 @@ export class ConsumerCore {
       groupId: config.group?.id,
       expiry: this.expiry,
       onGap: (gap) => this.events.tellGap(gap),
+      onPassed: (state) => this.onPassed?.(state),
     });
     this.delivery = new Delivery({
       reader: this.#reader,
       clock: runtime.clock,
-      warn: warnerOf(runtime.logger),
       onDemand: () => {
         this.group?.membership.readerCame();
         this.start();
@@ -93,6 +104,7 @@ export class ConsumerCore {
       client: this.client,
       config: this.config,
       isPaused: (partition) => this.pauses.has(partition),
+      onAdded: (state) => this.delivery.bound?.apply(state),
       onChanged: () => this.#partitionsChanged(),
       onGap: (gap) => this.events.tellGap(gap),
       discard: (state) => this.#buffer.discard(state),
@@ -108,6 +120,13 @@ export class ConsumerCore {
       onPartitionError: (state, error) => this.#partitionFailed(state, error),
       onStaleMetadata: () => this.subscription.update(),
     });
+  }
+
+  /** @throws MillraceError `INVALID_CONFIG_VALUE` */
+  readLoopOptions(options: ConsumerIterationOptions): LoopOptions {
+    const warn = warnerOf(this.client.runtime.logger);
+    const { signal, until } = readOptions(options, loopOptions, {}, warn);
+    return { signal, createBound: until === undefined ? until : () => this.#createBound(until) };
   }
 
   async run(handler: RecordHandler, options: RunOptions): Promise<void> {
@@ -146,7 +165,7 @@ export class ConsumerCore {
 
   health(): ConsumerHealth {
     const own = this.subscription.health((state) => ({
-      ...this.#fetcher.activity(state),
+      ...(this.delivery.bound?.activity(state) ?? this.#fetcher.activity(state)),
       ...this.#run?.run.activity(state),
     }));
     const partitions = this.group?.health(own) ?? own;
@@ -203,6 +222,23 @@ export class ConsumerCore {
     }
   }
 
+  #createBound(until: EndPosition): ReadBound {
+    const { client, config, group, subscription } = this;
+    if (until === "end" && !this.#hasStarted && !config.hasChosenStart && group === undefined) {
+      client.runtime.logger.warn(
+        { topics: config.topics },
+        'a consumer starts at the end by default, so until: "end" reads nothing; add from: "earliest"',
+      );
+    }
+    const unfetch = (state: PartitionState): void => {
+      this.#buffer.discard(state);
+      state.unfetch();
+      this.#fetcher.wake();
+    };
+    const wake = (): void => this.wakeAll();
+    return new ReadBound({ client, config, group, subscription, unfetch, wake }, until);
+  }
+
   #createGroup(): Group | undefined {
     const { group } = this.config;
     return (
@@ -234,6 +270,8 @@ export class ConsumerCore {
     this.group?.admit();
     this.readiness.settle();
     this.#fetcher.wake();
+    // A start may lie at a loop's bound, and a partition may have left.
+    this.delivery.notify();
   }
 
   #fail(error: MillraceError): void {
@@ -257,6 +295,7 @@ export class ConsumerCore {
       if (state.position === state.fetchOffset) {
         state.skipTo(gap.toOffset);
         this.events.tellGap(gap);
+        this.delivery.notify();
       } else {
         this.#fetcher.rest(state, error);
       }

@@ -2,6 +2,7 @@
 
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
+import type { ConsumerIterationOptions } from "./bounds/until.js";
 import type { ConsumerBatch } from "./consumer-batch.js";
 import { type ConsumerConstructorOptions, startPosition } from "./consumer-config.js";
 import { ConsumerCore } from "./consumer-core.js";
@@ -20,7 +21,6 @@ import type { PartitionState } from "./partitions/partition-state.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
 import type { RecordHandler, TransactionHandler } from "./processing/record-handler.js";
 import type { RunOptions, TransactionalRunOptions } from "./processing/run-options.js";
-import type { IterationOptions } from "./reading/delivery.js";
 import { BatchIteration, RecordIteration } from "./reading/iterators.js";
 
 /**
@@ -50,14 +50,17 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
     return this.records();
   }
 
-  /** Iterates over single records. */
-  records(options: IterationOptions = {}): AsyncIterableIterator<ConsumerRecord> {
-    return new RecordIteration(this.#core.delivery, options);
+  /**
+   * Iterates over single records. With `until`, the loop ends by itself, and the next loop continues
+   * at that bound.
+   */
+  records(options: ConsumerIterationOptions = {}): AsyncIterableIterator<ConsumerRecord> {
+    return new RecordIteration(this.#core.delivery, this.#core.readLoopOptions(options));
   }
 
   /** Iterates over the batches as producers wrote them, which is cheaper for many records. */
-  batches(options: IterationOptions = {}): AsyncIterableIterator<ConsumerBatch> {
-    return new BatchIteration(this.#core.delivery, options);
+  batches(options: ConsumerIterationOptions = {}): AsyncIterableIterator<ConsumerBatch> {
+    return new BatchIteration(this.#core.delivery, this.#core.readLoopOptions(options));
   }
 
   /**

@@ -1,20 +1,13 @@
 // The records of a dead-letter topic, and which of them are done with: a group of their own
 // remembers it.
 
-import {
-  AbortSource,
-  type ClusterClient,
-  onAbort,
-  throwIfAborted,
-  underSignal,
-} from "@millrace/client-core";
+import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
 import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { Offset } from "@millrace/protocol";
-import { type AbortSignalLike, createTextDecoder, type Timer } from "@millrace/runtime";
+import { type AbortSignalLike, createTextDecoder } from "@millrace/runtime";
 import { Consumer } from "./consumer.js";
 import type { ConsumerRecord } from "./consumer-record.js";
 import { DeadLetterMarks, type Span, type Spans } from "./dead-letter-marks.js";
-import type { PartitionOffset } from "./partitions/offset-query.js";
 import { type DeadLetter, deadLetterHeaders, originalHeaders } from "./processing/dead-letters.js";
 import { replayTargetHeader } from "./replay-target.js";
 
@@ -74,10 +67,6 @@ export const kindOfFailure = (cause: string): string =>
 
 /** A letter is larger than its record, which may be as large as a consumer reads by default. */
 const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024;
-/**
- * The last offsets of a partition may hold no record, so reading also looks for its end by time.
- */
-const END_CHECK_MS = 20;
 
 /** A letter that was open when it was read. */
 interface Entry {
@@ -127,11 +116,12 @@ export class DeadLetterTopic {
     }
     const letters = new DeadLetterTopic(marks);
     const readTo = new Map<number, Offset>();
-    await readToEnds(consumer, { client, ends, signal }, (record) => {
+    for await (const record of consumer.records({ signal, until: ends })) {
       const { offset, partition } = record;
       letters.#take(record, { from: readTo.get(partition) ?? 0, to: offset + 1 });
       readTo.set(partition, offset + 1);
-    });
+    }
+    throwIfAborted(signal);
     return letters;
   }
 
@@ -193,43 +183,6 @@ function append<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void 
   const list = lists.get(key) ?? [];
   lists.set(key, list);
   list.push(item);
-}
-
-/** Hands each record to `take` until the consumer has passed all `ends`. */
-async function readToEnds(
-  consumer: Consumer,
-  options: {
-    readonly client: ClusterClient;
-    readonly ends: readonly PartitionOffset[];
-    readonly signal: AbortSignalLike | undefined;
-  },
-  take: (record: ConsumerRecord) => void,
-): Promise<void> {
-  const { client, ends, signal } = options;
-  const stop = new AbortSource();
-  const stopAtEnd = (): void => {
-    if (ends.every((end) => (consumer.position(end.topic, end.partition) ?? 0) >= end.offset)) {
-      stop.abort("the end is reached");
-    }
-  };
-  let timer: Timer | undefined;
-  const watch = (): void => {
-    stopAtEnd();
-    timer = client.runtime.clock.setTimer(END_CHECK_MS, watch);
-  };
-  throwIfAborted(signal);
-  const stopListening = onAbort(signal, () => stop.abort(signal?.reason));
-  try {
-    watch();
-    for await (const record of consumer.records({ signal: stop.signal })) {
-      take(record);
-      stopAtEnd();
-    }
-  } finally {
-    timer?.cancel();
-    stopListening();
-  }
-  throwIfAborted(signal);
 }
 
 function letterOf(record: ConsumerRecord): FailedRecord {

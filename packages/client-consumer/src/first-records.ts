@@ -1,7 +1,6 @@
 // Reads the first record at or after an offset, in several partitions together.
 
-import { AbortSource, onAbort } from "@millrace/client-core";
-import type { AbortSignalLike, Timer } from "@millrace/runtime";
+import type { AbortSignalLike } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";
 import { Consumer } from "./consumer.js";
 import type { ConsumerRecord } from "./consumer-record.js";
@@ -13,9 +12,6 @@ export interface FirstRecordPlace {
   /** The search ends at this offset. Without it, the search waits for a record. */
   readonly end?: number;
 }
-
-/** Offsets may hold no record, so a timer checks whether the consumer has passed them. */
-const END_CHECK_MS = 20;
 
 /**
  * Returns the records by `topic-partition`, and null where no record lies before `end`. A partition
@@ -37,35 +33,23 @@ export async function firstRecords(
     maxPartitionBytes: 1,
     onCorrupt: "skip",
   });
-  const stop = new AbortSource();
-  const settle = (name: string, record: ConsumerRecord | null): void => {
-    records.set(name, records.get(name) ?? record);
-    if (records.size === places.length) {
-      stop.abort("every partition has a result");
+  const { subscription } = Consumer.coreOf(consumer);
+  const until = places.map(({ end = Number.MAX_SAFE_INTEGER, partition, topic }) => ({
+    topic,
+    partition,
+    offset: end,
+  }));
+  for await (const record of consumer.records({ signal, until })) {
+    const { partition, topic } = record;
+    records.set(`${topic}-${partition}`, record.copy());
+    // Unlike a seek to the bound, this leaves the fetches of the other partitions alone.
+    subscription.state(topic, partition).skipTo(Number.MAX_SAFE_INTEGER);
+  }
+  for (const { offset: end, partition, topic } of until) {
+    const name = `${topic}-${partition}`;
+    if (!records.has(name) && (subscription.find(topic, partition)?.position ?? -1) >= end) {
+      records.set(name, null);
     }
-  };
-  const ends = new Map(places.map(({ end, partition, topic }) => [`${topic}-${partition}`, end]));
-  let timer: Timer | undefined;
-  const checkEnds = (): void => {
-    for (const { offset, partition, topic } of consumer.positions()) {
-      const name = `${topic}-${partition}`;
-      if (offset >= (ends.get(name) ?? Number.POSITIVE_INFINITY)) {
-        settle(name, null);
-      }
-    }
-    timer = client.runtime.clock.setTimer(END_CHECK_MS, checkEnds);
-  };
-  const stopListening = onAbort(signal, () => stop.abort(signal.reason));
-  try {
-    timer = client.runtime.clock.setTimer(END_CHECK_MS, checkEnds);
-    for await (const record of consumer.records({ signal: stop.signal })) {
-      const { partition, topic } = record;
-      consumer.pause([{ topic, partition }]);
-      settle(`${topic}-${partition}`, record.copy());
-    }
-  } finally {
-    timer?.cancel();
-    stopListening();
   }
   return records;
 }

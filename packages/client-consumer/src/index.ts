@@ -2,6 +2,7 @@
  * The Millrace consumer: an async iterable of records.
  * @packageDocumentation
  */
+export type { ConsumerIterationOptions, EndPosition } from "./bounds/until.js";
 export type { ClusterPort } from "./cluster-port.js";
 export { Consumer } from "./consumer.js";
 export { ConsumerBatch } from "./consumer-batch.js";

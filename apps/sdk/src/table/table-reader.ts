@@ -1,6 +1,7 @@
 // One pass over a table's topic: loads it from the first record to the end, then follows it.
 
 import type { Consumer, ConsumerRecord } from "@millrace/client-consumer";
+import { onPassedOffsets } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
@@ -32,7 +33,7 @@ export class TableReader<Key, Value> {
   readonly loaded: Promise<void>;
   /** False while the load will still cover every record that is committed now. */
   hasAskedForEnds = false;
-  readonly #waits: OffsetWaits;
+  readonly #waits = new OffsetWaits();
   readonly #consumer: Consumer;
   readonly #runtime: ClientRuntime;
   readonly #hooks: TableReaderHooks<Key, Value>;
@@ -47,7 +48,7 @@ export class TableReader<Key, Value> {
     this.#consumer = consumer;
     this.#runtime = runtime;
     this.#hooks = hooks;
-    this.#waits = new OffsetWaits(consumer, runtime.clock);
+    onPassedOffsets(consumer, ({ partition, offset }) => this.#waits.advance(partition, offset));
     consumer.on("gap", () => this.#isClosed || hooks.onGap());
     const fail = (error: unknown): void => void (this.#isClosed || hooks.onError(error));
     this.#follow().catch(fail);
@@ -66,6 +67,10 @@ export class TableReader<Key, Value> {
         await this.checkPartitions();
       } else {
         this.#partitions = ends.length;
+      }
+      // A trimmed partition starts beyond 0, and may have no record that would say so.
+      for (const { partition, offset } of this.#consumer.processedPositions()) {
+        this.#waits.advance(partition, offset);
       }
       await Promise.all(ends.map(({ partition, offset }) => this.#waits.until(partition, offset)));
     });
@@ -123,17 +128,18 @@ export class TableReader<Key, Value> {
   }
 
   async #follow(): Promise<void> {
-    for await (const record of this.#consumer) {
-      const { partition, offset } = record;
-      const decoded = await this.#hooks.decode(record);
-      this.#reloadIfAdded(partition);
-      if (this.#isClosed) {
-        return;
+    for await (const batch of this.#consumer.batches()) {
+      for (const record of batch) {
+        const decoded = await this.#hooks.decode(record);
+        this.#reloadIfAdded(batch.partition);
+        if (this.#isClosed) {
+          return;
+        }
+        if (decoded !== undefined) {
+          this.#apply(decoded.id, decoded.row);
+        }
       }
-      if (decoded !== undefined) {
-        this.#apply(decoded.id, decoded.row);
-      }
-      this.#waits.advance(partition, offset + 1);
+      this.#waits.advance(batch.partition, batch.lastOffset + 1);
     }
   }
 

@@ -188,8 +188,9 @@ export class Fetcher {
   }
 }
 
-function isWanted({ isPaused, isStarted, isUnreadable }: PartitionState): boolean {
-  return isStarted && !isPaused && !isUnreadable;
+function isWanted(state: PartitionState): boolean {
+  const { fetchOffset, isPaused, isStarted, isUnreadable, stopOffset } = state;
+  return isStarted && !isPaused && !isUnreadable && fetchOffset < stopOffset;
 }
 
 function pauseReason({ heldBy, isPausedByUser }: PartitionState): "user" | "starting" | "revoked" {

@@ -24,7 +24,10 @@ export class GroupTopics {
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` for a name that does not exist, and what a
    *   request throws
    */
-  async look(names: readonly string[], group: GroupConfig): Promise<readonly GroupTopic[]> {
+  async look(
+    names: readonly string[],
+    group: GroupConfig | undefined,
+  ): Promise<readonly GroupTopic[]> {
     const { metadata } = this.#client;
     const topics: GroupTopic[] = [];
     await metadata.refresh(names);
@@ -33,7 +36,10 @@ export class GroupTopics {
       this.#names.set(topic.topicId, name);
       topics.push(topic);
     }
-    const all = group.pattern === null ? [] : await this.#ask({ topics: null, topicIds: [] });
+    if (group === undefined || group.pattern === null) {
+      return topics;
+    }
+    const all = await this.#ask({ topics: null, topicIds: [] });
     const matching = all.filter(
       ({ isInternal, name }) => !isInternal && !names.includes(name) && matchesPattern(group, name),
     );

@@ -10,7 +10,7 @@ import type { GroupConfig } from "../group-options.js";
 import type { Assignment, PartitionSource } from "../partitions/assignment.js";
 import { type PartitionHealth, paused, stalled } from "../partitions/consumer-health.js";
 import { MissingTopics } from "../partitions/missing-topics.js";
-import type { PartitionState } from "../partitions/partition-state.js";
+import { type PartitionState, partitionKey } from "../partitions/partition-state.js";
 import type { Delivery } from "../reading/delivery.js";
 import { CoordinatorLink } from "./coordinator-link.js";
 import { Handover } from "./handover.js";
@@ -184,6 +184,24 @@ export class Group implements PartitionSource {
       this.#isAdmitting = true;
       void this.#admitAll();
     }
+  }
+
+  /**
+   * Returns whether the member reads every partition that the group has in mind for it. During a
+   * rebalance, some are still with their former owners.
+   * @throws MillraceError what the request throws
+   */
+  async hasWholeShare(): Promise<boolean> {
+    const group = await this.#link.describe();
+    const own = group?.members.find(({ memberId }) => memberId === this.memberId);
+    const held = new Set(Array.from(this.#options.states(), ({ key }) => key));
+    return (
+      own !== undefined &&
+      group?.state !== "assigning" &&
+      own.target.every(({ topicId, partitions }) =>
+        partitions.every((partition) => held.has(partitionKey(topicId, partition))),
+      )
+    );
   }
 
   /** Adds what keeps the member from its partitions. */

@@ -5,5 +5,6 @@
 export { deadLetter, isHopeless } from "../processing/dead-letters.js";
 export { retryTable } from "../processing/run-options.js";
 export { type Claim, claimOf } from "./claims.js";
+export { onPassedOffsets } from "./passed-offsets.js";
 export { epochBefore } from "./read-epoch.js";
 export { recordProbeOf } from "./record-probe.js";

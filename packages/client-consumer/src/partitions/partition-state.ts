@@ -56,6 +56,8 @@ export class PartitionState {
   position: Offset = -1;
   processedPosition: Offset = -1;
   fetchOffset: Offset = -1;
+  /** The running loop gets no record at or beyond this offset. -1: its bound is not known yet. */
+  stopOffset: Offset = Number.POSITIVE_INFINITY;
   /** The leader epochs fetched since the last seek. */
   readonly epochs = new ReadEpochs();
   /**
@@ -83,7 +85,11 @@ export class PartitionState {
   }
 
   get isPaused(): boolean {
-    return this.isPausedByUser || this.heldBy !== undefined;
+    return this.isPausedByUser || this.heldBy !== undefined || this.isAtStop;
+  }
+
+  get isAtStop(): boolean {
+    return this.position >= this.stopOffset;
   }
 
   /** The partition goes to another member of the group, or is there. */
@@ -144,6 +150,13 @@ export class PartitionState {
     this.position = offset;
     this.processedPosition = offset;
     this.fetchOffset = offset;
+  }
+
+  /** Forgets what was fetched beyond the position. */
+  unfetch(): void {
+    const { position: offset, processedPosition } = this;
+    this.restart({ offset, leaderEpoch: this.epochs.before(offset) });
+    this.processedPosition = processedPosition;
   }
 
   /** The leader does not have the position: where to go on has to be found out. */

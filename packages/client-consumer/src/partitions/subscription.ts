@@ -29,6 +29,8 @@ export interface SubscriptionOptions extends StartFinderOptions {
   readonly source: PartitionSource;
   /** The user has paused this partition, perhaps before the consumer got it. */
   isPaused(partition: TopicPartition): boolean;
+  /** A partition is new to the consumer, or belongs to a recreated topic. */
+  onAdded(state: PartitionState): void;
   /** Positions or leaders are known that were not. */
   onChanged(): void;
   /** Drops the prefetched records of a partition. */
@@ -41,6 +43,7 @@ export class Subscription {
   readonly #options: SubscriptionOptions;
   readonly #backoff: Backoff;
   readonly #states = new Map<string, PartitionState>();
+  readonly #lookers: (() => void)[] = [];
   #isUpdating = false;
   #isUpdateWanted = false;
   #isStarted = false;
@@ -65,9 +68,12 @@ export class Subscription {
   get isReady(): boolean {
     const isReady = ({ isStarted, heldBy }: PartitionState): boolean =>
       isStarted && heldBy !== "starting";
-    return (
-      this.#isStarted && this.#options.source.isKnown && [...this.#states.values()].every(isReady)
-    );
+    return this.isAssigned && [...this.#states.values()].every(isReady);
+  }
+
+  /** Whether the partitions to read are known. */
+  get isAssigned(): boolean {
+    return this.#isStarted && this.#options.source.isKnown;
   }
 
   states(): Iterable<PartitionState> {
@@ -101,6 +107,14 @@ export class Subscription {
       this.#isUpdating = true;
       void this.#updateUntilKnown();
     }
+  }
+
+  /** As `update`. Resolves after the next attempt that begins, whatever its outcome. */
+  look(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#lookers.push(resolve);
+      this.update();
+    });
   }
 
   /**
@@ -154,6 +168,7 @@ export class Subscription {
     const { client, onFatal } = this.#options;
     for (let attempt = 0; this.#isUpdateWanted && !this.#isClosed; attempt++) {
       this.#isUpdateWanted = false;
+      const lookers = this.#lookers.splice(0);
       this.#contact.asked(this.#nowMs());
       try {
         await this.#updateOnce();
@@ -166,6 +181,10 @@ export class Subscription {
         }
         this.#contact.retrying(error, client.runtime, { operation: "looking up partitions" });
         this.#isUpdateWanted = true;
+      } finally {
+        for (const resolve of lookers) {
+          resolve();
+        }
       }
       this.#options.onChanged();
       if (this.#isUpdateWanted) {
@@ -247,12 +266,14 @@ export class Subscription {
       state.heldBy = heldBy;
       state.isPausedByUser = this.#options.isPaused(state);
       this.#states.set(name, state);
+      this.#options.onAdded(state);
       return state;
     }
     if (known.topicId !== topic.topicId) {
       this.#formerTopicIds.add(known.topicId);
       this.#options.discard(known);
       known.recreated(topic.topicId);
+      this.#options.onAdded(known);
     }
     return known;
   }

@@ -137,6 +137,7 @@ const runHabits: OptionHints = {
   mode: "that is for consumer({ ... })",
   partitionsConsumedConcurrently: "write concurrency",
   timeout: "write timeoutMs",
+  until: "that is for records() and batches(); a run ends by its signal",
 };
 
 export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {

@@ -29,6 +29,8 @@ import { type QueueConsumerConstructorOptions, readQueueOptions } from "./queue-
 import type { QueueRecord } from "./queue-record.js";
 import { type QueueContext, type QueueHandler, QueueRun } from "./queue-run.js";
 
+const loopHints = { until: "a queue has no position, so its loop ends by a signal only" };
+
 export class QueueWorker {
   /** The public object. A client closes its consumers through weak references to these. */
   readonly owner: object;
@@ -91,7 +93,7 @@ export class QueueWorker {
 
   async *records(options: IterationOptions): AsyncGenerator<QueueRecord, void, undefined> {
     const warn = warnerOf(this.context.link.client.runtime.logger);
-    const { signal } = readOptions(options, { signal: signalOption }, {}, warn);
+    const { signal } = readOptions(options, { signal: signalOption }, loopHints, warn);
     const loop = new QueueLoop(this.context);
     if (this.#begin(loop)) {
       try {

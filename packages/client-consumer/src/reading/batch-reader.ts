@@ -6,6 +6,7 @@ import {
   isBatchCrcValid,
   isMillraceError,
   MillraceError,
+  type Offset,
   RECORD_BATCH_HEADER_BYTES,
   type RecordBatch,
   readBatchHeader,
@@ -26,6 +27,8 @@ export interface BatchReaderOptions extends RecordFilter {
   readonly onCorrupt: "fail" | "skip";
   /** A batch that cannot be read was skipped. */
   onGap(gap: Gap): void;
+  /** The position has moved over offsets without a record to hand out. */
+  onPassed(state: PartitionState): void;
 }
 
 /**
@@ -69,13 +72,20 @@ export class BatchReader {
       if (header === undefined) {
         // The rest is less than a batch: it comes again with the next response.
         buffer.drop(turn, turn.chunk.bytes.length - turn.chunk.at);
+      } else if (header.baseOffset >= turn.state.stopOffset) {
+        this.#passTo(turn.state, turn.state.stopOffset);
       } else if (this.#isWorthReading(turn, header)) {
         return this.#open(turn, header);
       } else {
-        turn.state.handedOut(header.lastOffset + 1);
+        this.#passTo(turn.state, header.lastOffset + 1);
         buffer.drop(turn, header.sizeBytes);
       }
     }
+  }
+
+  #passTo(state: PartitionState, offset: Offset): void {
+    state.handedOut(offset);
+    this.#options.onPassed(state);
   }
 
   #readHeader({ state, chunk }: Turn): BatchHeader | undefined {
@@ -133,7 +143,7 @@ export class BatchReader {
       (error: unknown) => {
         if (generation === state.generation) {
           this.#notDecompressed(state, header, error);
-          state.handedOut(header.lastOffset + 1);
+          this.#passTo(state, header.lastOffset + 1);
         }
         return undefined;
       },

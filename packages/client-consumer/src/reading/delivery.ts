@@ -3,15 +3,10 @@
 // aborts. A loop that never waits for anything else gets a bounded number of bytes at a time, and
 // timers and sockets have a turn in between.
 
-import {
-  abortSignal,
-  type OptionTable,
-  onAbort,
-  optional,
-  readOptions,
-} from "@millrace/client-core";
+import { abortSignal, onAbort, optional } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, Clock } from "@millrace/runtime";
+import type { PartitionActivity } from "../partitions/consumer-health.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { BatchReader, OpenBatch } from "./batch-reader.js";
 
@@ -22,10 +17,6 @@ export interface IterationOptions {
 }
 
 export const signalOption = optional(abortSignal);
-
-const iterationOptions = {
-  signal: signalOption,
-} satisfies OptionTable<IterationOptions>;
 
 /**
  * Handed out before timers and sockets get a turn. Buffered records are delivered in microtasks, so
@@ -41,11 +32,21 @@ export interface LoopOwner {
   settle?(): void;
 }
 
+/** The bound of a loop with `until`. */
+export interface LoopBound {
+  /** Sets the partition's `stopOffset`. */
+  apply(state: PartitionState): void;
+  /** Returns the activity of a partition that the bound holds back; else undefined. */
+  activity(state: PartitionState): PartitionActivity | undefined;
+  /** Call it when nothing is left to hand out. @throws the reason why the bound is out of reach */
+  isReached(): boolean;
+  /** Lifts the bound. */
+  close(): void;
+}
+
 export interface DeliveryOptions {
   readonly reader: BatchReader;
   readonly clock: Pick<Clock, "defer">;
-  /** Receives warnings about unknown options of an iteration. */
-  readonly warn?: ((message: string) => void) | undefined;
   /** An iteration begins: records are wanted. */
   onDemand(): void;
   /** Pauses the partitions when other members may own them, because this process was suspended. */
@@ -57,6 +58,7 @@ export interface DeliveryOptions {
 export class Delivery {
   readonly #options: DeliveryOptions;
   #owner: LoopOwner | undefined;
+  #bound: LoopBound | undefined;
   /** They wait until nothing of some partitions is being worked on. */
   readonly #leavers = new Set<() => void>();
   #wake: (() => void) | undefined;
@@ -69,14 +71,14 @@ export class Delivery {
     this.#options = options;
   }
 
-  /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  readOptions(options: IterationOptions): IterationOptions {
-    return readOptions(options, iterationOptions, {}, this.#options.warn);
-  }
-
   /** An iteration is under way. */
   get isWanted(): boolean {
     return this.#owner !== undefined && !this.#isClosed && this.#error === undefined;
+  }
+
+  /** The bound of the running loop. */
+  get bound(): LoopBound | undefined {
+    return this.#bound;
   }
 
   get isClosed(): boolean {
@@ -84,7 +86,7 @@ export class Delivery {
   }
 
   /** @throws MillraceError `INVALID_ARGUMENT` while another iteration is under way. */
-  begin(owner: LoopOwner): void {
+  begin(owner: LoopOwner, createBound?: () => LoopBound): void {
     if (this.#owner === owner) {
       return;
     }
@@ -96,6 +98,7 @@ export class Delivery {
       );
     }
     this.#owner = owner;
+    this.#bound = this.#isClosed ? undefined : createBound?.();
     this.#options.onDemand();
   }
 
@@ -103,6 +106,7 @@ export class Delivery {
   end(owner: LoopOwner): void {
     if (this.#owner === owner) {
       this.#owner = undefined;
+      this.#liftBound();
       this.notify();
       this.checkLeavers();
     }
@@ -166,13 +170,14 @@ export class Delivery {
 
   close(): void {
     this.#isClosed = true;
+    this.#liftBound();
     this.notify();
   }
 
   /**
    * The next batch, as soon as there is one; undefined when there will be none: `signal` aborted,
-   * `owner` ended, or the consumer is closed. The same batch comes again until the partition's
-   * position has passed it.
+   * `owner` ended or has reached its bound, or the consumer is closed. The same batch comes again
+   * until the partition's position has passed it.
    * @throws MillraceError what ended the consumer, once nothing is left to hand out;
    *   `CORRUPT_RECORD`
    */
@@ -193,6 +198,9 @@ export class Delivery {
         if (this.#error !== undefined) {
           throw this.#error;
         }
+        if (this.#bound?.isReached() === true) {
+          return undefined;
+        }
         await this.#news(signal);
         continue;
       }
@@ -204,6 +212,11 @@ export class Delivery {
       }
     }
     return undefined;
+  }
+
+  #liftBound(): void {
+    this.#bound?.close();
+    this.#bound = undefined;
   }
 
   #nextTurn(): Promise<void> {

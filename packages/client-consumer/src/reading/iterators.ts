@@ -7,7 +7,12 @@ import type { ConsumerBatch } from "../consumer-batch.js";
 import type { ConsumerRecord } from "../consumer-record.js";
 import type { PartitionState } from "../partitions/partition-state.js";
 import type { OpenBatch } from "./batch-reader.js";
-import type { Delivery, IterationOptions, LoopOwner } from "./delivery.js";
+import type { Delivery, IterationOptions, LoopBound, LoopOwner } from "./delivery.js";
+
+export interface LoopOptions extends IterationOptions {
+  /** Called when the loop starts; undefined for a loop without `until`. */
+  readonly createBound: (() => LoopBound) | undefined;
+}
 
 /**
  * Keeps calls of `next` that do not wait for each other in order, and the iteration's end final.
@@ -15,14 +20,16 @@ import type { Delivery, IterationOptions, LoopOwner } from "./delivery.js";
 abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   readonly #delivery: Delivery;
   readonly #signal: AbortSignalLike | undefined;
+  readonly #createBound: LoopOptions["createBound"];
   /** Calls of `next` that are not answered, and the last of them. */
   #waitingCount = 0;
   #last: Promise<unknown> = Promise.resolve();
   #isDone = false;
 
-  constructor(delivery: Delivery, options: IterationOptions) {
+  constructor(delivery: Delivery, options: LoopOptions) {
     this.#delivery = delivery;
-    this.#signal = delivery.readOptions(options).signal;
+    this.#signal = options.signal;
+    this.#createBound = options.createBound;
   }
 
   [Symbol.asyncIterator](): this {
@@ -87,7 +94,7 @@ abstract class Iteration<T> implements AsyncIterableIterator<T>, LoopOwner {
   async #step(): Promise<IteratorResult<T, undefined>> {
     try {
       while (!this.#isDone) {
-        this.#delivery.begin(this);
+        this.#delivery.begin(this, this.#createBound);
         const value = this.#advance();
         if (value !== undefined) {
           return { done: false, value };

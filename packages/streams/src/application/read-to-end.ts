@@ -2,17 +2,9 @@
 
 import { Consumer, type ConsumerBatch } from "@millrace/client-consumer";
 import { epochBefore } from "@millrace/client-consumer/internal";
-import {
-  AbortSource,
-  type ClusterClient,
-  onAbort,
-  throwIfAborted,
-  underSignal,
-} from "@millrace/client-core";
+import { type ClusterClient, throwIfAborted, underSignal } from "@millrace/client-core";
 import type { AbortSignalLike } from "@millrace/runtime";
 
-/** The position also moves without a record, past transaction markers. */
-const POLL_MS = 10;
 const PREFETCH_BYTES = 4 * 2 ** 20;
 
 export interface ReadOptions {
@@ -42,26 +34,11 @@ export async function readToEnd(client: ClusterClient, options: ReadOptions): Pr
     return offset;
   }
   await using consumer = new Consumer({ ...reading, maxPrefetchBytes: PREFETCH_BYTES });
-  const done = new AbortSource();
-  const stopListening = onAbort(signal, () => done.abort("the read was aborted"));
-  const position = (): number => consumer.positions()[0]?.offset ?? offset;
-  const poll = (): void => {
-    if (position() >= end) {
-      done.abort("the end is reached");
-    } else {
-      timer = client.runtime.clock.setTimer(POLL_MS, poll);
-    }
-  };
-  let timer = client.runtime.clock.setTimer(POLL_MS, poll);
-  try {
-    for await (const batch of consumer.batches({ signal: done.signal })) {
-      throwIfAborted(signal);
-      onBatch(batch, end, epochBefore(consumer, batch, batch.lastOffset + 1));
-    }
-  } finally {
-    timer.cancel();
-    stopListening();
+  const until = [{ topic, partition, offset: end }];
+  for await (const batch of consumer.batches({ signal, until })) {
+    throwIfAborted(signal);
+    onBatch(batch, end, epochBefore(consumer, batch, batch.lastOffset + 1));
   }
   throwIfAborted(signal);
-  return position();
+  return consumer.position(topic, partition) ?? end;
 }

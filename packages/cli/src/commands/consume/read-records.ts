@@ -6,7 +6,6 @@ import { usageError } from "../../cli-error.js";
 import type { CommandContext } from "../../context.js";
 import type { StartPosition } from "../../parse.js";
 import type { Obstacle, Waiting } from "../../terminal/waiting.js";
-import { EndOfLog } from "./end-of-log.js";
 import { RecordDecoding } from "./record-decoding.js";
 import type { RecordSink } from "./record-printer.js";
 
@@ -29,11 +28,6 @@ export interface ReadRequest {
   readonly waiting: Waiting;
   readonly onBatch: () => void;
 }
-
-/**
- * A range without records (a repaired or compacted one) moves positions though no batch arrives.
- */
-const POSITION_CHECK_MS = 200;
 
 /** At most `max` records; without it all of them. */
 class RecordQuota {
@@ -69,51 +63,26 @@ export function obstacleOf(consumer: Pick<Consumer, "health">): Obstacle | undef
 async function readInto(
   context: CommandContext,
   consumer: Consumer,
-  {
-    decoding,
-    end,
-    request,
-  }: {
-    readonly decoding: RecordDecoding | undefined;
-    readonly end: EndOfLog | undefined;
-    readonly request: ReadRequest;
-  },
+  decoding: RecordDecoding | undefined,
+  { onBatch, options, sink, topic }: ReadRequest,
 ): Promise<void> {
-  const { onBatch, options, sink, topic } = request;
+  const { signal } = context;
   const quota = new RecordQuota(options.max);
-  const done = new AbortController();
-  const isEndReached = (): boolean => {
-    for (const { partition, offset } of consumer.positions()) {
-      end?.passed(partition, offset);
-    }
-    return end?.isReached === true;
-  };
-  if (isEndReached()) {
-    return;
-  }
-  const check = (): void => void (isEndReached() && done.abort());
-  const timer = end === undefined ? undefined : setInterval(check, POSITION_CHECK_MS);
-  const signal = AbortSignal.any([context.signal, done.signal]);
-  try {
-    for await (const batch of consumer.batches({ signal })) {
-      const records = [...quota.take(batch)];
-      await sink.write((await decoding?.decode(records)) ?? records);
-      const written = records.at(-1)?.offset ?? -1;
-      onBatch();
-      end?.passed(batch.partition, batch.lastOffset + 1);
-      if (quota.isUsedUp || end?.isReached) {
-        const { partition } = batch;
-        // The loop ends before it asks for more, which would say that the batch is processed.
-        await (options.group !== undefined &&
-          written >= 0 &&
-          consumer.commit([{ topic, partition, offset: written + 1 }]));
-        break;
+  const until = options.untilEnd ? "end" : undefined;
+  for await (const batch of consumer.batches({ signal, until })) {
+    const records = [...quota.take(batch)];
+    await sink.write((await decoding?.decode(records)) ?? records);
+    const written = records.at(-1)?.offset ?? -1;
+    onBatch();
+    if (quota.isUsedUp) {
+      // The loop ends before it asks for more, which would say that the batch is processed.
+      if (options.group !== undefined && written >= 0) {
+        await consumer.commit([{ topic, partition: batch.partition, offset: written + 1 }]);
       }
+      break;
     }
-  } finally {
-    clearInterval(timer);
   }
-  context.signal.throwIfAborted();
+  signal.throwIfAborted();
 }
 
 async function checkPartitions(
@@ -159,14 +128,10 @@ export async function readRecords(
   });
   consumer.on("gap", ({ message }) => terminal.note(terminal.noteColors.yellow(message)));
   waiting.watch(() => obstacleOf(consumer));
-  // Looking up where to begin and to end waits for the leaders, without end.
+  // Looking up where to begin waits for the leaders, without end.
   const leave = (): void => void consumer.close();
   signal.addEventListener("abort", leave, { once: true });
   await consumer.ready();
-  const ends = options.untilEnd
-    ? await client.retry(() => consumer.endOffsets(), { signal })
-    : undefined;
-  const end = ends && new EndOfLog(ends.map(({ offset, partition }) => [partition, offset]));
   signal.removeEventListener("abort", leave);
   signal.throwIfAborted();
   if (from === "latest" && group === undefined && terminal.isTerminal && !options.untilEnd) {
@@ -174,7 +139,7 @@ export async function readRecords(
     terminal.note(terminal.noteColors.dim(hint));
   }
   const decoding = options.raw ? undefined : new RecordDecoding(context, client);
-  await readInto(context, consumer, { decoding, end, request });
+  await readInto(context, consumer, decoding, request);
   // The record that ends the command may be the first after a wait.
   waiting.look();
 }

@@ -37,8 +37,8 @@ export interface ReadOptions {
 
 /** Ranges up to this length are fetched in small responses. */
 const SHORT_RANGE = 400;
-/** A range may end in offsets without a record, so a timer checks the positions too. */
-const CHECK_INTERVAL_MS = 50;
+/** How often the health of the open ranges is checked. */
+const CHECK_INTERVAL_MS = 500;
 /** A leader election takes less time than this. */
 const STALLED_MS_MAX = 6_000;
 const SILENCE_MS_MAX = 30_000;
@@ -57,17 +57,17 @@ export async function readRanges(options: ReadOptions): Promise<RangeReading> {
     ...(isShort ? { maxPartitionBytes: 128 * 1024, maxPrefetchBytes: 1024 * 1024 } : {}),
   });
   const progress = new Progress(consumer, topic, ranges);
+  const until = ranges.map(({ partition, to }) => ({ topic, partition, offset: to }));
   const timer = setInterval(() => progress.check(), CHECK_INTERVAL_MS);
   try {
     const stop = signal ? AbortSignal.any([signal, progress.signal]) : progress.signal;
-    for await (const batch of consumer.batches({ signal: stop })) {
-      const end = progress.endOf(batch.partition);
-      const records = end === 0 ? [] : [...batch].filter(({ offset }) => offset < end);
+    for await (const batch of consumer.batches({ signal: stop, until })) {
+      const records = [...batch];
       await options.prepare?.(records);
       for (const record of records) {
         onRecord(record);
       }
-      progress.advance(batch.partition, batch.lastOffset + 1);
+      progress.lastBatchMs = Date.now();
     }
     return progress;
   } finally {
@@ -76,15 +76,16 @@ export async function readRanges(options: ReadOptions): Promise<RangeReading> {
   }
 }
 
+/** Counts corrupt records, and gives up the ranges that cannot be read. */
 class Progress implements RangeReading {
   readonly failures: ReadFailure[] = [];
   corruptRecords = 0;
+  lastBatchMs = Date.now();
   readonly #consumer: Consumer;
   readonly #topic: string;
-  /** The end of each unfinished range, by partition. */
+  /** The end of each open range, by partition. */
   readonly #ends: Map<number, number>;
   readonly #finished = new AbortController();
-  #lastBatchMs = Date.now();
 
   constructor(consumer: Consumer, topic: string, ranges: readonly Range[]) {
     this.#consumer = consumer;
@@ -92,32 +93,21 @@ class Progress implements RangeReading {
     this.#ends = new Map(ranges.map(({ partition, to }) => [partition, to]));
     consumer.on("gap", ({ fromOffset, partition, reason, toOffset }) => {
       if (reason === "corrupt") {
-        this.corruptRecords += Math.max(0, Math.min(toOffset, this.endOf(partition)) - fromOffset);
+        const end = Math.min(toOffset, this.#ends.get(partition) ?? 0);
+        this.corruptRecords += Math.max(0, end - fromOffset);
       }
     });
   }
 
-  /** Aborts when no range is left. */
+  /** Aborts when the last open range has failed. */
   get signal(): AbortSignal {
     return this.#finished.signal;
   }
 
-  /** Returns 0 for a finished range. */
-  endOf(partition: number): number {
-    return this.#ends.get(partition) ?? 0;
-  }
-
-  advance(partition: number, position: number): void {
-    this.#lastBatchMs = Date.now();
-    if (position >= this.endOf(partition)) {
-      this.#finish(partition);
-    }
-  }
-
   check(): void {
     for (const { offset, partition } of this.#consumer.positions()) {
-      if (offset >= this.endOf(partition)) {
-        this.#finish(partition);
+      if (offset >= (this.#ends.get(partition) ?? 0)) {
+        this.#ends.delete(partition);
       }
     }
     for (const health of this.#consumer.health().partitions) {
@@ -128,26 +118,21 @@ class Progress implements RangeReading {
         );
       }
     }
-    if (Date.now() - this.#lastBatchMs >= SILENCE_MS_MAX) {
+    if (Date.now() - this.lastBatchMs >= SILENCE_MS_MAX) {
       this.#fail(this.#ends.keys(), `no response within ${SILENCE_MS_MAX / 1000} s`);
     }
   }
 
   #fail(partitions: Iterable<number>, reason: string): void {
     for (const partition of [...partitions].filter((each) => this.#ends.has(each))) {
+      const end = this.#ends.get(partition) as number;
+      this.#ends.delete(partition);
       this.failures.push({ partition, reason });
-      this.#finish(partition);
-    }
-  }
-
-  #finish(partition: number): void {
-    if (!this.#ends.delete(partition)) {
-      return;
-    }
-    if (this.#ends.size === 0) {
-      this.#finished.abort();
-    } else if (this.#consumer.partitions().some((each) => each.partition === partition)) {
-      this.#consumer.pause([{ topic: this.#topic, partition }]);
+      if (this.#ends.size === 0) {
+        this.#finished.abort();
+      } else if (this.#consumer.partitions().some((each) => each.partition === partition)) {
+        this.#consumer.seek(this.#topic, partition, end);
+      }
     }
   }
 }

@@ -20,10 +20,10 @@ function topicOf(times: readonly (readonly number[])[], dead?: number) {
   };
   const consumer = ({ partitions = [] }: ConsumerOptions): Consumer =>
     ({
-      async *batches({ signal }: { signal: AbortSignal }) {
-        for (const { offset: from = 0, partition } of partitions) {
-          const end = partition === dead ? 0 : (times[partition]?.length ?? 0);
-          // A batch ends where the producer ended it, not where the reader wants.
+      async *batches({ signal, until }: { signal: AbortSignal; until: { offset: number }[] }) {
+        for (const [index, { offset: from = 0, partition }] of partitions.entries()) {
+          const length = partition === dead ? 0 : (times[partition]?.length ?? 0);
+          const end = Math.min(length, until[index]?.offset ?? 0);
           for (let offset = from; offset < end; offset += 7) {
             const lastOffset = Math.min(end, offset + 7) - 1;
             const records = Array.from({ length: lastOffset - offset + 1 }, (_, index) => {
@@ -33,7 +33,7 @@ function topicOf(times: readonly (readonly number[])[], dead?: number) {
             yield Object.assign(records, { topic: "t", partition, lastOffset });
           }
         }
-        if (!signal.aborted) {
+        if (partitions.some(({ partition }) => partition === dead) && !signal.aborted) {
           await new Promise((resolve) => signal.addEventListener("abort", resolve));
         }
       },
@@ -45,7 +45,7 @@ function topicOf(times: readonly (readonly number[])[], dead?: number) {
       health: () => ({
         partitions: [{ partition: dead, state: "stalled", stalledMs: 60_000, reason: "refused" }],
       }),
-      pause() {},
+      seek() {},
       close: async () => {},
     }) as unknown as Consumer;
   const ranges: Range[] = times.map(({ length }, partition) => ({

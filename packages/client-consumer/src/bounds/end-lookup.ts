@@ -1,0 +1,116 @@
+// Turns `until` into one offset for each partition of the consumer's topics. A member of a group looks
+// up the partitions of the others too, so a rebalance does not move the bound.
+
+import { MillraceError, type Offset } from "@millrace/protocol";
+import type { ClusterPort } from "../cluster-port.js";
+import type { ConsumerConfig } from "../consumer-config.js";
+import { type GroupTopic, GroupTopics } from "../groups/group-topics.js";
+import { PartitionState } from "../partitions/partition-state.js";
+import { StartFinder } from "../partitions/start-finder.js";
+import { type EndPosition, isOffsetList } from "./until.js";
+
+export class EndLookup {
+  /**
+   * One probe for each bounded partition, by the partition's key; undefined until the topics are
+   * known. A probe's position is the bound, which is found in the same way as a start.
+   */
+  probes: ReadonlyMap<string, PartitionState> | undefined;
+  readonly #client: ClusterPort;
+  readonly #config: ConsumerConfig;
+  readonly #until: EndPosition;
+
+  constructor(client: ClusterPort, config: ConsumerConfig, until: EndPosition) {
+    this.#client = client;
+    this.#config = config;
+    this.#until = until;
+  }
+
+  /** Whether the bounds come from the partitions' logs, and not from the caller. */
+  get dependsOnLog(): boolean {
+    return this.#until === "end" || "timestamp" in this.#until;
+  }
+
+  /** Returns 0 for a partition that the loop does not read, and undefined while the bound is unknown. */
+  boundOf({ key }: PartitionState): Offset | undefined {
+    const probe = this.probes?.get(key);
+    if (probe === undefined) {
+      return this.probes === undefined ? undefined : 0;
+    }
+    return probe.isStarted ? probe.position : undefined;
+  }
+
+  /**
+   * Makes one attempt to find the open bounds. Returns whether all are known.
+   * @throws MillraceError what a request throws; as `refresh`
+   */
+  async find(): Promise<boolean> {
+    await this.refresh();
+    const probes = [...(this.probes?.values() ?? [])];
+    const finder = new StartFinder({ client: this.#client, config: this.#config, onGap() {} });
+    await finder.find(probes);
+    return probes.every(({ isStarted }) => isStarted);
+  }
+
+  /**
+   * Asks for the topics and their leaders.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION` for a deleted topic, even if it exists again;
+   *   `INVALID_ARGUMENT` for an offset of a partition that the consumer never reads
+   */
+  async refresh(): Promise<void> {
+    const { group, partitions, topics: named } = this.#config;
+    const names = [...new Set([...named, ...partitions.map(({ topic }) => topic)])];
+    const topics = await new GroupTopics(this.#client).look(names, group);
+    const byName = new Map(topics.map((topic) => [topic.name, topic]));
+    this.probes ??= new Map(this.#createProbes(topics).map((probe) => [probe.key, probe]));
+    for (const probe of this.probes.values()) {
+      const topic = byName.get(probe.topic);
+      if (topic?.topicId !== probe.topicId) {
+        throw deletedError(probe.topic);
+      }
+      const leader = topic.partitions[probe.partition];
+      if (leader !== undefined) {
+        probe.follow(leader);
+      }
+    }
+  }
+
+  #createProbes(topics: readonly GroupTopic[]): PartitionState[] {
+    const until = this.#until;
+    const chosen = new Set(this.#config.partitions.map(nameOf));
+    const all = topics
+      .flatMap(({ name, partitions, topicId }) =>
+        partitions.map(({ partition }) => new PartitionState(name, topicId, partition)),
+      )
+      .filter((probe) => chosen.size === 0 || chosen.has(nameOf(probe)));
+    if (!isOffsetList(until)) {
+      for (const probe of all) {
+        probe.restart(until === "end" ? "latest" : until);
+      }
+      return all;
+    }
+    const byName = new Map(all.map((probe) => [nameOf(probe), probe]));
+    return until.map(({ offset, partition, topic, topicId }) => {
+      const probe = byName.get(nameOf({ topic, partition }));
+      if (probe === undefined) {
+        const message = `until: the consumer does not read ${topic}-${partition}; leave it out`;
+        const details = { topic, partition };
+        throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false, details });
+      }
+      if (topicId !== undefined && topicId !== probe.topicId) {
+        throw deletedError(topic);
+      }
+      probe.arriveAt(offset);
+      return probe;
+    });
+  }
+}
+
+const nameOf = ({ topic, partition }: { topic: string; partition: number }): string =>
+  `${topic}-${partition}`;
+
+const deletedError = (topic: string): MillraceError =>
+  new MillraceError(
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    `the topic ${topic} was deleted before the loop had reached its bound`,
+    { retriable: false, details: { topic } },
+  );
