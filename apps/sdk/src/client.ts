@@ -42,7 +42,7 @@ import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime, Logger } from "@millrace/runtime";
 import { Children, closeBudget } from "./children.js";
 import { createOutlet } from "./dead-letter-outlet.js";
-import { type ConsoleLike, loggerOf, loggerRule } from "./logger-option.js";
+import { type ConsoleLike, type LineLogger, loggerOf, loggerRule } from "./logger-option.js";
 import { PendingWork } from "./pending-work.js";
 import { Table, type TableOptions } from "./table/table.js";
 import {
@@ -52,16 +52,17 @@ import {
   tracedClient,
   tracingRule,
 } from "./tracing.js";
-import { Topic, type TopicTypes } from "./typed/topic.js";
-import { isQueue } from "./typed/typed-queue.js";
+import { resolveTopic, Topic, type TopicKey, type TopicTypes } from "./typed/topic.js";
+import type { TypedConsumer, TypedConsumerOptions } from "./typed/typed-consumer.js";
+import { isQueue, type TypedQueueConsumer, type TypedQueueOptions } from "./typed/typed-queue.js";
 
 /** Options of a client. */
 export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
   /**
-   * The logger: pino's, or `console`, which receives level info and above. Default: standard error,
-   * or the browser's console. A healthy client logs nothing.
+   * The logger: pino's; or `console` or NestJS', which receive level info and above. Default: standard
+   * error, or the browser's console. A healthy client logs nothing.
    */
-  readonly logger?: Logger | ConsoleLike | undefined;
+  readonly logger?: Logger | ConsoleLike | LineLogger | undefined;
   /**
    * Replaces the platform altogether: clock, network, randomness, compression. Default: the
    * platform's own.
@@ -113,6 +114,15 @@ const millraceOptions = {
   tls: optional(objectOf<TlsOptions>(tlsOptions)),
   tracing: optional(tracingRule),
 } satisfies OptionTable<MillraceOptions>;
+
+/**
+ * Returns whether the options leave the address to the environment. An unknown option may be a
+ * misnamed address, which must not lead to another broker.
+ */
+export const omitsBootstrap = (options: unknown): options is object =>
+  Object.prototype.toString.call(options) === "[object Object]" &&
+  !("bootstrap" in Object(options)) &&
+  Object.keys(Object(options)).every((name) => name in millraceOptions);
 
 /** Keys of a topic whose types say nothing of them. */
 type AnyKey = Uint8Array | null;
@@ -229,6 +239,14 @@ export abstract class Client implements AsyncDisposable {
     return await this.#transactions.run(callback, options);
   }
 
+  /** Creates a worker of a queue on a typed topic, as the topic's `consumer` does. */
+  consumer<KeyIn, KeyOut, ValueIn, ValueOut>(
+    options: TypedQueueOptions & { readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut> },
+  ): TypedQueueConsumer<KeyOut, ValueOut>;
+  /** Creates a consumer of a typed topic, as the topic's `consumer` does. */
+  consumer<KeyIn, KeyOut, ValueIn, ValueOut>(
+    options: TypedConsumerOptions & { readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut> },
+  ): TypedConsumer<KeyOut, ValueOut>;
   /**
    * Creates a worker of a queue. Any number of them share a partition.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
@@ -239,7 +257,12 @@ export abstract class Client implements AsyncDisposable {
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
   consumer(options: ConsumerOptions): Consumer;
-  consumer(options: ConsumerOptions | QueueConsumerOptions): Consumer | QueueConsumer {
+  consumer(given: object): object {
+    const options = copyOptions<ConsumerOptions>(given);
+    const { topics, ...rest } = options;
+    if (topics instanceof Topic) {
+      return Topic.consumerOn(this, topics, rest as TypedConsumerOptions);
+    }
     this.#outlet ??= createOutlet({
       admin: () => this.admin(),
       producer: (producerOptions) => this.#createProducer(producerOptions, true),
@@ -253,7 +276,7 @@ export abstract class Client implements AsyncDisposable {
         (({ record, ...attempt }, work) =>
           tracing.by.traceAttempt(record, work, { ...tracing.about, ...attempt })),
     };
-    const all = { ...copyOptions(options), ...surroundings, client: this.#openForReaders };
+    const all = { ...options, ...surroundings, client: this.#openForReaders };
     return this.#readers.add(isQueue(all) ? new QueueConsumer(all) : new Consumer(all));
   }
 
@@ -269,6 +292,16 @@ export abstract class Client implements AsyncDisposable {
     return new Topic(this, name, types, this.#lookUps);
   }
 
+  /** Opens the table of a typed topic. Its keys are text, unless the topic has a `key` codec. */
+  table<KeyIn, KeyOut, ValueIn, ValueOut>(
+    topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
+    options?: Pick<TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>, "onInvalid">,
+  ): Table<
+    TopicKey<KeyIn, KeyOut, Exclude<KeyIn, null>, string>,
+    TopicKey<KeyIn, KeyOut, Exclude<KeyOut, null>, string>,
+    Exclude<ValueIn, null>,
+    Exclude<ValueOut, null>
+  >;
   /**
    * Opens a table: the latest value of each key of a topic, in memory and kept current. Await its
    * `ready()` before the first read. The call does not create the topic.
@@ -276,12 +309,13 @@ export abstract class Client implements AsyncDisposable {
    */
   table<ValueIn = unknown, ValueOut = ValueIn, KeyIn = string, KeyOut = KeyIn>(
     name: string,
-    options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut> = {},
-  ): Table<KeyIn, KeyOut, ValueIn, ValueOut> {
-    const { metadata, runtime } = this.#openForReaders;
-    return this.#readers.add(
-      new Table(this, { metadata, runtime, lookUps: this.#lookUps }, name, options),
-    );
+    options?: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
+  ): Table<KeyIn, KeyOut, ValueIn, ValueOut>;
+  table(topic: string | { readonly name: string }, options: object = {}): object {
+    const cluster = this.#openForReaders;
+    const { codecs, name } = resolveTopic(topic, options);
+    const all = codecs === undefined ? options : { ...copyOptions(options), ...codecs };
+    return this.#readers.add(new Table(this, { cluster, lookUps: this.#lookUps }, name, all));
   }
 
   /**

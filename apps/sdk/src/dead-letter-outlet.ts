@@ -85,8 +85,12 @@ async function createTopic(
   const bytes = Math.max(MAX_MESSAGE_BYTES_DEFAULT, ...limits) + STORY_BYTES;
   const admin = client.admin();
   try {
-    await admin.createTopic(topic, { ifNotExists: true, config: { [LIMIT]: bytes } });
+    await admin.createTopic(topic, { config: { [LIMIT]: bytes } });
   } catch (error) {
+    // An existing topic may have any limit, because `raiseLimit` adjusts it.
+    if (hasCode(error, "TOPIC_ALREADY_EXISTS")) {
+      return;
+    }
     // A user that may not create the topic can still write to an existing one.
     if (!hasCode(error, "TOPIC_AUTHORIZATION_FAILED")) {
       throw error;

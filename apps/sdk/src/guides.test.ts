@@ -36,6 +36,7 @@ function examplesIn(path: string): Example[] {
 const guides = [
   "producing",
   "consuming",
+  "ways-to-consume",
   "retries",
   "queues",
   "transactions",
@@ -69,7 +70,9 @@ beforeAll(async () => {
 beforeEach(async () => {
   await using client = new millrace.Millrace({ bootstrap: server.url, logger: silentLogger });
   for (const topic of ["invoices", "orders", "typed-orders", "payments", "payments-dead"]) {
-    await client.admin().createTopic(topic, { ifNotExists: true });
+    await client
+      .admin()
+      .createTopic(topic, { ifNotExists: true, partitions: topic === "orders" ? 3 : 1 });
   }
   const values = Array.from({ length: 12 }, (_, id) => JSON.stringify({ id }));
   await client.producer().send(values.map((value) => ({ topic: "orders", key: "k", value })));

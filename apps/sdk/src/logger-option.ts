@@ -1,4 +1,4 @@
-// The option `logger`: a structured logger, or the platform's console.
+// The option `logger`: a structured logger, the platform's console, or NestJS' logger.
 
 import { rule } from "@millrace/client-core";
 import { type Clock, createConsoleLogger, type Logger } from "@millrace/runtime";
@@ -11,19 +11,29 @@ export interface ConsoleLike {
   error(line: string): void;
 }
 
+/** NestJS' `Logger` or `LoggerService`, whose `log` is the level info. */
+export interface LineLogger {
+  log(line: string): unknown;
+  warn(line: string): unknown;
+  error(line: string): unknown;
+}
+
+export type AnyLogger = Logger | ConsoleLike | LineLogger;
+
 const has = (value: unknown, names: readonly string[]): boolean =>
   names.every((name) => typeof Object(value)[name] === "function");
-const isLogger = (value: unknown): value is Logger => has(value, ["trace", "fatal", "child"]);
+const isLogger = (value: unknown): value is Logger =>
+  has(value, ["trace", "debug", "info", "fatal", "child"]);
 
-export const loggerRule = rule<Logger | ConsoleLike>(
-  "a logger with trace() to fatal() and child(), such as pino's, or console",
-  (value) => has(value, ["debug", "info", "warn", "error"]),
+export const loggerRule = rule<AnyLogger>(
+  "a logger with info() or log(), warn() and error(), such as pino's, NestJS' or console",
+  (value) => has(value, ["warn", "error"]) && (has(value, ["info"]) || has(value, ["log"])),
 );
 
 /** One for each console: clients that share a log tell it each trouble once. */
-const loggers = new WeakMap<ConsoleLike, Logger>();
+const loggers = new WeakMap<ConsoleLike | LineLogger, Logger>();
 
-export function loggerOf(given: Logger | ConsoleLike, clock: Pick<Clock, "nowMs">): Logger {
+export function loggerOf(given: AnyLogger, clock: Pick<Clock, "nowMs">): Logger {
   if (isLogger(given)) {
     return given;
   }
@@ -32,13 +42,19 @@ export function loggerOf(given: Logger | ConsoleLike, clock: Pick<Clock, "nowMs"
   return logger;
 }
 
-function consoleLogger(given: ConsoleLike, clock: Pick<Clock, "nowMs">): Logger {
-  const names = { trace: "debug", debug: "debug", info: "info", warn: "warn" } as const;
+function consoleLogger(given: ConsoleLike | LineLogger, clock: Pick<Clock, "nowMs">): Logger {
   return createConsoleLogger({
     level: "info",
     format: "text",
     nowMs: () => clock.nowMs(),
-    write: (line, level) =>
-      given[level === "error" || level === "fatal" ? "error" : names[level]](line),
+    write(line, level) {
+      if (level !== "info") {
+        given[level === "warn" ? "warn" : "error"](line);
+      } else if ("info" in given) {
+        given.info(line);
+      } else {
+        given.log(line);
+      }
+    },
   });
 }

@@ -138,6 +138,8 @@ export {
   type TransactionHandler,
   type Work,
 } from "@millrace/client-consumer";
+// Durations
+export type { Duration } from "@millrace/client-core";
 // Producer
 export {
   type CloseOptions,
@@ -189,10 +191,10 @@ export {
 export type { AbortSignalLike, ClientRuntime, CompressionCodec, Logger } from "@millrace/runtime";
 // The client
 export type { MillraceOptions, TlsOptions } from "./client.js";
-export type { ConsoleLike } from "./logger-option.js";
+export type { ConsoleLike, LineLogger } from "./logger-option.js";
 // Topics with types
 export type { TableChange } from "./table/rows.js";
-export type { Table, TableOptions, TableWaitOptions } from "./table/table.js";
+export type { Table, TableEvents, TableOptions, TableWaitOptions } from "./table/table.js";
 // Tracing
 export type { TracedAttempt, TracedClient, TracedSend, Tracing } from "./tracing.js";
 export { cbor } from "./typed/cbor-serde.js";
@@ -207,7 +209,8 @@ export {
   text,
 } from "./typed/serde.js";
 export type { Issue, StandardSchema } from "./typed/standard-schema.js";
-export type { Topic, TopicTypes } from "./typed/topic.js";
+export type { Topic, TopicKey, TopicTypes } from "./typed/topic.js";
+export type { TypedBatch } from "./typed/typed-batch.js";
 export type { OnInvalid, TypedConsumer, TypedConsumerOptions } from "./typed/typed-consumer.js";
 export type { TypedProducer } from "./typed/typed-producer.js";
 export type {

@@ -1,13 +1,18 @@
 // The options of an `Admin`.
 
-import { type ClusterClientOptions, type OptionTable, withDefault } from "@millrace/client-core";
+import {
+  type ClusterClientOptions,
+  type Duration,
+  type OptionTable,
+  withDefault,
+} from "@millrace/client-core";
 import * as takes from "./arguments.js";
 import type { ClusterPort } from "./cluster-port.js";
 
 /** The options that all calls of one admin client share. */
 export interface AdminOptions {
   /** The timeout of each call, including its retries. Default 60 s. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /**

@@ -18,7 +18,8 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
-import { aclOperations, type TokenRight } from "@millrace/protocol";
+import { duration, plainSetting } from "@millrace/client-core/internal";
+import { aclOperations, reasonOf, type TokenRight } from "@millrace/protocol";
 import type { CallOptions } from "./calls/item-outcomes.js";
 import type { NodeStatsOptions } from "./cluster/stats.js";
 import type { GroupTarget } from "./groups/group-progress.js";
@@ -32,7 +33,7 @@ const INT32_MAX = 0x7fffffff;
 const partition = integerFrom(0, INT32_MAX);
 const configKeys = listOf(textOf("a configuration key"));
 
-export const timeout = numberFrom(0, INT32_MAX);
+export const timeout = duration(numberFrom(0, INT32_MAX));
 export const groupId = textOf("a group's name");
 export const topicName = textOf("a topic's name");
 export const topicNames = listOf(topicName);
@@ -109,8 +110,19 @@ const configValues: Rule<Readonly<Record<string, ConfigValue>>> = (value, name) 
     throw refusal(mismatch(name, 'an object such as { "retention.ms": 1000 }', value));
   }
   const entries = Object.entries(value);
-  return Object.fromEntries(entries.map(([key, one]) => [key, configValue(one, `${name}.${key}`)]));
+  return Object.fromEntries(
+    entries.map(([key, one]) => [key, withoutUnit(key, configValue(one, `${name}.${key}`), name)]),
+  );
 };
+
+/** Brokers take plain numbers, so `"7d"` and `"1GiB"` are converted here. */
+function withoutUnit(key: string, value: ConfigValue, name: string): ConfigValue {
+  try {
+    return typeof value === "string" ? plainSetting(key, value) : value;
+  } catch (error) {
+    throw refusal(`${name}.${reasonOf(error)}`);
+  }
+}
 
 const topicSettings = {
   // The broker validates the value: -1 is its default.

@@ -3,6 +3,7 @@
 import {
   type ClusterClientOptions,
   type ConfigOf,
+  type Duration,
   integerFrom,
   listOf,
   mismatch,
@@ -19,6 +20,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import type { Offset, TopicId } from "@millrace/protocol";
 import type { ClusterPort } from "./cluster-port.js";
 import {
@@ -84,7 +86,7 @@ export interface ConsumerOptions extends GroupOptions {
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
   /** Time that the broker may hold a fetch while it waits for records. Default 500. */
-  readonly maxWaitMs?: number | undefined;
+  readonly maxWaitMs?: Duration | undefined;
   /** The broker responds to a fetch once it has this many bytes. Default 1. */
   readonly minBytes?: number | undefined;
   /** Maximum bytes of a fetch response. Default 8 MiB. */
@@ -99,18 +101,18 @@ export interface ConsumerOptions extends GroupOptions {
   /** A compressed batch that grows beyond this is refused as corrupt. Default 64 MiB. */
   readonly maxDecompressedBytes?: number | undefined;
   /** How often to look for new partitions, and for topics that are gone. Default 30,000. */
-  readonly metadataRefreshMs?: number | undefined;
+  readonly metadataRefreshMs?: Duration | undefined;
   /** Timeout of each request, in addition to `maxWaitMs`. Default 30,000. */
-  readonly requestTimeoutMs?: number | undefined;
+  readonly requestTimeoutMs?: Duration | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
-  readonly retryBackoffMs?: number | undefined;
+  readonly retryBackoffMs?: Duration | undefined;
   /** Largest delay between attempts. Default 1,000. */
-  readonly retryBackoffMaxMs?: number | undefined;
+  readonly retryBackoffMaxMs?: Duration | undefined;
 }
 
 const SIZE_MAX = 0x7fffffff;
 const size = integerFrom(1, SIZE_MAX);
-const delay = integerFrom(1, SIZE_MAX);
+const delay = duration(integerFrom(1, SIZE_MAX));
 
 const name = rule<string>("a topic's name", (value) => typeof value === "string" && value !== "");
 const names = listOf(name);
@@ -159,13 +161,13 @@ export const consumerOptions = {
   onCorrupt: withDefault(oneOf("fail", "skip"), "fail"),
   onExpired: withDefault(oneOf("skip", "deliver"), "skip"),
   checkCrcs: withDefault(trueOrFalse, true),
-  maxWaitMs: withDefault(integerFrom(0, 600_000), 500),
+  maxWaitMs: withDefault(duration(integerFrom(0, 600_000)), 500),
   minBytes: withDefault(integerFrom(0, SIZE_MAX), 1),
   maxBytes: withDefault(size, 8 * 1024 * 1024),
   maxPartitionBytes: optional(size),
   maxPrefetchBytes: withDefault(integerFrom(1, Number.MAX_SAFE_INTEGER), 16 * 1024 * 1024),
   maxDecompressedBytes: withDefault(integerFrom(1024, SIZE_MAX), 64 * 1024 * 1024),
-  metadataRefreshMs: withDefault(integerFrom(100, SIZE_MAX), 30_000),
+  metadataRefreshMs: withDefault(duration(integerFrom(100, SIZE_MAX)), 30_000),
   requestTimeoutMs: withDefault(delay, 30_000),
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),

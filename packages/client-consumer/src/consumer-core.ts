@@ -12,7 +12,7 @@ import {
   type ConsumerConstructorOptions,
   readConsumerOptions,
 } from "./consumer-config.js";
-import { EventListeners } from "./consumer-events.js";
+import { EventListeners } from "./event-listeners.js";
 import { Expiry } from "./expiry.js";
 import { Fetcher } from "./fetching/fetcher.js";
 import { PrefetchBuffer } from "./fetching/prefetch-buffer.js";
@@ -20,6 +20,7 @@ import { Group } from "./groups/group.js";
 import { ChosenPartitions } from "./partitions/assignment.js";
 import { type ConsumerHealth, summarize } from "./partitions/consumer-health.js";
 import { damagedRange } from "./partitions/damaged-range.js";
+import { isTopicGone } from "./partitions/missing-topics.js";
 import { fatalError, mayPass } from "./partitions/partition-failure.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
@@ -255,6 +256,7 @@ export class ConsumerCore {
         states: () => this.subscription.states(),
         drop: (states) => this.subscription.drop(states),
         run: () => this.#run?.run,
+        onTopicDeleted: (error) => this.events.tell("topicDeleted", error),
         onFatal: (error) => this.#fail(error),
       })
     );
@@ -275,6 +277,10 @@ export class ConsumerCore {
   }
 
   #fail(error: MillraceError): void {
+    const isFirst = this.readiness.end === undefined;
+    if (isFirst && isTopicGone(error) && this.subscription.isAssigned) {
+      this.events.tell("topicDeleted", error);
+    }
     this.readiness.fail(error);
     this.delivery.fail(error);
   }

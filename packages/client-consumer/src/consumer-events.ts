@@ -1,8 +1,6 @@
-// The consumer's events and their listeners.
+// The consumer's events.
 
-import { describeError } from "@millrace/client-core/internal";
-import type { Offset, TopicPartition } from "@millrace/protocol";
-import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
+import type { MillraceError, Offset, TopicPartition } from "@millrace/protocol";
 import type { ExpiredRecord } from "./expiry.js";
 import type { ConsumerHealth } from "./partitions/consumer-health.js";
 
@@ -48,85 +46,9 @@ export interface ConsumerEvents {
   readonly stalled: ConsumerHealth;
   /** All partitions can be read again. */
   readonly recovered: ConsumerHealth;
-}
-
-/** Shorter troubles are over before anybody could do something. */
-const STALLED_MS = 2_000;
-const LOOK_INTERVAL_MS = 500;
-
-type Listener<Name extends keyof ConsumerEvents> = (event: ConsumerEvents[Name]) => void;
-
-export class EventListeners {
-  readonly #logger: Logger;
-  readonly #clock: ClientRuntime["clock"];
-  readonly #health: () => ConsumerHealth;
-  #timer: Timer | undefined;
-  #isStalled = false;
-  #isClosed = false;
-  readonly #listeners = new Map<keyof ConsumerEvents, Set<Listener<never>>>();
-
-  constructor({ clock, logger }: ClientRuntime, health: () => ConsumerHealth) {
-    this.#logger = logger;
-    this.#clock = clock;
-    this.#health = health;
-  }
-
-  /** Returns how to stop listening. */
-  add<Name extends keyof ConsumerEvents>(name: Name, listener: Listener<Name>): () => void {
-    const listeners = this.#listeners.get(name) ?? new Set();
-    this.#listeners.set(name, listeners);
-    listeners.add(listener);
-    if ((name === "stalled" || name === "recovered") && this.#timer === undefined) {
-      this.#lookLater();
-    }
-    return () => listeners.delete(listener);
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-  }
-
-  /** Schedules the next check, but only while there are listeners. */
-  #lookLater(): void {
-    const isHeard = [this.#listeners.get("stalled"), this.#listeners.get("recovered")].some(
-      (listeners) => (listeners?.size ?? 0) > 0,
-    );
-    this.#timer =
-      isHeard && !this.#isClosed
-        ? this.#clock.setTimer(LOOK_INTERVAL_MS, () => this.#look())
-        : undefined;
-  }
-
-  #look(): void {
-    const health = this.#health();
-    if (!this.#isStalled && health.stalledMs >= STALLED_MS) {
-      this.#isStalled = true;
-      this.tell("stalled", health);
-    } else if (this.#isStalled && health.stalledMs === 0) {
-      this.#isStalled = false;
-      this.tell("recovered", health);
-    }
-    this.#lookLater();
-  }
-
-  tellGap(gap: Gap): void {
-    const { message, ...fields } = gap;
-    this.#logger.warn(fields, message);
-    this.tell("gap", gap);
-  }
-
-  /** A listener that throws harms neither the consumer nor the other listeners. */
-  tell<Name extends keyof ConsumerEvents>(name: Name, event: ConsumerEvents[Name]): void {
-    for (const listener of this.#listeners.get(name) ?? []) {
-      try {
-        (listener as Listener<Name>)(event);
-      } catch (error) {
-        this.#logger.error(
-          { event: name, error: describeError(error) },
-          "a listener of the consumer threw",
-        );
-      }
-    }
-  }
+  /**
+   * A topic was deleted while it was read. The error has the code `UNKNOWN_TOPIC_OR_PARTITION` and
+   * `details.topic`. A group or a queue waits for the topic's return, and other readers stop.
+   */
+  readonly topicDeleted: MillraceError;
 }

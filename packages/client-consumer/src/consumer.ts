@@ -1,6 +1,7 @@
 // The public API of a consumer: an async iterable of records, with its positions.
 
-import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import type { Duration } from "@millrace/client-core";
+import { millisecondsOf, warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { Offset, TopicPartition } from "@millrace/protocol";
 import type { ConsumerIterationOptions } from "./bounds/until.js";
 import type { ConsumerBatch } from "./consumer-batch.js";
@@ -227,9 +228,9 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * Ends loops and fetching. Waits for running handlers, up to `timeoutMs` (default: no limit).
    * Idempotent.
    */
-  close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+  close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
     warnOfUnknown(options, ["timeoutMs"], warnerOf(this.#core.client.runtime.logger));
-    return this.#core.close(options.timeoutMs);
+    return this.#core.close(millisecondsOf(options.timeoutMs, "timeoutMs"));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -2,6 +2,7 @@
 
 import {
   type ConfigOf,
+  type Duration,
   integerFrom,
   type OptionTable,
   oneOf,
@@ -11,6 +12,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import type { TopicPartition } from "@millrace/protocol";
 
 /**
@@ -44,19 +46,19 @@ export interface GroupOptions {
    * long a record's handler takes does not matter. Default: the broker's
    * `group.consumer.session.timeout.ms`, 30,000.
    */
-  readonly sessionTimeoutMs?: number | undefined;
+  readonly sessionTimeoutMs?: Duration | undefined;
   /**
    * How long, in milliseconds, this member may finish records of a partition that goes to another
    * one. Then the partition is taken away. Default 300,000, at most 1,800,000.
    */
-  readonly rebalanceTimeoutMs?: number | undefined;
+  readonly rebalanceTimeoutMs?: Duration | undefined;
   /**
    * Whether processed positions are committed in the background, when a partition goes to another
    * member, and at `close()`. Default true. Otherwise call `commit()`.
    */
   readonly autoCommit?: boolean | undefined;
   /** How often to commit in the background, in milliseconds, if there is news. Default 1,000. */
-  readonly commitIntervalMs?: number | undefined;
+  readonly commitIntervalMs?: Duration | undefined;
   /** Called with newly assigned partitions. The listener may `seek()`. */
   readonly onAssigned?: AssignmentListener | undefined;
   /**
@@ -82,10 +84,10 @@ export const groupOptions = {
   group: optional(name),
   instanceId: optional(name),
   assignor: optional(oneOf("uniform", "sticky", "range", "roundrobin", "copartitioned")),
-  sessionTimeoutMs: withDefault(integerFrom(0, TIME_MAX), 0),
-  rebalanceTimeoutMs: withDefault(integerFrom(1, 1_800_000), 300_000),
+  sessionTimeoutMs: withDefault(duration(integerFrom(0, TIME_MAX)), 0),
+  rebalanceTimeoutMs: withDefault(duration(integerFrom(1, 1_800_000)), 300_000),
   autoCommit: withDefault(trueOrFalse, true),
-  commitIntervalMs: withDefault(integerFrom(10, TIME_MAX), 1_000),
+  commitIntervalMs: withDefault(duration(integerFrom(10, TIME_MAX)), 1_000),
   onAssigned: optional(listener),
   onRevoked: optional(listener),
   onLost: optional(listener),

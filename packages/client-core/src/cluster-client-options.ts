@@ -5,6 +5,7 @@ import { CLIENT_ID_LENGTH_MAX } from "@millrace/protocol";
 import type { ClientRuntime } from "@millrace/runtime";
 import { type Credentials, passwordProblem } from "./auth/scram.js";
 import { type TokenAuth, tokenProblem } from "./auth/token-login.js";
+import { type Duration, duration } from "./internal/duration-rule.js";
 import {
   listOf,
   numberFrom,
@@ -43,17 +44,17 @@ export interface ClusterClientOptions {
    */
   readonly auth?: Auth | undefined;
   /** Timeout for connecting, including the handshake. Default 10 s. */
-  readonly connectTimeoutMs?: number | undefined;
+  readonly connectTimeoutMs?: Duration | undefined;
   /** Default of each request's `timeoutMs`. Default 30 s. */
-  readonly requestTimeoutMs?: number | undefined;
+  readonly requestTimeoutMs?: Duration | undefined;
   /** First delay between attempts, of `retry` and of dialing. Doubles with each. Default 100 ms. */
-  readonly retryBackoffMs?: number | undefined;
+  readonly retryBackoffMs?: Duration | undefined;
   /** Largest delay between attempts. Default 1 s. */
-  readonly retryBackoffMaxMs?: number | undefined;
+  readonly retryBackoffMaxMs?: Duration | undefined;
   /** Topic metadata older than this is fetched again when it is asked for. Default 5 min. */
-  readonly metadataMaxAgeMs?: number | undefined;
+  readonly metadataMaxAgeMs?: Duration | undefined;
   /** A connection without requests is closed after this time. Default 9 min. */
-  readonly connectionMaxIdleMs?: number | undefined;
+  readonly connectionMaxIdleMs?: Duration | undefined;
   /** Largest message accepted from a broker. Default 64 MiB. */
   readonly maxFrameBytes?: number | undefined;
   /** @deprecated Another name of `maxFrameBytes`. It wins when both are given. */
@@ -62,7 +63,7 @@ export interface ClusterClientOptions {
 
 /** Timers take 31 bits in browsers and in Node: longer delays fire at once. */
 const DELAY_MS_MAX = 0x7fffffff;
-const delay = numberFrom(1, DELAY_MS_MAX);
+const delay = duration(numberFrom(1, DELAY_MS_MAX));
 
 const frameBytes = numberFrom(64 * 1024, DELAY_MS_MAX);
 
@@ -123,7 +124,7 @@ export const clusterClientOptions = {
   requestTimeoutMs: withDefault(delay, 30_000),
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
-  metadataMaxAgeMs: withDefault(numberFrom(0, DELAY_MS_MAX), 300_000),
+  metadataMaxAgeMs: withDefault(duration(numberFrom(0, DELAY_MS_MAX)), 300_000),
   connectionMaxIdleMs: withDefault(delay, 540_000),
   maxFrameBytes: withDefault(frameBytes, 64 * 1024 * 1024),
   maxMessageBytes: optional(frameBytes),

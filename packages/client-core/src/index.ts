@@ -53,6 +53,8 @@ export { CreditQueue } from "./connection/credits.js";
 export { openRequest, type RequestContext } from "./connection/open-request.js";
 export type { PendingRequest } from "./connection/pending-request.js";
 export type { Habits } from "./deprecated.js";
+// Options of every client
+export type { Duration } from "./internal/duration-rule.js";
 // Metadata
 export type { MetadataCache } from "./metadata/metadata-cache.js";
 export { unknownTopicError } from "./metadata/topic-directory.js";
@@ -62,7 +64,6 @@ export type {
   PartitionMetadata,
   TopicMetadata,
 } from "./metadata/topic-metadata.js";
-// Options of every client
 export {
   abortSignal,
   integerFrom,

@@ -1,6 +1,7 @@
 // The record that a user passes to a producer or a transaction.
 
 import type { TimestampMs } from "@millrace/protocol";
+import type { Duration } from "./internal/duration-rule.js";
 
 /**
  * A record to send. Strings are encoded as UTF-8. Do not change bytes until `send` has settled,
@@ -25,10 +26,10 @@ export interface ProducerRecord {
    */
   readonly deliverAt?: TimestampMs | Date | undefined;
   /** Like `deliverAt`, in milliseconds from when the broker has the record. */
-  readonly delayMs?: number | undefined;
+  readonly delayMs?: Duration | undefined;
   /**
    * Consumers skip the record this many milliseconds after it was sent, or was due if it is
    * delayed.
    */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: Duration | undefined;
 }

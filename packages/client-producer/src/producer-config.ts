@@ -4,6 +4,7 @@
 import {
   type ClusterClientOptions,
   type ConfigOf,
+  type Duration,
   integerFrom,
   mismatch,
   numberFrom,
@@ -17,6 +18,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import { IN_FLIGHT_BATCHES_MAX, MillraceError } from "@millrace/protocol";
 import type { CompressionCodec } from "@millrace/runtime";
 import type { ClusterPort } from "./cluster-port.js";
@@ -28,7 +30,7 @@ export interface ProducerOptions {
    * Time in milliseconds that a batch waits for more records while another request to the same
    * broker is in flight. Without such a request a record leaves immediately. Default 5.
    */
-  readonly lingerMs?: number | undefined;
+  readonly lingerMs?: Duration | undefined;
   /**
    * A batch of this size, in bytes before compression, leaves without lingering. Default 65,536.
    */
@@ -41,7 +43,7 @@ export interface ProducerOptions {
    * Time limit for waiting for metadata and buffer space, capped by `deliveryTimeoutMs`. Default
    * 60,000.
    */
-  readonly maxBlockMs?: number | undefined;
+  readonly maxBlockMs?: Duration | undefined;
   /**
    * The acknowledgement to wait for. `"all"`: durable on every in-sync replica. `1`: durable on the
    * leader. `0`: none. Default `"all"`.
@@ -74,29 +76,29 @@ export interface ProducerOptions {
    * Time limit from `send` to the acknowledgement, including all waits and retries. In a list, each
    * record's time starts with its turn. Default 120,000.
    */
-  readonly deliveryTimeoutMs?: number | undefined;
+  readonly deliveryTimeoutMs?: Duration | undefined;
   /** Timeout of one attempt, capped by the rest of `deliveryTimeoutMs`. Default 30,000. */
-  readonly requestTimeoutMs?: number | undefined;
+  readonly requestTimeoutMs?: Duration | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
-  readonly retryBackoffMs?: number | undefined;
+  readonly retryBackoffMs?: Duration | undefined;
   /** Largest delay between attempts. Default 1,000. */
-  readonly retryBackoffMaxMs?: number | undefined;
+  readonly retryBackoffMaxMs?: Duration | undefined;
   /** Maximum requests in flight per broker, and batches per partition; 1 to 5. Default 5. */
   readonly maxInFlight?: number | undefined;
 }
 
 const DELAY_MS_MAX = 0x7fffffff;
-const delay = numberFrom(1, DELAY_MS_MAX);
+const delay = duration(numberFrom(1, DELAY_MS_MAX));
 const MIB = 1024 * 1024;
 const codecNames: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
 
 /** The rule and the default of each option. */
 const producerOptions = {
-  lingerMs: withDefault(numberFrom(0, 60_000), 5),
+  lingerMs: withDefault(duration(numberFrom(0, 60_000)), 5),
   batchBytes: withDefault(numberFrom(256, 64 * MIB), 64 * 1024),
   maxRequestBytes: withDefault(numberFrom(1024, 64 * MIB), MIB),
   bufferBytes: withDefault(numberFrom(1024, 16 * 1024 * MIB), 32 * MIB),
-  maxBlockMs: withDefault(numberFrom(0, Number.MAX_SAFE_INTEGER), 60_000),
+  maxBlockMs: withDefault(duration(numberFrom(0, Number.MAX_SAFE_INTEGER)), 60_000),
   acks: withDefault(oneOf("all", 1, 0), "all"),
   idempotent: optional(trueOrFalse),
   compression: withDefault(

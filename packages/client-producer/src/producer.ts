@@ -4,6 +4,7 @@
 import {
   AbortSource,
   abortSignal,
+  type Duration,
   numberFrom,
   type OptionHints,
   type OptionTable,
@@ -13,7 +14,7 @@ import {
   type TopicMetadata,
   withDefault,
 } from "@millrace/client-core";
-import { type Warn, warnerOf } from "@millrace/client-core/internal";
+import { duration, type Warn, warnerOf } from "@millrace/client-core/internal";
 import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike, DiagnosticsChannel } from "@millrace/runtime";
 import { Accumulator } from "./batches/accumulator.js";
@@ -64,7 +65,7 @@ export interface SendOptions {
 /** For `close`. */
 export interface CloseOptions {
   /** The time that unsent records may take; then they fail with `CLOSED`. Default 30,000. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Duration | undefined;
 }
 
 /** This part of `bufferBytes` may be held, beside it, as memory for the next batches. */
@@ -388,7 +389,7 @@ export class Producer implements AsyncDisposable {
 
 /** @internal */
 export const closeOptions = {
-  timeoutMs: withDefault(numberFrom(0, 0x7fffffff), 30_000),
+  timeoutMs: withDefault(duration(numberFrom(0, 0x7fffffff)), 30_000),
 } satisfies OptionTable<CloseOptions>;
 
 const sendOptions = { signal: optional(abortSignal) } satisfies OptionTable<SendOptions>;

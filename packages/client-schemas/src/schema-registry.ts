@@ -3,6 +3,7 @@
 import {
   abortSignal,
   type ClusterClient,
+  type Duration,
   integerFrom,
   oneOf,
   optional,
@@ -13,7 +14,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { duration, warnerOf } from "@millrace/client-core/internal";
 import { type ErrorName, isMillraceError, MillraceError } from "@millrace/protocol";
 import type { AbortSignalLike, ClientRuntime } from "@millrace/runtime";
 import {
@@ -27,12 +28,12 @@ import {
 /** Options of every call to the registry. */
 export interface RegistryCallOptions {
   /** The time for the call and its retries. Default 30,000. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Duration | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
 const callOptions = {
-  timeoutMs: withDefault(integerFrom(1, 0x7fffffff), 30_000),
+  timeoutMs: withDefault(duration(integerFrom(1, 0x7fffffff)), 30_000),
   signal: optional(abortSignal),
 };
 const deleteOptions = {

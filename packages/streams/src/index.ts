@@ -8,8 +8,10 @@ export type { SessionOptions, StateOptions } from "./api/aggregations.js";
 export type {
   JoinOptions,
   KeyByOptions,
+  OutputTopic,
   ProcessOptions,
   SinkOptions,
+  Synchronous,
 } from "./api/operator-options.js";
 export type { Stream, StreamTable, WindowedResults, WindowedStream } from "./api/stream.js";
 export {
@@ -51,6 +53,8 @@ export {
 } from "./state/store.js";
 // Options and health
 export type { StreamsOptions } from "./streams-options.js";
+export type { OperatorFailure } from "./task/failures.js";
 export type { Counters } from "./task/task.js";
 export type { StreamRecord } from "./topology/graph.js";
+export type { StreamsEvents } from "./worker/events.js";
 export type { StreamsHealth, TaskHealth } from "./worker/health.js";

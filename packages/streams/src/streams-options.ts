@@ -3,6 +3,7 @@
 import { retryTable } from "@millrace/client-consumer/internal";
 import {
   type ConfigOf,
+  type Duration,
   integerFrom,
   type OptionTable,
   objectOf,
@@ -13,11 +14,12 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import type { Millrace, RetryOptions } from "millrace";
 import { memoryStore } from "./state/memory-store.js";
 import type { StoreProvider } from "./state/store.js";
 
-/** Options of an application. Times are in milliseconds. */
+/** Options of an application. */
 export interface StreamsOptions {
   /**
    * The application's name, of letters, digits, `_` and `-`. It names the consumer group, and the
@@ -42,16 +44,16 @@ export interface StreamsOptions {
    * The event time of a partition follows the wall clock once it has had no record for this long.
    * `Infinity` turns that off. Default 30,000.
    */
-  readonly idleMs?: number | undefined;
+  readonly idleMs?: Duration | undefined;
   /**
    * Warns about keys outside their murmur2 partition, and ends the run if two tasks of a process
    * turn out to share a key. Default true.
    */
   readonly checkPartitioning?: boolean | undefined;
   /** The time between commits, which delays the output at each `keyBy` and `to`. Default 100. */
-  readonly commitIntervalMs?: number | undefined;
+  readonly commitIntervalMs?: Duration | undefined;
   /** The group takes the tasks of a process that is silent for this long. Default: the broker's. */
-  readonly sessionTimeoutMs?: number | undefined;
+  readonly sessionTimeoutMs?: Duration | undefined;
   /** A stable name of this process, which then keeps its tasks across a quick restart. */
   readonly instanceId?: string | undefined;
 }
@@ -72,12 +74,14 @@ const streamsOptions = {
   retry: optional(objectOf<RetryOptions>(retryTable)),
   deadLetter: optional(topicName),
   idleMs: withDefault(
-    rule<number>("a number of at least 1", (value) => typeof value === "number" && value >= 1),
+    duration(
+      rule<number>("a number of at least 1", (value) => typeof value === "number" && value >= 1),
+    ),
     30_000,
   ),
   checkPartitioning: withDefault(trueOrFalse, true),
-  commitIntervalMs: withDefault(integerFrom(1, 60_000), 100),
-  sessionTimeoutMs: optional(integerFrom(1, 0x7fffffff)),
+  commitIntervalMs: withDefault(duration(integerFrom(1, 60_000)), 100),
+  sessionTimeoutMs: optional(duration(integerFrom(1, 0x7fffffff))),
   instanceId: optional(matching("a name of 1 to 249 characters", /^.{1,249}$/)),
 } satisfies OptionTable<StreamsOptions>;
 

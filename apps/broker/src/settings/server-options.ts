@@ -157,7 +157,7 @@ export const serverOptions: readonly ServerOption[] = [
     flag: "--topics <file>",
     environment: "MILLRACE_TOPICS",
     description:
-      'JSON file of topics to create: [{ "name", "partitions", "replication_factor", "config" }]',
+      'JSON file of topics to create: [{ "name", "partitions", "replicationFactor", "config" }]',
   },
   {
     name: "clampReplication",

@@ -22,6 +22,7 @@ export interface TopicSpec {
 const knownKeys: ReadonlySet<string> = new Set([
   "name",
   "partitions",
+  "replicationFactor",
   "replication_factor",
   "config",
 ]);
@@ -31,7 +32,7 @@ function invalid(path: string, problem: string): MillraceError {
 }
 
 /**
- * Parses the file's content: `[{ "name", "partitions"?, "replication_factor"?, "config"? }]`.
+ * Parses the file's content: `[{ "name", "partitions"?, "replicationFactor"?, "config"? }]`.
  * @throws MillraceError `INVALID_CONFIG_VALUE` with the path of what is wrong, like
  *   `/2/partitions`.
  */
@@ -75,10 +76,14 @@ function parseSpec(item: unknown, path: string): TopicSpec {
   if (typeof name !== "string") {
     throw invalid(`${path}/name`, "expected a text");
   }
+  if ("replicationFactor" in fields && "replication_factor" in fields) {
+    throw invalid(path, "expected replicationFactor or replication_factor, got both");
+  }
+  const factor = "replication_factor" in fields ? "replication_factor" : "replicationFactor";
   return {
     name,
     partitions: parseCount(fields["partitions"], `${path}/partitions`),
-    replicationFactor: parseCount(fields["replication_factor"], `${path}/replication_factor`),
+    replicationFactor: parseCount(fields[factor], `${path}/${factor}`),
     config: parseConfig(fields["config"], `${path}/config`),
   };
 }

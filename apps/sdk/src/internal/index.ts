@@ -11,4 +11,4 @@ export {
 } from "../typed/registered-serde.js";
 export { registryOptions, schemasOf } from "../typed/schema-ids.js";
 export { serdeLike, toSerde } from "../typed/serde.js";
-export { isSerialized } from "../typed/topic.js";
+export { isSerialized, resolveTopic, type TopicCodecs } from "../typed/topic.js";

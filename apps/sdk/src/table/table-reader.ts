@@ -1,6 +1,6 @@
 // One pass over a table's topic: loads it from the first record to the end, then follows it.
 
-import type { Consumer, ConsumerRecord } from "@millrace/client-consumer";
+import type { Consumer, ConsumerHealth, ConsumerRecord, Gap } from "@millrace/client-consumer";
 import { onPassedOffsets } from "@millrace/client-consumer/internal";
 import { retryLog } from "@millrace/client-core/internal";
 import { isMillraceError, type MillraceError } from "@millrace/protocol";
@@ -23,8 +23,8 @@ export interface TableReaderHooks<Key, Value> {
   /** The rows are complete; the reader keeps them current from now on. */
   onLoaded(content: TableContent<Key, Value>): void;
   onChange(id: string, row: Row<Key, Value>): void;
-  /** The reader has missed records or partitions, so its rows may be wrong. */
-  onGap(): void;
+  /** The reader has missed records (`gap`) or partitions, so its rows may be wrong. */
+  onGap(gap?: Gap): void;
   onError(error: unknown): void;
 }
 
@@ -49,7 +49,7 @@ export class TableReader<Key, Value> {
     this.#runtime = runtime;
     this.#hooks = hooks;
     onPassedOffsets(consumer, ({ partition, offset }) => this.#waits.advance(partition, offset));
-    consumer.on("gap", () => this.#isClosed || hooks.onGap());
+    consumer.on("gap", (gap) => this.#isClosed || hooks.onGap(gap));
     const fail = (error: unknown): void => void (this.#isClosed || hooks.onError(error));
     this.#follow().catch(fail);
     this.loaded = this.#load().catch(fail);
@@ -87,6 +87,10 @@ export class TableReader<Key, Value> {
   readBack(partition: number, offset: number): Promise<void> {
     this.#reloadIfAdded(partition);
     return this.#waits.until(partition, offset + 1);
+  }
+
+  health(): ConsumerHealth {
+    return this.#consumer.health();
   }
 
   close(): Promise<void> {

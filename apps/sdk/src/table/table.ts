@@ -1,6 +1,9 @@
 // A topic as a map: `client.table("customers", { value: json<Customer>() })`.
 
+import type { ConsumerEvents, ConsumerHealth } from "@millrace/client-consumer";
+import { EventListeners } from "@millrace/client-consumer/internal";
 import {
+  AbortSource,
   abortSignal,
   type ClusterClient,
   type OptionTable,
@@ -21,6 +24,7 @@ import { type OnInvalid, onInvalidOption } from "../typed/typed-consumer.js";
 import { TypedProducer } from "../typed/typed-producer.js";
 import { serialize, type TypedProducerRecord } from "../typed/typed-record.js";
 import { ChangeFeed } from "./change-feed.js";
+import { warnUnlessCompacted } from "./compaction-check.js";
 import { decodeRow } from "./row-decoder.js";
 import { idOf, type Row, type TableChange } from "./rows.js";
 import { type TableContent, TableReader } from "./table-reader.js";
@@ -45,6 +49,9 @@ export interface TableWaitOptions {
   /** Ends the wait: a promise rejects with `ABORTED`, and a loop over changes ends. */
   readonly signal?: AbortSignalLike | undefined;
 }
+
+/** The events of a table. After a `gap` it loads its topic again. */
+export type TableEvents = Pick<ConsumerEvents, "gap" | "recovered" | "stalled" | "topicDeleted">;
 
 const tableOptions = {
   key: optional(serdeLike),
@@ -73,16 +80,15 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   #producer: TypedProducer<KeyIn, ValueIn | null> | undefined;
   /** The reason why the table has stopped: `CLOSED`, or the error of its reader. */
   #stoppedBy: MillraceError | undefined;
+  #stoppedAtMs = 0;
+  readonly #stopped = new AbortSource();
+  readonly #events: EventListeners<TableEvents>;
   #hasWarned = false;
 
   /** @internal */
   constructor(
     client: TopicClient,
-    {
-      lookUps,
-      metadata,
-      runtime,
-    }: Pick<ClusterClient, "metadata" | "runtime"> & { readonly lookUps: PendingWork },
+    { cluster, lookUps }: { readonly cluster: ClusterClient; readonly lookUps: PendingWork },
     name: string,
     options: TableOptions<KeyIn, KeyOut, ValueIn, ValueOut>,
   ) {
@@ -94,10 +100,12 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     this.#types = tableTypes(given, registry);
     const { schemas } = this.#types;
     this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
-    this.#runtime = runtime;
-    this.#metadata = metadata;
+    this.#runtime = cluster.runtime;
+    this.#metadata = cluster.metadata;
     this.#onInvalid = given.onInvalid;
+    this.#events = new EventListeners<TableEvents>(cluster.runtime, () => this.health());
     this.#reader = this.#read();
+    void warnUnlessCompacted(cluster, this.name, this.#stopped.signal);
   }
 
   /**
@@ -180,8 +188,32 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return this.#write(key, null, options);
   }
 
+  /**
+   * Reports whether each partition is being read, as `Consumer.health` does. A table that an error
+   * has stopped is stalled with that error.
+   */
+  health(): ConsumerHealth {
+    const error = this.#stoppedBy;
+    if (error === undefined || error.code === "CLOSED") {
+      return this.#reader.health();
+    }
+    const { code, reason } = error;
+    const stalledMs = Math.round(this.#runtime.clock.monotonicMs() - this.#stoppedAtMs);
+    const stall = { state: "stalled", code, reason, stalledMs } as const;
+    return { stalledMs, busyMs: 0, partitions: [{ topic: this.name, partition: null, ...stall }] };
+  }
+
+  /** Subscribes to one of `TableEvents`. Returns the unsubscribe function. */
+  on<Name extends keyof TableEvents>(
+    name: Name,
+    listener: (event: TableEvents[Name]) => void,
+  ): () => void {
+    return this.#events.add(name, listener);
+  }
+
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
   async close(options: CloseOptions = {}): Promise<void> {
+    this.#events.close();
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
       this.#producer?.close(options),
@@ -225,6 +257,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       from: "earliest",
       onOutOfRange: "earliest",
     });
+    consumer.on("topicDeleted", (error) => this.#events.tell("topicDeleted", error));
     return new TableReader(consumer, this.#runtime, {
       decode: (record) => decodeRow(record, this.#types, this.#onInvalid),
       countPartitions: async () => {
@@ -233,10 +266,13 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
       },
       onLoaded: (content) => this.#replaceContent(content),
       onChange: (id, row) => this.#announce(id, row),
-      onGap: () => {
+      onGap: (gap) => {
         // The earlier rows stay readable until the new ones are complete.
         void this.#reader.close();
         this.#reader = this.#read();
+        if (gap !== undefined) {
+          this.#events.tell("gap", gap);
+        }
       },
       onError: (cause) => {
         const error = isMillraceError(cause)
@@ -278,7 +314,11 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   #stop(reason: MillraceError): Promise<void> {
-    this.#stoppedBy ??= reason;
+    if (this.#stoppedBy === undefined) {
+      this.#stoppedBy = reason;
+      this.#stoppedAtMs = this.#runtime.clock.monotonicMs();
+      this.#stopped.abort(reason);
+    }
     this.#content = undefined;
     for (const feed of this.#feeds) {
       feed.end(reason.code === "CLOSED" ? undefined : reason);

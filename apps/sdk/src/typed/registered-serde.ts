@@ -1,7 +1,6 @@
 // The serdes of keys and values whose schemas are in the registry. They write the data alone;
 // `SchemaIds` adds the id.
 
-import { refusal } from "@millrace/client-core";
 import type { IdPlace, SchemaRegistry } from "@millrace/client-schemas";
 import {
   DataError,
@@ -15,8 +14,8 @@ import {
   schemaWarner,
   withoutPrefix,
 } from "@millrace/client-schemas/internal";
-import { reasonOf } from "@millrace/protocol";
 import { ClosedSchema } from "./closed-schema.js";
+import { jsonSchemaOf } from "./json-schema.js";
 import {
   checkedJson,
   InvalidDataError,
@@ -26,7 +25,6 @@ import {
   type Serde,
   type SerdeLike,
 } from "./serde.js";
-import type { StandardSchema } from "./standard-schema.js";
 import type { PartSerde } from "./typed-record.js";
 
 /** The schema of a topic's keys or values. */
@@ -124,24 +122,6 @@ function bareSerde<In, Out>(codec: SchemaCodec<In, Out>): Serde<In, Out> {
         return read(present(bytes), codec.indexes ?? []);
       }),
   };
-}
-
-/** The input's schema describes the records, because transformations apply only when reading. */
-function jsonSchemaOf(validator: StandardSchema, part: RecordPart): string {
-  const { jsonSchema, vendor } = validator["~standard"];
-  if (jsonSchema === undefined) {
-    throw refusal(
-      `${part}: register needs a JSON Schema, which this ${vendor} validator does not provide; use Zod 4.2, ArkType 2.1.28, or toStandardJsonSchema() of @valibot/to-json-schema`,
-    );
-  }
-  try {
-    // Every registry client validates draft 7.
-    return JSON.stringify(jsonSchema.input({ target: "draft-07" }));
-  } catch (error) {
-    throw refusal(
-      `${part}: register cannot express the validator as JSON Schema: ${reasonOf(error)}. Describe the JSON that is written, and convert it afterwards, as in z.iso.datetime().pipe(z.coerce.date())`,
-    );
-  }
 }
 
 /** Returns the serde of a key or a value, and the schema that its records refer to. */

@@ -6,7 +6,16 @@ import type {
   QueueConsumer,
   QueueConsumerOptions,
 } from "@millrace/client-consumer";
-import { optional, readArgument, readOptions, rule, textOf } from "@millrace/client-core";
+import {
+  copyOptions,
+  optional,
+  type Rule,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+  textOf,
+} from "@millrace/client-core";
 import type {
   Producer,
   ProducerOptions,
@@ -42,7 +51,22 @@ export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOp
   /** Default: a key is optional, is sent as a string or bytes, and is read as bytes. */
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   readonly value: SerdeLike<ValueIn, ValueOut>;
+  /** The options of the producer behind `send`, such as a short `deliveryTimeoutMs`. */
+  readonly producer?: ProducerOptions | undefined;
 }
+
+/**
+ * The key type of a topic as a table or a stream reads it: `Default`, if the topic has no `key`
+ * codec.
+ */
+export type TopicKey<KeyIn, KeyOut, Key, Default> = unknown extends KeyOut
+  ? Key
+  : [string, Uint8Array] extends [KeyIn, KeyOut]
+    ? Default
+    : Key;
+
+/** The part of a topic's definition that tables and streams take over. */
+export type TopicCodecs = Omit<TopicTypes<never, unknown, never, unknown>, "producer">;
 
 const serialized = new WeakSet<object>();
 
@@ -53,17 +77,25 @@ const typesRule = rule<object>(
   "the types of keys and values, such as { value: json() }",
   (types) => typeof types === "object" && types !== null,
 );
-const topicTypes = { key: optional(serdeLike), value: serdeLike, ...registryOptions };
+const topicTypes = {
+  key: optional(serdeLike),
+  value: serdeLike,
+  producer: optional(copyOptions as Rule<ProducerOptions>),
+  ...registryOptions,
+};
 
 /**
  * A topic whose records have types. Makes typed producers and consumers, and sends through a
- * producer of its own.
+ * producer of its own. `client.table`, `client.consumer` and stream applications accept it in place
+ * of a name.
  */
 export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly name: string;
   readonly #client: TopicClient;
   readonly #serdes: TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
+  readonly #codecs: TopicCodecs;
+  readonly #producerOptions: ProducerOptions | undefined;
   #producer: TypedProducer<KeyIn, ValueIn> | undefined;
 
   /** @internal */
@@ -80,18 +112,47 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
       value,
       register = false,
       idIn,
+      producer,
     } = readOptions(typesRule(types, "types"), topicTypes) as TopicTypes<
       KeyIn,
       KeyOut,
       ValueIn,
       ValueOut
     >;
+    this.#codecs = { key, value, register, idIn } as TopicCodecs;
+    this.#producerOptions = producer;
     const registry = client.schemas;
     const keys = topicPart(key ?? (anyKey as Serde<KeyIn, KeyOut>), { part: "key", register });
     const values = topicPart(value, { part: "value", register });
     const schemas = schemasOf([keys, values], { register, idIn });
     this.#serdes = { key: keys.serde, value: values.serde, registry };
     this.#ids = new SchemaIds({ topic: this.name, schemas, register, idIn, registry, lookUps });
+  }
+
+  /** @internal */
+  static codecsOf<KeyIn, KeyOut, ValueIn, ValueOut>(
+    topic: Topic<KeyIn, KeyOut, ValueIn, ValueOut>,
+  ): TopicCodecs {
+    return topic.#codecs;
+  }
+
+  /** Creates a topic's consumer on a client. @internal */
+  static consumerOn<KeyIn, Key, ValueIn, Value>(
+    client: TopicClient,
+    topic: Topic<KeyIn, Key, ValueIn, Value>,
+    options: TypedConsumerOptions,
+  ): TypedConsumer<Key, Value> | TypedQueueConsumer<Key, Value> {
+    const { onInvalid, partitions, rest } = readTypedConsumerOptions(options);
+    const { name } = topic;
+    const place =
+      partitions === undefined
+        ? { topics: [name] }
+        : { partitions: partitions.map((partition) => ({ topic: name, partition })) };
+    const all = { ...rest, ...place };
+    const serdes = { ...topic.#serdes, registry: client.schemas };
+    return isQueue(all)
+      ? new TypedQueueConsumer(serdes, client.consumer(all), onInvalid)
+      : new TypedConsumer(serdes, client.consumer(all), onInvalid);
   }
 
   /**
@@ -104,8 +165,8 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   }
 
   /**
-   * Sends through a producer with default options, made at the first call and closed with the
-   * client.
+   * Sends through a producer with the definition's `producer` options, made at the first call and
+   * closed with the client.
    * @throws MillraceError `INVALID_RECORD` when the record does not fit, and what `Producer.send`
    *   throws
    */
@@ -118,7 +179,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     input: TypedProducerRecord<KeyIn, ValueIn> | readonly TypedProducerRecord<KeyIn, ValueIn>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
-    this.#producer ??= this.producer();
+    this.#producer ??= this.producer(this.#producerOptions);
     return this.#producer.send(input, options);
   }
 
@@ -145,17 +206,29 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   consumer(
     options: TypedConsumerOptions = {},
   ): TypedConsumer<KeyOut, ValueOut> | TypedQueueConsumer<KeyOut, ValueOut> {
-    const { onInvalid, partitions, rest } = readTypedConsumerOptions(options);
-    const topic = this.name;
-    const place =
-      partitions === undefined
-        ? { topics: [topic] }
-        : { partitions: partitions.map((partition) => ({ topic, partition })) };
-    const all = { ...rest, ...place };
-    return isQueue(all)
-      ? new TypedQueueConsumer(this.#serdes, this.#client.consumer(all), onInvalid)
-      : new TypedConsumer(this.#serdes, this.#client.consumer(all), onInvalid);
+    return Topic.consumerOn(this.#client, this, options);
   }
+}
+
+/**
+ * Returns the name of a topic that is given by name or by definition, and the definition's codecs.
+ * @param options the caller's own options
+ * @param owned the options that a definition replaces
+ * @throws MillraceError `INVALID_CONFIG_VALUE` for such an option beside a definition
+ */
+export function resolveTopic(
+  topic: string | { readonly name: string },
+  options: object,
+  owned: readonly string[] = ["key", "value", "register", "idIn"],
+): { readonly name: string; readonly codecs: TopicCodecs | undefined } {
+  if (!(topic instanceof Topic)) {
+    return { name: topic as string, codecs: undefined };
+  }
+  const repeated = owned.find((name) => Object(options)[name] !== undefined);
+  if (repeated !== undefined) {
+    throw refusal(`${repeated}: the definition of ${topic.name} sets it; leave it out here`);
+  }
+  return { name: topic.name, codecs: Topic.codecsOf(topic) };
 }
 
 /** The default key, as that of an untyped record. `Client.topic` fixes the types to these. */

@@ -2,13 +2,19 @@
 // not fit.
 
 import type {
+  CommittedPosition,
   Consumer,
+  ConsumerEvents,
+  ConsumerHealth,
+  ConsumerIterationOptions,
   ConsumerOptions,
   ConsumerRecord,
-  IterationOptions,
+  PartitionLag,
+  PartitionOffset,
   RecordContext,
   RecordTransaction,
   RunOptions,
+  StartPosition,
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
 import {
@@ -20,8 +26,11 @@ import {
   rule,
   withDefault,
 } from "@millrace/client-core";
+import type { CloseOptions } from "@millrace/client-producer";
+import type { Offset, TopicPartition } from "@millrace/protocol";
 import { SchemaNeeded } from "./registered-serde.js";
 import type { Issue } from "./standard-schema.js";
+import { type TypedBatch, typedBatch } from "./typed-batch.js";
 import { deserialize, issuesOf, type TopicSerdes, type TypedRecord } from "./typed-record.js";
 
 /**
@@ -74,7 +83,7 @@ export interface Decoding<Key, Value> {
   readonly onInvalid: OnInvalid;
 }
 
-/** Reads records as the topic's types. Seeking, pausing, positions and lag are `untyped`'s. */
+/** Reads records as the topic's types. It has every method of a `Consumer`. */
 export class TypedConsumer<Key, Value>
   implements AsyncIterable<TypedRecord<Key, Value>>, AsyncDisposable
 {
@@ -101,13 +110,22 @@ export class TypedConsumer<Key, Value>
    *   `Consumer`
    */
   async *records(
-    options: IterationOptions = {},
+    options: ConsumerIterationOptions = {},
   ): AsyncGenerator<TypedRecord<Key, Value>, void, undefined> {
     for await (const record of this.untyped.records(options)) {
       const typed = await readTyped(record, this.#how);
       if (typed !== undefined) {
         yield typed;
       }
+    }
+  }
+
+  /** As `Consumer.batches`. */
+  async *batches(
+    options: ConsumerIterationOptions = {},
+  ): AsyncGenerator<TypedBatch<Key, Value>, void, undefined> {
+    for await (const batch of this.untyped.batches(options)) {
+      yield await typedBatch(batch, (record) => readTyped(record, this.#how));
     }
   }
 
@@ -146,9 +164,87 @@ export class TypedConsumer<Key, Value>
     return this.untyped.ready();
   }
 
+  /** As `Consumer.expiredCount`. */
+  get expiredCount(): number {
+    return this.untyped.expiredCount;
+  }
+
+  /** As `Consumer.partitions`. */
+  partitions(): TopicPartition[] {
+    return this.untyped.partitions();
+  }
+
+  /** As `Consumer.position`. */
+  position(topic: string, partition: number): Offset | undefined {
+    return this.untyped.position(topic, partition);
+  }
+
+  /** As `Consumer.processedPosition`. */
+  processedPosition(topic: string, partition: number): Offset | undefined {
+    return this.untyped.processedPosition(topic, partition);
+  }
+
+  /** As `Consumer.positions`. */
+  positions(): Required<PartitionOffset>[] {
+    return this.untyped.positions();
+  }
+
+  /** As `Consumer.processedPositions`. */
+  processedPositions(): Required<PartitionOffset>[] {
+    return this.untyped.processedPositions();
+  }
+
+  /** As `Consumer.seek`. */
+  seek(topic: string, partition: number, to: Offset | StartPosition): void {
+    this.untyped.seek(topic, partition, to);
+  }
+
+  /** As `Consumer.pause`. */
+  pause(partitions?: readonly TopicPartition[]): void {
+    this.untyped.pause(partitions);
+  }
+
+  /** As `Consumer.resume`. */
+  resume(partitions?: readonly TopicPartition[]): void {
+    this.untyped.resume(partitions);
+  }
+
+  /** As `Consumer.paused`. */
+  paused(): TopicPartition[] {
+    return this.untyped.paused();
+  }
+
+  /** As `Consumer.commit`. */
+  commit(positions?: readonly (TopicPartition & CommittedPosition)[]): Promise<void> {
+    return this.untyped.commit(positions);
+  }
+
+  /** As `Consumer.endOffsets`. */
+  endOffsets(): Promise<Required<PartitionOffset>[]> {
+    return this.untyped.endOffsets();
+  }
+
+  /** As `Consumer.lag`. */
+  lag(): Promise<PartitionLag[]> {
+    return this.untyped.lag();
+  }
+
+  /** As `Consumer.health`. */
+  health(): ConsumerHealth {
+    return this.untyped.health();
+  }
+
+  /** As `Consumer.on`. */
+  on<Name extends keyof ConsumerEvents>(
+    name: Name,
+    listener: (event: ConsumerEvents[Name]) => void,
+  ): () => void {
+    return this.untyped.on(name, listener);
+  }
+
   /** As `Consumer.close`. */
-  close(): Promise<void> {
-    return this.untyped.close();
+  close(options: CloseOptions = {}): Promise<void> {
+    return this.untyped.close(options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

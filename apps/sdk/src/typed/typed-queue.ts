@@ -1,6 +1,8 @@
 // A worker of a queue on one typed topic.
 
 import type {
+  ConsumerEvents,
+  ConsumerHealth,
   IterationOptions,
   QueueConsumer,
   QueueConsumerOptions,
@@ -8,6 +10,7 @@ import type {
   QueueRunOptions,
   RecordContext,
 } from "@millrace/client-consumer";
+import type { CloseOptions } from "@millrace/client-producer";
 import { type Decoding, type OnInvalid, readTyped } from "./typed-consumer.js";
 import type { TypedRecord } from "./typed-record.js";
 
@@ -28,7 +31,7 @@ export interface TypedQueueRecord<Key, Value>
 export const isQueue = (options: object): options is QueueConsumerOptions =>
   "mode" in options && options.mode !== undefined;
 
-/** Takes a queue's records as the topic's types. Events and health are `untyped`'s. */
+/** Takes a queue's records as the topic's types. It has every method of a `QueueConsumer`. */
 export class TypedQueueConsumer<Key, Value>
   implements AsyncIterable<TypedQueueRecord<Key, Value>>, AsyncDisposable
 {
@@ -78,8 +81,36 @@ export class TypedQueueConsumer<Key, Value>
     return this.untyped.ready();
   }
 
+  /** As `QueueConsumer.expiredCount`. */
+  get expiredCount(): number {
+    return this.untyped.expiredCount;
+  }
+
+  /** As `QueueConsumer.pause`. */
+  pause(): void {
+    this.untyped.pause();
+  }
+
+  /** As `QueueConsumer.resume`. */
+  resume(): void {
+    this.untyped.resume();
+  }
+
+  /** As `QueueConsumer.health`. */
+  health(): ConsumerHealth {
+    return this.untyped.health();
+  }
+
+  /** As `QueueConsumer.on`. */
+  on<Name extends Exclude<keyof ConsumerEvents, "gap">>(
+    name: Name,
+    listener: (event: ConsumerEvents[Name]) => void,
+  ): () => void {
+    return this.untyped.on(name, listener);
+  }
+
   /** As `QueueConsumer.close`. */
-  close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+  close(options: CloseOptions = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

@@ -36,7 +36,8 @@ export type TypedProducerRecord<Key, Value> = Omit<ProducerRecord, "topic" | "ke
   WithKey<Key> & { readonly value: Value };
 
 /** A record read from a typed topic. */
-export interface TypedRecord<Key, Value> {
+export interface TypedRecord<Key, Value>
+  extends Pick<ConsumerRecord, "expiresAt" | "header" | "json" | "keyText" | "text" | "toJSON"> {
   readonly topic: string;
   readonly partition: number;
   readonly offset: Offset;
@@ -47,6 +48,70 @@ export interface TypedRecord<Key, Value> {
   readonly value: Value;
   /** The record with its bytes. */
   readonly untyped: ConsumerRecord;
+  /** Returns the record with its own copy of the bytes. */
+  copy(): TypedRecord<Key, Value>;
+}
+
+/** The fields are own properties, so that `{ ...record }` keeps them. */
+class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
+  static readonly #headers: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: TypedRecord<unknown, unknown>) {
+      return this.untyped.headers;
+    },
+  };
+
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly timestamp: TimestampMs;
+  declare readonly headers: readonly RecordHeader[];
+  readonly key: Key;
+  readonly value: Value;
+  readonly untyped: ConsumerRecord;
+  readonly #serdes: TopicSerdes<never, Key, never, Value>;
+
+  constructor(serdes: TopicSerdes<never, Key, never, Value>, record: ConsumerRecord) {
+    this.topic = record.topic;
+    this.partition = record.partition;
+    this.offset = record.offset;
+    this.timestamp = record.timestamp;
+    this.key = fitting(record, "key", () => serdes.key.deserialize(record.key, record));
+    this.value = fitting(record, "value", () => serdes.value.deserialize(record.value, record));
+    this.untyped = record;
+    this.#serdes = serdes;
+    Object.defineProperty(this, "headers", DecodedRecord.#headers);
+  }
+
+  get expiresAt(): TimestampMs | undefined {
+    return this.untyped.expiresAt;
+  }
+
+  header(name: string): string | null {
+    return this.untyped.header(name);
+  }
+
+  text(): string | null {
+    return this.untyped.text();
+  }
+
+  json<T = unknown>(): T | null {
+    return this.untyped.json();
+  }
+
+  keyText(): string | null {
+    return this.untyped.keyText();
+  }
+
+  toJSON(): object {
+    const { topic, partition, offset, timestamp, headers, ...rest } = this;
+    return { topic, partition, offset, timestamp, headers, ...rest };
+  }
+
+  copy(): TypedRecord<Key, Value> {
+    return new DecodedRecord(this.#serdes, this.untyped.copy());
+  }
 }
 
 /** @throws MillraceError `INVALID_RECORD`, `INVALID_ARGUMENT`: nothing was sent */
@@ -80,19 +145,7 @@ export function deserialize<KeyOut, ValueOut>(
   serdes: TopicSerdes<never, KeyOut, never, ValueOut>,
   record: ConsumerRecord,
 ): TypedRecord<KeyOut, ValueOut> {
-  const { topic, partition, offset, timestamp } = record;
-  return {
-    topic,
-    partition,
-    offset,
-    timestamp,
-    get headers() {
-      return record.headers;
-    },
-    key: fitting(record, "key", () => serdes.key.deserialize(record.key, record)),
-    value: fitting(record, "value", () => serdes.value.deserialize(record.value, record)),
-    untyped: record,
-  };
+  return new DecodedRecord(serdes, record);
 }
 
 /**

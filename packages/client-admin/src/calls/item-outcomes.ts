@@ -2,7 +2,8 @@
 // each alone. Items that failed with a retriable error are asked for again, the others are left in
 // peace.
 
-import { errorFromItem, unknownTopicError } from "@millrace/client-core";
+import { type Duration, errorFromItem, unknownTopicError } from "@millrace/client-core";
+import { millisecondsOf } from "@millrace/client-core/internal";
 import { isMillraceError, MillraceError, NAMES_MAX } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
@@ -10,7 +11,7 @@ import type { ClusterPort } from "../cluster-port.js";
 /** The options of every call. */
 export interface CallOptions {
   /** For the call with all its retries. Default: the admin's `timeoutMs`. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Duration | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -45,7 +46,7 @@ export function call<T>(
 ): Promise<T> {
   const { client } = context;
   const { signal } = options;
-  const timeoutMs = options.timeoutMs ?? context.timeoutMs;
+  const timeoutMs = millisecondsOf(options.timeoutMs ?? context.timeoutMs, "timeoutMs");
   let isRepeated = false;
   return client.retry(
     async (number, remainingMs) => {

@@ -12,6 +12,7 @@ import {
   textOf,
   trueOrFalse,
 } from "@millrace/client-core";
+import { millisecondsOf } from "@millrace/client-core/internal";
 import {
   isMillraceError,
   MillraceError,
@@ -325,7 +326,7 @@ export class MirrorAdmin {
   ): Promise<MirrorDescription | undefined> {
     const { clock } = this.#context().client.runtime;
     const { onProgress, timeoutMs = Number.POSITIVE_INFINITY } = options;
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const deadlineMs = clock.monotonicMs() + millisecondsOf(timeoutMs, "timeoutMs");
     for (;;) {
       const mirror = await this.#find(name, options);
       if (mirror === undefined || !isBusy(mirror)) {

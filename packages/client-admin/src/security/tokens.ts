@@ -2,6 +2,7 @@
 // what it checks it by (RFC 5802).
 
 import {
+  type Duration,
   listOf,
   numberFrom,
   type OptionTable,
@@ -13,6 +14,7 @@ import {
   textOf,
   withDefault,
 } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import { isMillraceError, TOKEN_BYTES, type TokenRight, tokenFrom } from "@millrace/protocol";
 import { callOptions, tokenRight } from "../arguments.js";
 import { readCallOptions, refuseUnknown, warnIn } from "../calls/call-options.js";
@@ -29,7 +31,7 @@ export interface TokenOptions extends CallOptions {
   /** The user that the token acts for. Default: the user that this client has logged in as. */
   readonly owner?: string | undefined;
   /** From a second to a year. Default an hour. */
-  readonly lifetimeMs?: number | undefined;
+  readonly lifetimeMs?: Duration | undefined;
   /**
    * The most that it may do. It never may do what its owner may not. Default: all that; an empty
    * list: nothing.
@@ -61,7 +63,7 @@ export interface CreatedToken {
 const tokenOptions = {
   ...callOptions,
   owner: optional(textOf("a user's name")),
-  lifetimeMs: withDefault(numberFrom(1_000, LIFETIME_MS_MAX), LIFETIME_MS_DEFAULT),
+  lifetimeMs: withDefault(duration(numberFrom(1_000, LIFETIME_MS_MAX)), LIFETIME_MS_DEFAULT),
   rights: optional(listOf(objectOf<TokenRight>(tokenRight))),
 } satisfies OptionTable<TokenOptions>;
 

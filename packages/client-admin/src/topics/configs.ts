@@ -11,7 +11,9 @@ import {
   outcomeOf,
   unanswered,
 } from "../calls/item-outcomes.js";
-import type { ConfigValue } from "./topics.js";
+
+/** Travels as text: `604_800_000`, `"604800000"` and `"7d"` are the same. Sizes take `"1GiB"`. */
+export type ConfigValue = string | number | boolean;
 
 /** A topic by name, a broker by its node id, or the cluster. */
 export type ConfigResource = { readonly topic: string } | { readonly broker: number } | "cluster";

@@ -23,9 +23,10 @@ import {
   outcomeOf,
   unanswered,
 } from "../calls/item-outcomes.js";
+import type { ConfigValue } from "./configs.js";
+import { existingTopic } from "./existing-topic.js";
 
-/** Travels as text: `604_800_000` and `"604800000"` are the same. */
-export type ConfigValue = string | number | boolean;
+export type { ConfigValue };
 
 /** The settings of a new topic; omitted ones get the broker's defaults. */
 export interface TopicSettings {
@@ -46,7 +47,7 @@ export interface CreateTopicsOptions extends CallOptions {
   /**
    * A topic of that name is fine, and stays as it is: `partitions`, `replicationFactor` and
    * `config` are for a new one. The result then has `created: false`, and how many partitions the
-   * topic has.
+   * topic has. The client logs a warning if the topic differs.
    */
   readonly ifNotExists?: boolean | undefined;
   /** Checks everything and creates nothing. */
@@ -170,7 +171,8 @@ export async function createTopics(
   const settled = new Map<NewTopic, Outcome<CreatedTopic>>();
   for (const [topic, outcome] of outcomes) {
     const exists = !outcome.ok && outcome.error.code === "TOPIC_ALREADY_EXISTS";
-    settled.set(topic, exists ? await existingTopic(context, topic.name, options) : outcome);
+    const found = exists ? await existingTopic(context, topic, options) : undefined;
+    settled.set(topic, found ? { ok: true, value: { ...found, created: false } } : outcome);
   }
   return settled;
 }
@@ -240,22 +242,6 @@ function admittingDoubt(outcome: Outcome<CreatedTopic>): Outcome<CreatedTopic> {
       cause: outcome.error,
       details: { ...outcome.error.details, mayBeOwn: true },
     }),
-  };
-}
-
-async function existingTopic(
-  context: AdminContext,
-  name: string,
-  options: CallOptions,
-): Promise<Outcome<CreatedTopic>> {
-  const { partitions, topicId } = await call(context, options, ({ signal }) =>
-    context.client.metadata.topic(name, { signal }),
-  );
-  const replicationFactor = partitions[0]?.replicas.length ?? 0;
-  const count = partitions.length;
-  return {
-    ok: true,
-    value: { name, topicId, partitions: count, replicationFactor, created: false },
   };
 }
 

@@ -5,6 +5,7 @@ import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { type GroupTopic, GroupTopics } from "../groups/group-topics.js";
+import { topicDeletedError } from "../partitions/missing-topics.js";
 import { PartitionState } from "../partitions/partition-state.js";
 import { StartFinder } from "../partitions/start-finder.js";
 import { type EndPosition, isOffsetList } from "./until.js";
@@ -65,7 +66,7 @@ export class EndLookup {
     for (const probe of this.probes.values()) {
       const topic = byName.get(probe.topic);
       if (topic?.topicId !== probe.topicId) {
-        throw deletedError(probe.topic);
+        throw topicDeletedError(probe.topic);
       }
       const leader = topic.partitions[probe.partition];
       if (leader !== undefined) {
@@ -97,7 +98,7 @@ export class EndLookup {
         throw new MillraceError("INVALID_ARGUMENT", message, { fatal: false, details });
       }
       if (topicId !== undefined && topicId !== probe.topicId) {
-        throw deletedError(topic);
+        throw topicDeletedError(topic);
       }
       probe.arriveAt(offset);
       return probe;
@@ -107,10 +108,3 @@ export class EndLookup {
 
 const nameOf = ({ topic, partition }: { topic: string; partition: number }): string =>
   `${topic}-${partition}`;
-
-const deletedError = (topic: string): MillraceError =>
-  new MillraceError(
-    "UNKNOWN_TOPIC_OR_PARTITION",
-    `the topic ${topic} was deleted before the loop had reached its bound`,
-    { retriable: false, details: { topic } },
-  );

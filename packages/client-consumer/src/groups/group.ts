@@ -36,6 +36,7 @@ export interface GroupOptions extends Pick<PositionsOptions, "run" | "states"> {
   /** Nothing of these is read any more. */
   drop(states: readonly PartitionState[]): void;
   onFatal(error: MillraceError): void;
+  readonly onTopicDeleted: (error: MillraceError) => void;
 }
 
 export class Group implements PartitionSource {
@@ -68,7 +69,7 @@ export class Group implements PartitionSource {
       random: client.runtime.random,
     });
     this.#news = new RebalanceNotifier(group, client.runtime.logger);
-    this.#missing = new MissingTopics(client, group.id);
+    this.#missing = new MissingTopics(client, group.id, options.onTopicDeleted);
     this.#link = new CoordinatorLink(client, group.id);
     this.#member = new Member({
       groupId: group.id,

@@ -2,6 +2,8 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { EventListeners } from "../event-listeners.js";
+export { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 export { deadLetter, isHopeless } from "../processing/dead-letters.js";
 export { retryTable } from "../processing/run-options.js";
 export { type Claim, claimOf } from "./claims.js";

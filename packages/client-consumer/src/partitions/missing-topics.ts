@@ -8,16 +8,35 @@ import { type PartitionHealth, stalled } from "./consumer-health.js";
 /** A member that has no partition of an existing topic asks for it at most this often. */
 const CHECK_INTERVAL_MS = 5_000;
 
+/** Returns the error with which every kind of reader reports the deletion of its topic. */
+export const topicDeletedError = (topic: string): MillraceError =>
+  new MillraceError("UNKNOWN_TOPIC_OR_PARTITION", `the topic ${topic} was deleted`, {
+    details: { topic },
+  });
+
+/** Returns whether an error says that a whole topic does not exist. */
+export const isTopicGone = (error: unknown): error is MillraceError =>
+  isMillraceError(error) &&
+  error.code === "UNKNOWN_TOPIC_OR_PARTITION" &&
+  error.details["topic"] !== undefined &&
+  error.details["partition"] === undefined;
+
 export class MissingTopics {
   readonly #client: Pick<ClusterPort, "metadata" | "runtime">;
   readonly #group: string;
+  readonly #onDeleted: (error: MillraceError) => void;
   /** Since when each is missing, by the monotonic clock. */
   readonly #sinceMs = new Map<string, number>();
   #checkedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(client: Pick<ClusterPort, "metadata" | "runtime">, group: string) {
+  constructor(
+    client: Pick<ClusterPort, "metadata" | "runtime">,
+    group: string,
+    onDeleted: (error: MillraceError) => void,
+  ) {
     this.#client = client;
     this.#group = group;
+    this.#onDeleted = onDeleted;
   }
 
   /** Call it after each heartbeat, with the named topics and those that have assigned partitions. */
@@ -63,6 +82,7 @@ export class MissingTopics {
             { topic, group: this.#group },
             "the topic was deleted; the consumer waits until it is created again",
           );
+          this.#onDeleted(topicDeletedError(topic));
         }
       }
     }

@@ -2,6 +2,7 @@
 
 import {
   type ConfigOf,
+  type Duration,
   integerFrom,
   type OptionHints,
   type OptionTable,
@@ -14,6 +15,7 @@ import {
   trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { signalOption } from "../reading/delivery.js";
 
@@ -25,12 +27,12 @@ export interface RetryOptions {
    * Time before the second attempt, in milliseconds; it doubles with each further one. Default
    * 1,000.
    */
-  readonly backoffMs?: number | undefined;
+  readonly backoffMs?: Duration | undefined;
   /**
    * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
    * Default 60,000.
    */
-  readonly backoffMaxMs?: number | undefined;
+  readonly backoffMaxMs?: Duration | undefined;
   /**
    * Decides whether an error is worth another attempt. Default: all errors, except for a record
    * that cannot be decoded.
@@ -65,7 +67,7 @@ export interface RunOptions {
    * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts and the
    * attempt fails. A handler that ignores the signal may overlap with the retry. Default: none.
    */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Duration | undefined;
   /**
    * Commits the handlers' output (`tx.send`) atomically with their records' offsets, so that each
    * record has its output exactly once. It needs a group. Default false.
@@ -86,8 +88,8 @@ const TIME_MAX = 0x7fffffff;
 
 export const retryTable = {
   attempts: integerFrom(1, 1_000_000),
-  backoffMs: withDefault(integerFrom(0, TIME_MAX), 1_000),
-  backoffMaxMs: withDefault(integerFrom(0, TIME_MAX), 60_000),
+  backoffMs: withDefault(duration(integerFrom(0, TIME_MAX)), 1_000),
+  backoffMaxMs: withDefault(duration(integerFrom(0, TIME_MAX)), 60_000),
   isRetriable: withDefault(
     rule<(error: unknown) => boolean>("a function", (value) => typeof value === "function"),
     () => true,
@@ -107,7 +109,7 @@ export const runOptions = {
     rule<string>("a topic's name", (value) => typeof value === "string" && value !== ""),
   ),
   deadLetterExpired: withDefault(trueOrFalse, false),
-  timeoutMs: optional(integerFrom(1, TIME_MAX)),
+  timeoutMs: optional(duration(integerFrom(1, TIME_MAX))),
   transactional: withDefault(trueOrFalse, false),
   signal: signalOption,
 } satisfies OptionTable<RunOptions>;

@@ -1,6 +1,7 @@
 // The public API of a consumer in queue mode.
 
-import { warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
+import type { Duration } from "@millrace/client-core";
+import { millisecondsOf, warnerOf, warnOfUnknown } from "@millrace/client-core/internal";
 import type { ConsumerEvents } from "../consumer-events.js";
 import type { ConsumerHealth } from "../partitions/consumer-health.js";
 import type { IterationOptions } from "../reading/delivery.js";
@@ -59,14 +60,24 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
     return this.#worker.ready();
   }
 
+  /** Takes no more records until `resume`. Running handlers finish, and other workers get the rest. */
+  pause(): void {
+    this.#worker.context.fetcher.isPaused = true;
+  }
+
+  /** Takes records again. */
+  resume(): void {
+    const { fetcher } = this.#worker.context;
+    fetcher.isPaused = false;
+    fetcher.wake();
+  }
+
   /** Reports whether each partition is fetching or stalled, and why. The call sends no request. */
   health(): ConsumerHealth {
     return this.#worker.health();
   }
 
-  /**
-   * Subscribes to `failed`, `expired`, `stalled` or `recovered`. Returns the unsubscribe function.
-   */
+  /** Subscribes to one of `ConsumerEvents` but `gap`. Returns the unsubscribe function. */
   on<Name extends Exclude<keyof ConsumerEvents, "gap">>(
     name: Name,
     listener: (event: ConsumerEvents[Name]) => void,
@@ -78,10 +89,10 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * Waits for running handlers and their acknowledgements, up to `timeoutMs` (default: no limit),
    * and releases what is left. Idempotent.
    */
-  close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+  close(options: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
     const { logger } = this.#worker.context.link.client.runtime;
     warnOfUnknown(options, ["timeoutMs"], warnerOf(logger));
-    return this.#worker.close(options.timeoutMs);
+    return this.#worker.close(millisecondsOf(options.timeoutMs, "timeoutMs"));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -58,6 +58,8 @@ export class QueueFetcher {
   places: readonly QueuePlace[] = [];
   /** The partitions whose last fetch failed. */
   readonly troubles = new Map<QueuePlace, Trouble>();
+  /** While it is true, no job begins, and those that arrive are returned. */
+  isPaused = false;
   readonly #link: QueueLink;
   readonly #locks: QueueLocks;
   readonly #isolation: QueueIsolation;
@@ -118,6 +120,10 @@ export class QueueFetcher {
     }
   }
 
+  get #free(): number {
+    return this.isPaused ? 0 : (this.#sink?.free ?? 0);
+  }
+
   async #endFetches(): Promise<void> {
     const waiting = [...this.#leaders].filter(([, { isFetching }]) => isFetching);
     await Promise.all(waiting.map(([nodeId]) => this.#locks.tell(nodeId, { isLeaving: false })));
@@ -141,7 +147,7 @@ export class QueueFetcher {
   #pump(): void {
     this.#isPumpDue = false;
     const link = this.#link;
-    const free = this.#sink?.free ?? 0;
+    const free = this.#free;
     if (free <= 0) {
       return;
     }
@@ -314,7 +320,7 @@ export class QueueFetcher {
     const sink = this.#sink;
     if (
       sink === undefined ||
-      sink.free <= 0 ||
+      this.#free <= 0 ||
       !this.#isolation.admit(job, this.#link.leaderOf(job.place))
     ) {
       job.settle(queueActions.return);
@@ -335,7 +341,7 @@ export class QueueFetcher {
     await this.#locks.whenSent();
     const isConfirmed = this.#sink !== undefined && (await this.#locks.confirm(job));
     this.#suspectBegun = undefined;
-    if (this.#sink === undefined || this.#sink.free <= 0 || !isConfirmed) {
+    if (this.#sink === undefined || this.#free <= 0 || !isConfirmed) {
       job.settle(queueActions.return);
     } else {
       this.#link.client.runtime.logger.warn(

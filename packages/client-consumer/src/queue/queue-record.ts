@@ -1,6 +1,7 @@
 // A record of a queue, and the lock under which a worker holds it.
 
-import { integerFrom, readOptions, withDefault } from "@millrace/client-core";
+import { type Duration, integerFrom, readOptions, withDefault } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import { MillraceError, type RecordWalker, type TopicId } from "@millrace/protocol";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import {
@@ -127,7 +128,7 @@ export class Job {
   }
 }
 
-const releaseOptions = { delayMs: withDefault(integerFrom(0, 0x7fffffff), 0) };
+const releaseOptions = { delayMs: withDefault(duration(integerFrom(0, 0x7fffffff)), 0) };
 
 /**
  * A record that a worker of a queue holds. Each method resolves when the outcome is durable, and
@@ -151,7 +152,7 @@ export class QueueRecord extends ConsumerRecord {
   }
 
   /** Gives the record back, for any worker to take after `delayMs` (default 0, at most 24 days). */
-  release(options: { readonly delayMs?: number | undefined } = {}): Promise<void> {
+  release(options: { readonly delayMs?: Duration | undefined } = {}): Promise<void> {
     return this.#job.settleByHand(
       queueActions.release,
       readOptions(options, releaseOptions).delayMs,

@@ -4,7 +4,7 @@
 import { AbortSource, type Backoff, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
-import type { EventListeners } from "../consumer-events.js";
+import type { EventListeners } from "../event-listeners.js";
 import { type Expiry, expiredError } from "../expiry.js";
 import { FetchHealth } from "../partitions/contact.js";
 import { DeadLetterWriter } from "../processing/dead-letter-writer.js";

@@ -4,7 +4,7 @@
 import { readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
-import { EventListeners } from "../consumer-events.js";
+import { EventListeners } from "../event-listeners.js";
 import { Expiry } from "../expiry.js";
 import {
   type ConsumerHealth,
@@ -63,7 +63,9 @@ export class QueueWorker {
       expiry: config.onExpired === "skip" ? expiry : undefined,
     };
     this.#joined = new Readiness({ clock: runtime.clock, isReady: () => this.#hasJoined });
-    this.#missing = new MissingTopics(link.client, config.groupId);
+    this.#missing = new MissingTopics(link.client, config.groupId, (error) =>
+      events.tell("topicDeleted", error),
+    );
     this.#member = new QueueMember(link, {
       onPlaces: (places) => {
         this.#hasJoined = true;
@@ -121,6 +123,9 @@ export class QueueWorker {
       const trouble = this.#fatal ? { error: this.#fatal, forMs: 0 } : health?.trouble(nowMs);
       if (this.#closing !== undefined) {
         return paused("closed");
+      }
+      if (fetcher.isPaused && this.#fatal === undefined) {
+        return paused("user");
       }
       if (trouble !== undefined) {
         return stalled(trouble);

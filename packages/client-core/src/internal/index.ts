@@ -14,6 +14,7 @@ export { printableName } from "../options/wording.js";
 export { LASTING_MS, logRetry, type RetriedWork, retryLog } from "../retry-log.js";
 export { formatMoment } from "./calendar-time.js";
 export { parseDuration, tryParseDuration } from "./duration.js";
+export { duration, millisecondsOf } from "./duration-rule.js";
 export { InputError, quoteInput } from "./input-error.js";
 export { type PasswordKeys, passwordKeys } from "./password-keys.js";
 export { plainSetting } from "./plain-setting.js";

@@ -7,9 +7,14 @@ import { type Rule, refusal } from "./option-rules.js";
 import { checkUnknown, type Warn, warnerOf } from "./unknown-options.js";
 import { mismatch } from "./wording.js";
 
-/** One rule for each option. Write it as `{ ... } satisfies OptionTable<ProducerOptions>`. */
+/**
+ * One rule for each option. Write it as `{ ... } satisfies OptionTable<ProducerOptions>`. The rule
+ * of a duration returns milliseconds.
+ */
 export type OptionTable<Options> = {
-  readonly [Name in keyof Options]-?: Rule<Exclude<Options[Name], undefined>, unknown>;
+  readonly [Name in keyof Options]-?:
+    | Rule<Exclude<Options[Name], undefined>, unknown>
+    | (Name extends `${string}Ms` ? Rule<number, unknown> : never);
 };
 
 // biome-ignore lint/suspicious/noExplicitAny: each row has its own type, which `ConfigOf` reads from the table.

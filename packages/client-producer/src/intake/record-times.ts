@@ -1,6 +1,7 @@
 // A record's `deliverAt`, `delayMs` and `ttlMs`: their checks, and what they become.
 
 import { kindOf } from "@millrace/client-core";
+import { parseDuration } from "@millrace/client-core/internal";
 import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol/internal";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
@@ -11,7 +12,8 @@ export type Schedule = Pick<Envelope, "isDelay" | "timeMs">;
 /** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
 const MILLISECONDS_FROM = 1e11;
 
-function durationOf(name: string, value: unknown, min: number): number {
+function durationOf(name: string, given: unknown, min: number): number {
+  const value = typeof given === "string" ? parsed(name, given) : given;
   if (typeof value !== "number" || !Number.isFinite(value) || value < min) {
     const got = typeof value === "number" ? value : kindOf(value);
     const least = Number.isFinite(min) ? `, at least ${min}` : "";
@@ -57,6 +59,14 @@ function scheduleOf(record: ProducerRecord, nowMs: number): Schedule | undefined
 }
 
 /** Returns a record's schedule and its expiry, which counts from its delivery. @throws Misfit */
+function parsed(name: string, text: string): number {
+  try {
+    return parseDuration(text);
+  } catch (error) {
+    throw new Misfit(name, (error as Error).message);
+  }
+}
+
 export function timesOf(
   record: ProducerRecord,
   nowMs: number,

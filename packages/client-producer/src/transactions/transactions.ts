@@ -4,13 +4,14 @@
 import {
   abortedError,
   abortSignal,
+  type Duration,
   integerFrom,
   type OptionTable,
   optional,
   readOptions,
   withDefault,
 } from "@millrace/client-core";
-import { warnerOf } from "@millrace/client-core/internal";
+import { duration, millisecondsOf, warnerOf } from "@millrace/client-core/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import { argumentError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
@@ -37,7 +38,7 @@ export interface TransactionOptions {
    * transaction. Default 10,000. While no broker responds, the client retries as long as `send`
    * does.
    */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: Duration | undefined;
   /** Aborts the transaction, unless its commit has been requested. */
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -46,7 +47,7 @@ export interface TransactionOptions {
 const PATIENCE_MS = 120_000;
 
 const transactionOptions = {
-  timeoutMs: withDefault(integerFrom(1, 900_000), 10_000),
+  timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
 } satisfies OptionTable<TransactionOptions>;
 
@@ -112,9 +113,12 @@ export class Transactions {
   }
 
   /** Waits until those that run are over, for at most `timeoutMs`. */
-  close({ timeoutMs = 30_000 }: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+  close({ timeoutMs = 30_000 }: { readonly timeoutMs?: Duration | undefined } = {}): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#client.runtime.clock.setTimer(timeoutMs, resolve);
+      const timer = this.#client.runtime.clock.setTimer(
+        millisecondsOf(timeoutMs, "timeoutMs"),
+        resolve,
+      );
       void Promise.allSettled(this.#running).then(() => {
         timer.cancel();
         resolve();

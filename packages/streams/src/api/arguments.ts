@@ -7,16 +7,31 @@ import { simpleName, topicName } from "../streams-options.js";
 import type { Untyped } from "../topology/graph.js";
 import { topicSerde } from "../topology/topic-serde.js";
 
+const SYNCHRONOUS = "operators must be synchronous; do asynchronous work in consumer.run()";
+
 /** Operators run inside a transaction's step, which cannot wait. */
 export const syncFunction: Rule<(...parameters: Untyped[]) => Untyped> = (value, name) => {
   if (typeof value !== "function") {
     throw refusal(mismatch(name, "a function", value));
   }
   if (value.constructor.name.startsWith("Async")) {
-    throw refusal(`${name}: operators must be synchronous; do asynchronous work in consumer.run()`);
+    throw refusal(`${name}: ${SYNCHRONOUS}`);
   }
   return value as () => unknown;
 };
+
+/**
+ * Returns a function's result. A function that is not declared `async` can return a promise too.
+ * @throws TypeError for a promise
+ */
+export function notPromised<T>(result: T, operator: string): T {
+  if (result instanceof Promise) {
+    // The operator's error is reported in its place.
+    result.catch(() => undefined);
+    throw new TypeError(`${operator}: ${SYNCHRONOUS}`);
+  }
+  return result;
+}
 
 /** The serde of a state or a `keyBy` topic. Those have no subjects, so a schema could not evolve. */
 export const serdeOption = optional((value, name): Serde<Untyped, Untyped> => {

@@ -1,12 +1,19 @@
 // The untyped content of a stream: a node's output, and the serdes that describe its records.
 
+import { isBytes } from "@millrace/client-core";
 import type { RegistryOptions, SerdeLike } from "millrace";
-import { schemasOf } from "millrace/internal";
+import { resolveTopic, schemasOf } from "millrace/internal";
 import { defaultKey, defaultValue, type Sink } from "../operators/topics.js";
 import { unpackBytes } from "../state/packed.js";
 import { type Graph, type Node, type Output, outputOf, type Untyped } from "../topology/graph.js";
 import { type TopicSerde, topicSerde } from "../topology/topic-serde.js";
 import { readTopic } from "./arguments.js";
+
+/** The key of a typed topic without a `key` codec. */
+const anyKey: TopicSerde = {
+  ...defaultKey,
+  serialize: (key) => (isBytes(key) ? key : defaultKey.serialize(key)),
+};
 
 export interface Flow {
   readonly graph: Graph;
@@ -32,12 +39,23 @@ interface SinkTypes extends RegistryOptions {
   readonly value?: SerdeLike<Untyped, unknown> | undefined;
 }
 
-/** Declares a topic that the application writes. */
-export function sinkOf(flow: Flow, topic: string, types: SinkTypes): Sink {
+/** Declares a topic that the application writes, by its name or its definition. */
+export function sinkOf(
+  flow: Flow,
+  target: string | { readonly name: string },
+  options: SinkTypes,
+): Sink {
+  const { codecs, name: topic } = resolveTopic(target, options, ["value", "register", "idIn"]);
+  const types = codecs ?? options;
   const { idIn, register } = types;
-  const key = types.key === undefined ? flow.key : defaultKey;
-  const value = types.value ? topicSerde(types.value, "value", register) : defaultValue;
+  const keySerde =
+    codecs && (codecs.key ? topicSerde(codecs.key, "key", register) : options.key && anyKey);
+  const keyOf: Sink["key"] = options.key ?? (keySerde && (({ key }) => key));
+  const key = keySerde ?? (keyOf === undefined ? flow.key : defaultKey);
+  const value = types.value
+    ? topicSerde<Untyped, unknown>(types.value, "value", register)
+    : defaultValue;
   const schemas = schemasOf([key, value], types);
   flow.graph.sinks.set(readTopic(topic), { key, value });
-  return { topic, key: types.key, value, schemas, idIn, register };
+  return { topic, key: keyOf, keySerde, value, schemas, idIn, register };
 }

@@ -1,6 +1,6 @@
 // The options of a stream's operators.
 
-import type { RegistryOptions, SerdeLike } from "millrace";
+import type { Duration, RegistryOptions, SerdeLike } from "millrace";
 import type { Processor, TimerEvent } from "../operators/process.js";
 import type { GraceOptions } from "../operators/windows.js";
 import type { StreamRecord } from "../topology/graph.js";
@@ -18,11 +18,26 @@ export interface KeyByOptions<Key, Value> {
 
 /** Options of `to`. */
 export interface SinkOptions<Key, Value> extends RegistryOptions {
-  /** Computes the written key. Default: the record's key. */
-  readonly key?: ((record: StreamRecord<Key, Value>) => string | null) | undefined;
+  /** Computes the written key: text, or what a typed topic's codec takes. Default: the record's key. */
+  readonly key?: ((record: StreamRecord<Key, Value>) => string | object | null) | undefined;
   /** The serde of the values. Default: JSON; bytes stay bytes, and null is a tombstone. */
   readonly value?: SerdeLike<Value, unknown> | undefined;
 }
+
+/** A typed topic whose values a stream's values fit. Its `key` codec checks the keys at run time. */
+export interface OutputTopic<Value> {
+  readonly name: string;
+  readonly record: (record: { readonly key: never; readonly value: Value }) => unknown;
+}
+
+/** `never` if an operator's function returns a promise, so that no further operator compiles. */
+export type Synchronous<Returned> = 0 extends 1 & Returned
+  ? unknown
+  : [Returned] extends [never]
+    ? unknown
+    : [Returned] extends [Promise<unknown>]
+      ? never
+      : unknown;
 
 /** Options of `process`. */
 export interface ProcessOptions<Key, State, Out> extends StateOptions<State> {
@@ -35,7 +50,7 @@ export interface ProcessOptions<Key, State, Out> extends StateOptions<State> {
 /** Options of a join of two streams. */
 export interface JoinOptions<Left, Right> extends GraceOptions {
   /** Two records match when their event times differ by at most this. */
-  readonly withinMs: number;
+  readonly withinMs: Duration;
   /** The topic for the late records of both streams. Default: they are only counted. */
   readonly late?: string | undefined;
   /** Registers the schema of Avro or Protobuf keys for the topic `late`. */

@@ -49,9 +49,23 @@ import {
   type SessionOptions,
   type StateOptions,
 } from "./aggregations.js";
-import { checkFunctions, readName, serdeOption, syncFunction, typeOption } from "./arguments.js";
+import {
+  checkFunctions,
+  notPromised,
+  readName,
+  serdeOption,
+  syncFunction,
+  typeOption,
+} from "./arguments.js";
 import { extend, extendTo, type Flow, keyReaderOf, sinkOf } from "./flow.js";
-import type { JoinOptions, KeyByOptions, ProcessOptions, SinkOptions } from "./operator-options.js";
+import type {
+  JoinOptions,
+  KeyByOptions,
+  OutputTopic,
+  ProcessOptions,
+  SinkOptions,
+  Synchronous,
+} from "./operator-options.js";
 
 const joinOptions = {
   withinMs: durationOrZero,
@@ -89,20 +103,25 @@ export class Stream<Key, Value> {
   }
 
   /** Replaces each record's value. */
-  map<Out>(mapper: (record: StreamRecord<Key, Value>) => Out): Stream<Key, Out> {
+  map<Out>(mapper: (record: StreamRecord<Key, Value>) => Out): Stream<Key, Out> & Synchronous<Out> {
     checkFunctions({ mapper });
-    return this.#pipe((emit) => (record, id) => emit(withValue(record, mapper(record)), id));
+    const mapped = this.#pipe<Out>(
+      (emit) => (record, id) => emit(withValue(record, notPromised(mapper(record), "map")), id),
+    );
+    return mapped as Stream<Key, Out> & Synchronous<Out>;
   }
 
   /** Keeps the records that the predicate accepts. A type guard narrows the value's type. */
   filter<Kept extends Value>(
     predicate: (record: StreamRecord<Key, Value>) => record is StreamRecord<Key, Kept>,
   ): Stream<Key, Kept>;
-  filter(predicate: (record: StreamRecord<Key, Value>) => unknown): Stream<Key, Value>;
+  filter<Out>(
+    predicate: (record: StreamRecord<Key, Value>) => Out,
+  ): Stream<Key, Value> & Synchronous<Out>;
   filter(predicate: (record: StreamRecord<Key, Value>) => unknown): Stream<Key, Value> {
     checkFunctions({ predicate });
     return this.#pipe((emit) => (record, id) => {
-      if (predicate(record)) {
+      if (notPromised(predicate(record), "filter")) {
         emit(record, id);
       }
     });
@@ -260,7 +279,7 @@ export class Stream<Key, Value> {
   }
 
   /** Writes the records to an existing topic, with their event time as the timestamp. */
-  to(topic: string, options: SinkOptions<Key, Value> = {}): void {
+  to(topic: string | OutputTopic<Value>, options: SinkOptions<Key, Value> = {}): void {
     const given = readOptions(options, { key: optional(syncFunction), ...outputOptions });
     this.#flow.graph.add(sinkNode(this.#flow.output, sinkOf(this.#flow, topic, given)));
   }
@@ -358,7 +377,7 @@ export class WindowedStream<Key, Value, Windows extends TimeWindows | SessionWin
 
   /** Writes the records whose windows have closed to an existing topic. */
   late(
-    topic: string,
+    topic: string | OutputTopic<Value>,
     options: Omit<SinkOptions<Key, Value>, "key"> = {},
   ): WindowedStream<Key, Value, Windows> {
     const copy = new WindowedStream<Key, Value, Windows>(this.#flow, this.#windows);

@@ -1,6 +1,7 @@
 // Runs an application's real operators as one task, without a broker and in virtual time.
 
-import { integerFrom, isBytes, readArgument } from "@millrace/client-core";
+import { type Duration, integerFrom, isBytes, readArgument } from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import { type TakenRecord, takeRecord } from "@millrace/client-producer/internal";
 import {
   MillraceError,
@@ -10,7 +11,14 @@ import {
   readBatchHeader,
 } from "@millrace/protocol";
 import { crc32c, type Random, silentLogger } from "@millrace/runtime";
-import { ConsumerRecord, type ProducerRecord, type Serde } from "millrace";
+import {
+  ConsumerRecord,
+  type ProducerRecord,
+  type Serde,
+  type Topic,
+  type TopicKey,
+} from "millrace";
+import { resolveTopic } from "millrace/internal";
 import { defaultKey, defaultValue } from "../operators/topics.js";
 import { memoryStore } from "../state/memory-store.js";
 import { Placement } from "../task/placement.js";
@@ -86,7 +94,11 @@ export class StreamsTester {
    * Writes a record to an input topic and processes it.
    * @throws MillraceError `INVALID_ARGUMENT` for a topic that the application does not read
    */
-  write(topic: string, { key = null, value, ...rest }: TestRecord): void {
+  write(
+    target: string | { readonly name: string },
+    { key = null, value, ...rest }: TestRecord,
+  ): void {
+    const topic = resolveTopic(target, {}).name;
     const input = this.#graph.inputs.find((each) => each.topic === topic);
     if (input === undefined) {
       const topics = this.#graph.inputs
@@ -102,8 +114,9 @@ export class StreamsTester {
   }
 
   /** Advances the wall clock: retries happen, and after `idleMs` the event time follows. */
-  advance(ms: number): void {
-    const untilMs = this.#nowMs + readArgument(ms, "ms", integerFrom(0, Number.MAX_SAFE_INTEGER));
+  advance(ms: Duration): void {
+    const untilMs =
+      this.#nowMs + readArgument(ms, "ms", duration(integerFrom(0, Number.MAX_SAFE_INTEGER)));
     do {
       this.#nowMs = Math.min(untilMs, this.#task.retryAtMs ?? untilMs);
       for (const input of this.#task.inputs) {
@@ -115,6 +128,10 @@ export class StreamsTester {
     } while (this.#nowMs < untilMs);
   }
 
+  /** Returns the new records of a typed topic, decoded with its codecs. */
+  read<KeyIn, KeyOut, ValueIn, Value>(
+    topic: Topic<KeyIn, KeyOut, ValueIn, Value>,
+  ): StreamRecord<TopicKey<KeyIn, KeyOut, KeyOut, string | null>, Value>[];
   /**
    * Returns the records that the application has written to a topic since the last `read`. They are
    * decoded with the serdes of `to`, or else as a text key and a JSON value, unless `types` is given.
@@ -122,8 +139,13 @@ export class StreamsTester {
    */
   read<Value = unknown, Key = string | null>(
     topic: string,
-    types: SourceTypes<Key, Value> = {},
-  ): StreamRecord<Key, Value>[] {
+    types?: SourceTypes<Key, Value>,
+  ): StreamRecord<Key, Value>[];
+  read(
+    source: string | { readonly name: string },
+    given: SourceTypes<unknown, unknown> = {},
+  ): StreamRecord<unknown, unknown>[] {
+    const { codecs: types = given, name: topic } = resolveTopic(source, given);
     if (this.#outputs?.includes(topic) === false) {
       const topics = this.#outputs.join(", ") || "no topic";
       throw new MillraceError("INVALID_ARGUMENT", `the application writes ${topics}, not ${topic}`);
@@ -132,8 +154,8 @@ export class StreamsTester {
     const key = topicSerde<Untyped, unknown>(types.key ?? sink.key, "key");
     const value = topicSerde<Untyped, unknown>(types.value ?? sink.value, "value");
     const records = (this.#unread.get(topic) ?? []).map((record) => ({
-      key: key.deserialize(record.key) as Key,
-      value: value.deserialize(record.value) as Value,
+      key: key.deserialize(record.key),
+      value: value.deserialize(record.value),
       timestamp: record.timestamp,
       headers: record.headers,
     }));

@@ -1,6 +1,7 @@
 // The manifest records an application's topics and stores at its first start. It is the first
 // record of the topic `NAME.topology`. A later record changes only its `encodings`.
 
+import { topicDeletedError } from "@millrace/client-consumer/internal";
 import { type ClusterClient, refusal } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
@@ -101,10 +102,16 @@ const undoText = (changes: readonly string[]): string =>
     ? "Start it again after `millrace topics restore`"
     : "Undo the change";
 
-/** Creates the error for a change that the stored state cannot follow. */
+function deletionAmong(changes: readonly string[]): Error | undefined {
+  const [topic] = changes.flatMap((change) => /^topic (\S+) was deleted$/.exec(change)?.[1] ?? []);
+  return topic === undefined ? undefined : topicDeletedError(topic);
+}
+
+/** Creates the error for a change that the stored state cannot follow. A deletion is its cause. */
 export const changeRefusal = (application: string, changes: readonly string[]) =>
   refusal(
     `${application} differs from its first start: ${changes.join("; ")}. ${undoText(changes)}, give the application a new name, or delete its state with \`millrace streams reset ${application}\``,
+    deletionAmong(changes),
   );
 
 /** Describes each difference between two manifests. */

@@ -1,7 +1,8 @@
 // The general operator: a function with a value and a timer for each key. The value is the entry
 // `vKEY`, which is due when it expires, and the timer is the entry `tKEY`.
 
-import { kindOf } from "@millrace/client-core";
+import { type Duration, kindOf } from "@millrace/client-core";
+import { millisecondsOf } from "@millrace/client-core/internal";
 import { takeRecord } from "@millrace/client-producer/internal";
 import type { ProducerRecord, SerdeLike } from "millrace";
 import { isSerialized } from "millrace/internal";
@@ -25,7 +26,7 @@ export interface KeyState<State> {
   /** Returns a copy of the value; undefined when there is none, or it has expired. */
   get(): State | undefined;
   /** Stores the value. It expires `ttlMs` after the current record, in event time. */
-  set(value: State, options?: { readonly ttlMs?: number | undefined }): void;
+  set(value: State, options?: { readonly ttlMs?: Duration | undefined }): void;
   /** Deletes the value. */
   delete(): void;
 }
@@ -132,7 +133,8 @@ export function processNode(parent: Output, processing: Processing): Node {
             task.checkKey(name, keyOf(""), stored === undefined ? probe : undefined);
             return stored === undefined ? undefined : codec.read(stored);
           },
-          set(value, { ttlMs } = {}) {
+          set(value, options = {}) {
+            const ttlMs = millisecondsOf(options.ttlMs, "ttlMs");
             assertTime(ttlMs ?? 0, "ttlMs");
             const dueAt = ttlMs === undefined ? undefined : current().timestamp + ttlMs;
             state.set(keyOf("v"), codec.write(value), dueAt);

@@ -113,17 +113,19 @@ export const sourceNode = (input: Input): Node => ({
 export interface Sink extends OutputSchemas {
   readonly value: TopicSerde;
   /** Replaces the record's key. */
-  readonly key?: ((record: StreamRecord<Untyped, Untyped>) => string | null) | undefined;
+  readonly key?: ((record: StreamRecord<Untyped, Untyped>) => unknown) | undefined;
+  /** Writes the replaced key. Default: text. */
+  readonly keySerde?: TopicSerde | undefined;
 }
 
 const KEY_ID_HEADER = idHeaderName("key");
 const VALUE_ID_HEADER = idHeaderName("value");
 
 export function writerOf(task: TaskContext, sink: Sink): Push {
-  const { topic, key: keyOf, value: serde } = sink;
+  const { topic, key: keyOf, keySerde = defaultKey, value: serde } = sink;
   let stamps: readonly SchemaStamp[] | undefined;
   return (record, id) => {
-    const key = keyOf === undefined ? id && unpack(id) : defaultKey.serialize(keyOf(record));
+    const key = keyOf === undefined ? id && unpack(id) : keySerde.serialize(keyOf(record));
     const value = serde.serialize(record.value);
     let { headers } = record;
     // The input's schema ids describe only a key or bytes that pass unchanged.

@@ -1,6 +1,13 @@
 // The kinds of windows, and the parts that their operators share.
 
-import { integerFrom, readOptions, refusal, withDefault } from "@millrace/client-core";
+import {
+  type Duration,
+  integerFrom,
+  readOptions,
+  refusal,
+  withDefault,
+} from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
 import type { Push, TaskContext } from "../topology/graph.js";
 import type { Aggregation } from "./tables.js";
 import { type Sink, writerOf } from "./topics.js";
@@ -23,7 +30,7 @@ export interface SessionWindows {
 /** The tolerance for records that arrive out of order. */
 export interface GraceOptions {
   /** A record may be this far behind the event time without being late. Default 0. */
-  readonly graceMs?: number | undefined;
+  readonly graceMs?: Duration | undefined;
 }
 
 /** The result of one key in one window. */
@@ -38,23 +45,23 @@ export interface WindowResult<Result> {
 const CENTURY_MS = 100 * 365 * 86_400_000;
 /** Each record updates `sizeMs / advanceMs` windows. */
 const OVERLAP_MAX = 10_000;
-const duration = integerFrom(1, CENTURY_MS);
-export const durationOrZero = integerFrom(0, CENTURY_MS);
+const length = duration(integerFrom(1, CENTURY_MS));
+export const durationOrZero = duration(integerFrom(0, CENTURY_MS));
 export const graceOption = withDefault(durationOrZero, 0);
 
 /** Describes adjacent windows, so that each record is in one. */
-export function tumbling(options: GraceOptions & { readonly sizeMs: number }): TimeWindows {
-  const { sizeMs, graceMs } = readOptions(options, { sizeMs: duration, graceMs: graceOption });
+export function tumbling(options: GraceOptions & { readonly sizeMs: Duration }): TimeWindows {
+  const { sizeMs, graceMs } = readOptions(options, { sizeMs: length, graceMs: graceOption });
   return { kind: "time", sizeMs, advanceMs: sizeMs, graceMs };
 }
 
 /** Describes overlapping windows: one starts every `advanceMs`. */
 export function hopping(
-  options: GraceOptions & { readonly sizeMs: number; readonly advanceMs: number },
+  options: GraceOptions & { readonly sizeMs: Duration; readonly advanceMs: Duration },
 ): TimeWindows {
   const given = readOptions(options, {
-    sizeMs: duration,
-    advanceMs: duration,
+    sizeMs: length,
+    advanceMs: length,
     graceMs: graceOption,
   });
   const { sizeMs, advanceMs } = given;
@@ -66,8 +73,8 @@ export function hopping(
 }
 
 /** Describes sessions, which end when a key has no record for more than `gapMs`. */
-export function session(options: GraceOptions & { readonly gapMs: number }): SessionWindows {
-  return { kind: "session", ...readOptions(options, { gapMs: duration, graceMs: graceOption }) };
+export function session(options: GraceOptions & { readonly gapMs: Duration }): SessionWindows {
+  return { kind: "session", ...readOptions(options, { gapMs: length, graceMs: graceOption }) };
 }
 
 export interface WindowedAggregation extends Aggregation {

@@ -22,6 +22,25 @@ export interface FailedEntry {
   readonly value: string;
 }
 
+/** A failed attempt of an operator: on a record, or on a window, a join or a timer that was due. */
+export interface OperatorFailure {
+  /** The record's topic; absent for an entry of a store. */
+  readonly topic?: string;
+  readonly partition: number;
+  /** The record's offset; absent for an entry of a store. */
+  readonly offset?: number;
+  /** The name of the entry's store; absent for a record. */
+  readonly store?: string;
+  /** The number of attempts so far. */
+  readonly attempts: number;
+  /** No attempt follows: the input becomes a dead letter, or ends the run. */
+  readonly isFinal: boolean;
+  /** The error that the operator threw. */
+  readonly error: unknown;
+}
+
+export type FailureListener = (failure: OperatorFailure) => void;
+
 /** The header that names the store in the dead letter of a window or a timer. */
 const STORE_HEADER = "__dlq.errors.store";
 
@@ -31,11 +50,13 @@ export class Failures {
   readonly #config: StreamsConfig;
   readonly #runtime: TaskRuntime;
   readonly #backoff: Backoff;
+  readonly #onFailed: FailureListener | undefined;
 
-  constructor(config: StreamsConfig, runtime: TaskRuntime) {
+  constructor(config: StreamsConfig, runtime: TaskRuntime, onFailed?: FailureListener) {
     const { backoffMs: initialMs, backoffMaxMs: maxMs } = config.retry;
     this.#config = config;
     this.#runtime = runtime;
+    this.#onFailed = onFailed;
     this.#backoff = new Backoff({ initialMs, maxMs, random: runtime.random });
   }
 
@@ -65,7 +86,9 @@ export class Failures {
       attempts,
       error: describeError(error),
     };
-    if (attempts < retry.attempts && !isHopeless(error) && retry.isRetriable(error)) {
+    const isFinal = attempts >= retry.attempts || isHopeless(error) || !retry.isRetriable(error);
+    this.#onFailed?.({ ...place, partition, attempts, isFinal, error });
+    if (!isFinal) {
       logger.warn(fields, "an operator failed; its task retries after a backoff");
       this.retryAtMs = clock.monotonicMs() + this.#backoff.delayMs(attempts - 1);
       return undefined;

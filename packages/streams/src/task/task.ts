@@ -20,7 +20,7 @@ import {
   parseWatermark,
   type Watermark,
 } from "./event-time.js";
-import { Failures, type TaskRuntime } from "./failures.js";
+import { type FailureListener, Failures, type TaskRuntime } from "./failures.js";
 import { PendingWork, type PendingWorkOptions } from "./pending-work.js";
 import { createPipeline, type Stage } from "./pipeline.js";
 import type { Placement } from "./placement.js";
@@ -43,6 +43,7 @@ export interface TaskOptions extends PendingWorkOptions {
   readonly graph: Graph;
   readonly layout: Layout;
   readonly config: StreamsConfig;
+  readonly onFailed?: FailureListener | undefined;
   readonly runtime: TaskRuntime;
   readonly counters: Counters;
   readonly placement: Placement;
@@ -96,7 +97,7 @@ export class Task {
     const partitionsOf = (topic: string): number => layout.partitions.get(topic) as number;
     this.#options = options;
     this.#work = work;
-    this.#failures = new Failures(config, runtime);
+    this.#failures = new Failures(config, runtime, options.onFailed);
     this.#sequence = checkpoint?.sequence ?? 0;
     this.#stages = createPipeline(graph, {
       state: (name) => work.state(name),

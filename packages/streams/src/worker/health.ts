@@ -22,6 +22,8 @@ export interface TaskHealth {
 export interface StreamsHealth extends Readonly<Counters> {
   /** `"restoring"` holds while any task restores. */
   readonly state: "stopped" | "starting" | "restoring" | "running";
+  /** True between `pause()` and `resume()`. */
+  readonly isPaused: boolean;
   /** The time for which the process has been unable to read or to commit; 0 when it can. */
   readonly stalledMs: number;
   /** The error that has ended the last run, such as a deleted input; null without one. */

@@ -34,6 +34,7 @@ export interface WorkerParts
     | "config"
     | "counters"
     | "graph"
+    | "onFailed"
     | "placement"
     | "registry"
     | "warnings"
@@ -45,6 +46,8 @@ export interface WorkerParts
   readonly idleTime: { isWanted: boolean };
   /** Returns whether a task of the process is still restoring, or loading its tables. */
   isStarting(): boolean;
+  /** Returns whether the user has paused the process. */
+  isPaused(): boolean;
 }
 
 /** One task's share of a transaction. */
@@ -202,7 +205,7 @@ export class OwnedTask {
     if (task === undefined || this.#isDraining) {
       return;
     }
-    const { client, consumer, isStarting } = this.#parts;
+    const { client, consumer, isPaused, isStarting } = this.#parts;
     const { partition } = this;
     task.process();
     for (const [input, ends] of this.#tableEnds) {
@@ -218,7 +221,8 @@ export class OwnedTask {
     for (const { definition, isTable } of task.inputs) {
       const { role, topic } = definition;
       const isDone = this.#isWindingDown && role !== "keyBy";
-      const mustWait = isDone || task.retryAtMs !== undefined || (holdsStreams && !isTable);
+      const mustWait =
+        isDone || isPaused() || task.retryAtMs !== undefined || (holdsStreams && !isTable);
       if (mustWait && !this.#paused.has(topic)) {
         this.#paused.add(topic);
         consumer.pause([{ topic, partition }]);

@@ -41,6 +41,7 @@ export interface WorkerOptions
   readonly client: ClusterClient;
   /** Creates the consumer, so that closing the client ends the run. */
   readonly sdk: Millrace;
+  readonly onGap: (gap: Gap) => void;
 }
 
 export class Worker {
@@ -61,7 +62,7 @@ export class Worker {
   #nextSeal: Promise<void> | undefined;
   #committingSinceMs: number | undefined;
 
-  constructor({ sdk, ...options }: WorkerOptions) {
+  constructor({ sdk, onGap, ...options }: WorkerOptions) {
     const { client, config, graph } = options;
     this.#sdk = sdk;
     this.#consumer = sdk.consumer({
@@ -79,6 +80,7 @@ export class Worker {
       onRevoked: (partitions) => this.#handOver(partitions),
       onLost: (partitions) => this.#close(this.#unassign(partitions)),
     });
+    this.#consumer.on("gap", onGap);
     this.#consumer.on("gap", (gap) => this.#onGap(gap));
     const outputs = new OutputTopics({
       client,
@@ -149,6 +151,11 @@ export class Worker {
     if (this.#failure !== undefined) {
       throw this.#failure.error;
     }
+  }
+
+  /** Applies a change of `isPaused`. A listener may call it in the middle of a task's step. */
+  followPause(): void {
+    void Promise.resolve().then(() => this.#processAll());
   }
 
   async #read(): Promise<void> {

@@ -1,0 +1,93 @@
+// The listeners of a consumer, a queue's worker, a table or a stream application.
+
+import { describeError } from "@millrace/client-core/internal";
+import type { ClientRuntime, Logger, Timer } from "@millrace/runtime";
+import type { ConsumerEvents, Gap } from "./consumer-events.js";
+
+/** Shorter troubles are over before anybody could do something. */
+const STALLED_MS = 2_000;
+const LOOK_INTERVAL_MS = 500;
+
+/** The events that follow from a reader's health. */
+interface HealthEvents {
+  readonly stalled: { readonly stalledMs: number };
+  readonly recovered: { readonly stalledMs: number };
+}
+
+export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
+  readonly #logger: Logger;
+  readonly #clock: ClientRuntime["clock"];
+  readonly #health: () => Events["stalled"] & Events["recovered"];
+  #timer: Timer | undefined;
+  #isStalled = false;
+  #isClosed = false;
+  readonly #listeners = new Map<keyof Events, Set<(event: never) => void>>();
+
+  constructor(
+    { clock, logger }: ClientRuntime,
+    health: () => Events["stalled"] & Events["recovered"],
+  ) {
+    this.#logger = logger;
+    this.#clock = clock;
+    this.#health = health;
+  }
+
+  /** Returns the unsubscribe function. */
+  add<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
+    const listeners = this.#listeners.get(name) ?? new Set();
+    this.#listeners.set(name, listeners);
+    listeners.add(listener);
+    if ((name === "stalled" || name === "recovered") && this.#timer === undefined) {
+      this.#lookLater();
+    }
+    return () => listeners.delete(listener);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** Schedules the next check, but only while there are listeners. */
+  #lookLater(): void {
+    const isHeard = [this.#listeners.get("stalled"), this.#listeners.get("recovered")].some(
+      (listeners) => (listeners?.size ?? 0) > 0,
+    );
+    this.#timer =
+      isHeard && !this.#isClosed
+        ? this.#clock.setTimer(LOOK_INTERVAL_MS, () => this.#look())
+        : undefined;
+  }
+
+  #look(): void {
+    const health = this.#health();
+    if (!this.#isStalled && health.stalledMs >= STALLED_MS) {
+      this.#isStalled = true;
+      this.tell("stalled", health);
+    } else if (this.#isStalled && health.stalledMs === 0) {
+      this.#isStalled = false;
+      this.tell("recovered", health);
+    }
+    this.#lookLater();
+  }
+
+  tellGap(this: EventListeners, gap: Gap): void {
+    const { message, ...fields } = gap;
+    this.#logger.warn(fields, message);
+    this.tell("gap", gap);
+  }
+
+  /** A listener that throws harms neither the reader nor the other listeners. */
+  tell<Name extends keyof Events>(name: Name, event: Events[Name]): void {
+    for (const listener of this.#listeners.get(name) ?? []) {
+      try {
+        (listener as (event: Events[Name]) => void)(event);
+      } catch (error) {
+        this.#logger.error(
+          { event: name, error: describeError(error) },
+          "a listener of the consumer threw",
+        );
+      }
+    }
+  }
+}
