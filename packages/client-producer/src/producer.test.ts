@@ -550,7 +550,7 @@ describe("producer options", () => {
     [{ maxInFlight: 6 }, /maxInFlight: expected an integer from 1 to 5/],
     [{ partitioner: "random" }, /partitioner: expected "sticky"/],
     [{ linger: 5 }, /linger: unknown option; did you mean lingerMs\?/],
-    [{ lingerMs: "5" }, /lingerMs: expected a number from 0 to 60000, got "5"/],
+    [{ lingerMs: "soon" }, /lingerMs: Expected a duration/],
     [{ acks: -1 }, /acks: expected "all", 1 or 0, got -1/],
   ])("refuses %j", (options, message) => {
     expect(() => create(options as ProducerOptions)).toThrow(message);
