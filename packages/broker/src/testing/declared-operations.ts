@@ -1,5 +1,6 @@
 // The operations of the core and of all features, for tests that read their declarations.
 
+import type { ApiName } from "@millrace/kafka-protocol";
 import * as mirrors from "../features/mirrors/operations.js";
 import * as objectStorage from "../features/object-storage/operations.js";
 import * as shareGroups from "../features/queues/kafka/operations.js";
@@ -11,14 +12,15 @@ import {
   nativeOperations as withCore,
 } from "../handlers/native-operations.js";
 import { apiVersions } from "../kafka/cluster/api-versions.js";
-import { coreKafkaOperations, type KafkaOperations } from "../kafka/kafka-operations.js";
+import { coreKafkaOperations } from "../kafka/kafka-operations.js";
+import type { KafkaOperation } from "../kafka/translation/handler.js";
 
 /** The handlers of features cannot run from here, because they lack their services. */
 export const nativeOperations: NativeOperations = withCore(
   Object.assign({}, ...[mirrors, objectStorage, queues, registry, scheduling]),
 );
 
-export const kafkaOperations: KafkaOperations = Object.assign(
+export const kafkaOperations: { readonly [N in ApiName]: KafkaOperation<N, never> } = Object.assign(
   { apiVersions: apiVersions(() => []) },
   ...[coreKafkaOperations, shareGroups],
 );
