@@ -11,10 +11,13 @@ export interface ConsoleLike {
   error(line: string): void;
 }
 
-/** NestJS' `Logger` or `LoggerService`, whose `log` is the level info. */
+/** NestJS' `Logger` or `LoggerService`. */
 export interface LineLogger {
+  /** Receives the lines of the level info. */
   log(line: string): unknown;
+  /** Receives warnings. */
   warn(line: string): unknown;
+  /** Receives errors. */
   error(line: string): unknown;
 }
 
