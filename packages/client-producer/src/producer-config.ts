@@ -32,7 +32,8 @@ export interface ProducerOptions {
    */
   readonly lingerMs?: Duration | undefined;
   /**
-   * A batch of this size, in bytes before compression, leaves without lingering. Default 65,536.
+   * A batch of this size, in bytes before compression, leaves without lingering. Default: a sixteenth
+   * of `bufferBytes`, between 64 and 256 KiB, and at most `maxRequestBytes`.
    */
   readonly batchBytes?: number | undefined;
   /** Bytes of batches in one request (a single larger batch still goes). Default 1 MiB. */
@@ -95,7 +96,7 @@ const codecNames: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4"
 /** The rule and the default of each option. */
 const producerOptions = {
   lingerMs: withDefault(duration(numberFrom(0, 60_000)), 5),
-  batchBytes: withDefault(numberFrom(256, 64 * MIB), 64 * 1024),
+  batchBytes: optional(numberFrom(256, 64 * MIB)),
   maxRequestBytes: withDefault(numberFrom(1024, 64 * MIB), MIB),
   bufferBytes: withDefault(numberFrom(1024, 16 * 1024 * MIB), 32 * MIB),
   maxBlockMs: withDefault(duration(numberFrom(0, Number.MAX_SAFE_INTEGER)), 60_000),
@@ -142,6 +143,7 @@ export type ProducerConfig = Omit<ConfigOf<typeof producerOptions>, keyof Depend
 
 /** Options whose default depends on others. */
 interface Dependent {
+  readonly batchBytes: number;
   readonly idempotent: boolean;
   readonly requestTimeoutMs: number;
 }
@@ -177,6 +179,7 @@ export function readProducerOptions(options: ProducerConstructorOptions): Produc
   const { acks, deliveryTimeoutMs, lingerMs } = given;
   const config = {
     ...given,
+    batchBytes: given.batchBytes ?? defaultBatchBytes(given),
     idempotent: given.idempotent ?? acks === "all",
     requestTimeoutMs:
       given.requestTimeoutMs ?? Math.min(30_000, Math.max(1, deliveryTimeoutMs - lingerMs)),
@@ -184,6 +187,14 @@ export function readProducerOptions(options: ProducerConstructorOptions): Produc
   checkCompression(config, client.runtime.compute.codecs);
   checkRelations(config);
   return { client, ownsClient, config };
+}
+
+/** Each batch costs every replica a sync, so a backlog travels in large ones. */
+function defaultBatchBytes(
+  limits: Pick<ProducerConfig, "bufferBytes" | "maxRequestBytes">,
+): number {
+  const wanted = Math.min(256 * 1024, limits.maxRequestBytes, Math.floor(limits.bufferBytes / 16));
+  return Math.max(64 * 1024, wanted);
 }
 
 const LEVELS_MAX: Partial<Record<CompressionCodec, number>> = { gzip: 9, zstd: 22 };

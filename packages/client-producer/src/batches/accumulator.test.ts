@@ -82,8 +82,17 @@ describe("a drain of many partitions", () => {
     append(accumulator, 1, 12);
     expect(accumulator.drain(12, nodeWith(10_000, 5)).size).toBe(0);
     expect(accumulator.nextWakeMs(12)).toBe(10 + LINGER_MS);
-    expect(partitionsOf(accumulator.drain(15, nodeWith(10_000, 4)))).toEqual([0]);
-    expect(accumulator.nextWakeMs(15)).toBe(12 + LINGER_MS);
+    expect(partitionsOf(accumulator.drain(15, nodeWith(10_000, 4)))).toEqual([0, 1]);
+  });
+
+  it("lets younger batches linger until the oldest one is due, and then sends all", () => {
+    const accumulator = accumulatorOf();
+    const busy = nodeWith(10_000, 1);
+    for (const partition of [0, 1, 2]) {
+      append(accumulator, partition, 10 + partition);
+    }
+    expect(accumulator.drain(9 + LINGER_MS, busy).size).toBe(0);
+    expect(partitionsOf(accumulator.drain(10 + LINGER_MS, busy))).toEqual([0, 1, 2]);
   });
 });
 

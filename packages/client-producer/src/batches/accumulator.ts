@@ -58,6 +58,11 @@ export interface NodeRequest {
 
 interface OpenRequest extends NodeRequest {
   readonly requestsOut: number;
+  /**
+   * No batch lingers, because the node is idle, or one batch has lingered long enough. A request
+   * costs the brokers a group commit, whatever it holds.
+   */
+  takesAll: boolean;
   readonly batches: ProducerBatch[];
   sizeBytes: number;
   /** Known from the second batch on. */
@@ -154,8 +159,9 @@ export class Accumulator {
         request.isFull = true;
         continue;
       }
-      const batch = this.#take(queue, nodeId, { nowMs, isIdle: requestsOut === 0 });
+      const batch = this.#take(queue, nodeId, { nowMs, takesAll: request.takesAll });
       if (batch !== undefined) {
+        request.takesAll ||= nowMs >= batch.createdMs + this.#options.lingerMs;
         batches.push(batch);
         request.sizeBytes += batch.sizeBytes;
         served.push(queue);
@@ -310,7 +316,7 @@ export class Accumulator {
   #take(
     queue: PartitionQueue,
     leaderId: number,
-    { nowMs, isIdle }: { readonly nowMs: number; readonly isIdle: boolean },
+    { nowMs, takesAll }: { readonly nowMs: number; readonly takesAll: boolean },
   ): ProducerBatch | undefined {
     const { lingerMs, maxInFlight, isIdempotent } = this.#options;
     if (isIdempotent && queue.sequence.identity === undefined) {
@@ -328,7 +334,7 @@ export class Accumulator {
       lingerMs,
       maxInFlight,
       isIdempotent,
-      isUrgent: isIdle || this.isUrgent,
+      isUrgent: takesAll || this.isUrgent,
     });
     if (batch !== undefined && batch.attempts === 1) {
       this.#options.onClosed(batch);
@@ -366,7 +372,14 @@ export class Accumulator {
 
 function begin(requests: Map<number, OpenRequest>, nodeId: number, leaders: Leaders): OpenRequest {
   const requestsOut = leaders.requestsInFlight(nodeId);
-  const request = { requestsOut, batches: [], sizeBytes: 0, maxBytes: undefined, isFull: false };
+  const request = {
+    requestsOut,
+    takesAll: requestsOut === 0,
+    batches: [],
+    sizeBytes: 0,
+    maxBytes: undefined,
+    isFull: false,
+  };
   requests.set(nodeId, request);
   return request;
 }
