@@ -15,6 +15,7 @@ import { assertOwnDirectory } from "./directory/own-directory.js";
 import { adoptLog, storeTopicId } from "./directory/partition-identity.js";
 import { Scrubber, type ScrubTotals } from "./directory/scrubber.js";
 import { SpaceReserve } from "./directory/space-reserve.js";
+import { WriteBehind } from "./directory/write-behind.js";
 import { emptyDirectory } from "./files/files.js";
 import { forEachBounded } from "./files/for-each-bounded.js";
 import {
@@ -58,6 +59,7 @@ export class LogManager {
   readonly #removals: Removals;
   readonly #reserve: SpaceReserve;
   readonly #scrubber: Scrubber;
+  readonly #writeBehind: WriteBehind;
   readonly #logs = new Map<string, Log>();
   readonly #creating = new Map<string, Promise<Log>>();
   /** Makes the names of new logs durable: for all at once that are created at the same time. */
@@ -88,6 +90,9 @@ export class LogManager {
     const fail = (failure: StorageFailure): void => this.#fail(failure);
     const io = new SmallIo(clock, storage.synchronousBytesMax);
     const journal = new CommitJournal({ runtime, storage, io, path, hasFailed, fail });
+    const reserve = this.#reserve;
+    const bytesMax = storage.writeBehindBytes ?? 0;
+    this.#writeBehind = new WriteBehind({ runtime, path, bytesMax, io, reserve, hasFailed, fail });
     const { syncsAtOnceMax: roundsAtOnceMax } = storage;
     this.#scheduler = new CommitScheduler({ clock, roundsAtOnceMax, journal, onRound });
     const logs = (): readonly Log[] => this.logs();
@@ -273,6 +278,7 @@ export class LogManager {
       }
     } finally {
       this.#checkpointer.stop();
+      this.#writeBehind.stop();
       await this.#removals.close();
       await this.#reserve.stop();
       await this.#directory.release();
@@ -370,6 +376,7 @@ export class LogManager {
     return {
       journal,
       io,
+      writeBehind: this.#writeBehind,
       readBuffers,
       smallCopies: new SmallCopies(readBuffers),
       get failure() {

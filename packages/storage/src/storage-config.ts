@@ -42,6 +42,12 @@ export interface StorageConfig {
   readonly journalBytes: number;
   /** Rounds up to this size may go through the journal, which writes them twice. Default 32 KiB. */
   readonly journalRoundBytesMax: number;
+  /**
+   * Journaled bytes, over all replicated logs, that may wait in memory for one larger write to
+   * their log's own file. At most half of the reserve, and none unless the disk has 1,024 times as
+   * much free space. 0: none. Default 2 MiB.
+   */
+  readonly writeBehindBytes?: number;
   /** Recently written batches kept in memory, over all logs. Default 32 MiB. */
   readonly tailCacheBytes: number;
   /**
@@ -100,6 +106,7 @@ export const storageConfigDefaults: Required<StorageConfig> = Object.freeze({
   readAheadBytes: 8 * 1024 * 1024,
   journalBytes: 128 * 1024 * 1024,
   journalRoundBytesMax: 32 * 1024,
+  writeBehindBytes: 2 * 1024 * 1024,
   tailCacheBytes: 32 * 1024 * 1024,
   readBufferBytes: 16 * 1024 * 1024,
   indexCacheBytes: 64 * 1024 * 1024,

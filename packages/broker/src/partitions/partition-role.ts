@@ -71,6 +71,7 @@ export class PartitionRole {
   update(image: PartitionImage): void {
     const { replication, onMoved } = this.#options;
     const { leader, leaderEpoch, replicas } = image;
+    this.#log.hasOtherReplicas = image.isr.length > 1;
     if (this.#isSuspended) {
       return;
     }

@@ -3,7 +3,6 @@
 
 import {
   type BatchHeader,
-  batchHeaders,
   isCommitMarker,
   isMillraceError,
   patchBatchPosition,
@@ -240,7 +239,13 @@ export function wholeBatches(
 
 function tryHeaders(batches: Uint8Array): BatchHeader[] | undefined {
   try {
-    return Array.from(batchHeaders(batches), ({ header }) => header);
+    const headers: BatchHeader[] = [];
+    for (let position = 0; position < batches.byteLength; ) {
+      const header = readBatchHeader(batches, position);
+      headers.push(header);
+      position += header.sizeBytes;
+    }
+    return headers;
   } catch (error) {
     if (isMillraceError(error)) {
       return undefined;

@@ -43,16 +43,41 @@ export function writeRound(
     return preparing.then(() => writeRound(log, holds, journaled), refuse);
   }
   const batches = takeRound(log);
+  addHolds(holds, batches);
+  const chunks = batches.map((batch) => batch.bytes);
+  const isDeferred = journaled !== undefined && deferWrite(log, batches);
+  const writing = isDeferred ? undefined : write(log, chunks);
+  return writing === undefined
+    ? noteWritten(log, batches, chunks)
+    : writing.then(() => noteWritten(log, batches, chunks), refuse);
+}
+
+function addHolds(holds: Hold[], batches: readonly PendingBatch[]): void {
   for (const { hold } of batches) {
     if (hold !== undefined) {
       holds.push(hold.another());
     }
   }
-  const chunks = batches.map((batch) => batch.bytes);
-  const writing = write(log, chunks);
-  return writing === undefined
-    ? noteWritten(log, batches, chunks)
-    : writing.then(() => noteWritten(log, batches, chunks), refuse);
+}
+
+/** Returns whether the file gets the batches later. */
+function deferWrite(log: LogState, batches: readonly PendingBatch[]): boolean {
+  // With `flush=os` the write is what an acknowledgement promises. Without other replicas, it is
+  // the second copy that survives a kill and damage to the journal.
+  if (log.storedFlush !== "sync" || log.hasOtherReplicas !== true) {
+    return false;
+  }
+  const { writeBehind } = log.services;
+  const { openFile, sizeBytes: position } = log.segments.active;
+  const sizeBytes = batches.reduce((sum, { header }) => sum + header.sizeBytes, 0);
+  if (openFile === undefined || sizeBytes === 0 || !writeBehind.hasRoomFor(sizeBytes)) {
+    return false;
+  }
+  const holds: Hold[] = [];
+  addHolds(holds, batches);
+  const chunks = batches.map(({ bytes }) => bytes);
+  writeBehind.defer(openFile, { position, chunks, holds, sizeBytes });
+  return true;
 }
 
 /** Begins the next step that must be durable before the write; undefined when none is left. */
@@ -322,9 +347,11 @@ function write(log: LogState, chunks: readonly Uint8Array[]): Promise<void> | un
   if (chunks.length === 0) {
     return undefined;
   }
-  return openFile === undefined
-    ? segment.file().then((file) => io.write(file, chunks, sizeBytes))
-    : io.write(openFile, chunks, sizeBytes);
+  if (openFile === undefined) {
+    return segment.file().then((file) => io.write(file, chunks, sizeBytes));
+  }
+  const append = (): Promise<void> | undefined => io.write(openFile, chunks, sizeBytes);
+  return openFile.catchUp()?.then(append) ?? append();
 }
 
 /**

@@ -15,19 +15,20 @@ export function decideFollowerAppend(
   fetched: Uint8Array,
   options: FollowerAppendOptions,
 ): AppendOutcome {
-  const batches = withoutOverlap(log, fetched);
+  const fetchedHeaders = wholeBatches(fetched);
+  const batches = withoutOverlap(log, fetched, fetchedHeaders?.[0]);
   const obstruction = appendObstacle(log, batches.byteLength, options.mayUseReserve === true);
   if (obstruction !== undefined) {
     return obstruction;
   }
-  const headers = wholeBatches(batches);
+  const headers = batches === fetched ? fetchedHeaders : wholeBatches(batches);
   if (headers === undefined) {
     return refused("CORRUPT_MESSAGE", "the bytes are not whole record batches");
   }
   return (
     sequenceProblem(log, headers, options) ??
     crcProblem(log, batches, headers) ??
-    accept(log, { ...options, batches, headers })
+    accept(log, { batches, headers }, options)
   );
 }
 
@@ -35,8 +36,11 @@ export function decideFollowerAppend(
  * The leader's log cleaner joins the offsets of batches that went under one empty batch, which may
  * begin before this log's end: the rest of it is as good (ADR 6).
  */
-function withoutOverlap(log: LogState, fetched: Uint8Array): Uint8Array {
-  const [first] = wholeBatches(fetched) ?? [];
+function withoutOverlap(
+  log: LogState,
+  fetched: Uint8Array,
+  first: BatchHeader | undefined,
+): Uint8Array {
   const { end } = log.marks;
   if (first === undefined || !isPlaceholder(first) || first.baseOffset >= end) {
     return fetched;
@@ -117,28 +121,25 @@ function crcProblem(
 
 function accept(
   log: LogState,
-  fetched: FollowerAppendOptions & {
-    readonly batches: Uint8Array;
-    readonly headers: readonly BatchHeader[];
-  },
+  { batches, headers }: { readonly batches: Uint8Array; readonly headers: readonly BatchHeader[] },
+  options: FollowerAppendOptions,
 ): AppendOutcome {
-  const { batches, headers } = fetched;
   const { marks, tail, epochs, producers, runtime, services } = log;
   const nowMs = runtime.clock.nowMs();
   const { bytes: own, hold } =
-    fetched.isBorrowed === true ? copyOf(log, batches) : { bytes: batches, hold: undefined };
+    options.isBorrowed === true ? copyOf(log, batches) : { bytes: batches, hold: undefined };
   const baseOffset = headers[0]?.baseOffset ?? marks.end;
   let position = 0;
   for (const header of headers) {
     epochs.assign(header.leaderEpoch, header.baseOffset);
-    const bytes = own.subarray(position, position + header.sizeBytes);
+    const bytes = headers.length === 1 ? own : own.subarray(position, position + header.sizeBytes);
     const undo = producers.apply(withOutcome(header, bytes), nowMs);
     tail.append({ bytes, header, undo, hold: hold?.another() });
     marks.appended(header.lastOffset + 1);
     position += header.sizeBytes;
   }
   hold?.release();
-  if (fetched.mayUseReserve === true) {
+  if (options.mayUseReserve === true) {
     log.mayUseReserveTo = marks.end;
   }
   producers.keepNewest(log.storage.producersPerLogMax);

@@ -1,15 +1,15 @@
 // The writing side of a log: its turn in the group commit, who waits for which offset, closing; and
-// the chain that lets only one operation at a time change files. commit-round.ts has the file
+// the lock that lets only one operation at a time change files. commit-round.ts has the file
 // operations of a group commit.
 
 import { MillraceError } from "@millrace/protocol";
 import { isFileError } from "../files/files.js";
 import { RoundRefused } from "../files/write-faults.js";
 import type { JournaledLog } from "../journal/commit-journal.js";
-import type { JournalExtent } from "../journal/commit-journal-format.js";
 import { type Hold, releaseAll } from "../state/hold.js";
 import { type LogState, logName } from "../state/log-state.js";
 import { SNAPSHOT_INTERVAL_BYTES } from "../state/producer-snapshots.js";
+import { ChangeLock } from "./change-lock.js";
 import {
   fitsJournal,
   leaveJournal,
@@ -31,6 +31,13 @@ import { SyncTimer } from "./sync-timer.js";
 const HINTS_LAG_BYTES_MAX = 2 * 1024 * 1024;
 const REFUSALS_TOLD_EVERY_MS = 10_000;
 
+interface Round {
+  readonly way: CommitWay;
+  readonly isAlone: boolean;
+  /** False when the round is a step of a longer operation, which holds the lock. */
+  readonly releasesLock: boolean;
+}
+
 export class LogWriter implements CommitTarget {
   readonly #parts: LogState;
   readonly #waiters = new FlushWaiters();
@@ -38,8 +45,7 @@ export class LogWriter implements CommitTarget {
   /** The listeners that are also notified of writes. */
   readonly #writeListeners = new Set<() => void>();
   readonly #syncTimer: SyncTimer;
-  /** The end of the chain of operations that change files. */
-  #lastChange: Promise<unknown> = Promise.resolve();
+  readonly #lock = new ChangeLock();
   #toldRefusedMs = Number.NEGATIVE_INFINITY;
   /** The journal did not take what was written: a round of the log's own has to sync it. */
   #mustSync = false;
@@ -68,7 +74,9 @@ export class LogWriter implements CommitTarget {
   }
 
   commitRound(way: CommitWay, isAlone: boolean): Promise<void> {
-    return this.exclusively(() => this.#round(way, isAlone));
+    const turn = this.#lock.take();
+    const round = { way, isAlone, releasesLock: true };
+    return turn === undefined ? this.#round(round) : turn.then(() => this.#round(round));
   }
 
   /** The configuration changed. */
@@ -196,7 +204,7 @@ export class LogWriter implements CommitTarget {
   async close(): Promise<void> {
     await this.exclusively(async () => {
       while (this.#parts.tail.hasPending && this.#parts.services.failure === undefined) {
-        await this.#round("file");
+        await this.#round({ way: "file", isAlone: false, releasesLock: false });
       }
       const isOnline = !this.#parts.isOffline && this.#parts.services.failure === undefined;
       if (isOnline) {
@@ -238,56 +246,62 @@ export class LogWriter implements CommitTarget {
     this.notify();
   }
 
-  async #round(way: CommitWay, isAlone = false): Promise<void> {
-    if (this.#parts.isOffline || this.#parts.services.failure !== undefined) {
-      return;
-    }
+  /** One function and one wait, because thousands of rounds run each second. */
+  async #round({ way, isAlone, releasesLock }: Round): Promise<void> {
     const parts = this.#parts;
+    const { marks, services } = parts;
     const holds: Hold[] = [];
     try {
-      // Only then: a replay must not find a gap.
-      const isDurableSoFar = parts.marks.synced === parts.marks.written;
-      const writing = this.#write(holds, way);
-      const extent = writing instanceof Promise ? await writing : writing;
-      if (parts.storedFlush === "sync") {
-        this.#tell(this.#writeListeners);
-        const isJournaled =
-          way === "journal" &&
-          isDurableSoFar &&
-          extent !== undefined &&
-          (await this.#journal(extent));
-        if (way === "journal" && !isJournaled) {
-          // It holds no turn to sync.
-          this.#mustSync = parts.marks.synced < parts.marks.written;
-          return;
-        }
-        this.#mustSync = false;
-        if (!isJournaled) {
-          await this.#sync(extent, isAlone);
-        }
-      } else {
-        // Also what waited for a sync when the topic's `flush` changed.
-        this.#mustSync = false;
-        parts.marks.countWrittenAsFlushed();
-        this.#syncTimer.wrote();
-      }
-    } catch (error) {
-      if (!(error instanceof RoundRefused)) {
-        if (!parts.isOffline) {
-          this.#fail(error);
-        }
+      if (parts.isOffline || services.failure !== undefined) {
         return;
       }
-      // An earlier commit's bytes were synced meanwhile; their waiters are notified below.
+      // Only then: a replay must not find a gap.
+      const isDurableSoFar = marks.synced === marks.written;
+      const writing = this.#write(holds, way);
+      const extent = writing instanceof Promise ? await writing : writing;
+      if (parts.storedFlush !== "sync") {
+        // Also what waited for a sync when the topic's `flush` changed.
+        this.#mustSync = false;
+        marks.countWrittenAsFlushed();
+        this.#syncTimer.wrote();
+      } else if (way === "file") {
+        this.#tell(this.#writeListeners);
+        this.#mustSync = false;
+        await this.#sync(extent, isAlone);
+      } else {
+        this.#tell(this.#writeListeners);
+        const { written } = marks;
+        const isJournaled =
+          isDurableSoFar && extent !== undefined && (await services.journal.append(extent, this));
+        if (isJournaled && !parts.isOffline) {
+          marks.journaledTo(written);
+        }
+        // The round holds no turn to sync the log's own file.
+        this.#mustSync = marks.synced < marks.written;
+      }
+      this.#settle();
+    } catch (error) {
+      this.#roundFailed(error);
+    } finally {
+      releaseAll(holds);
+      if (releasesLock) {
+        this.#lock.release();
+      }
+    }
+  }
+
+  #roundFailed(error: unknown): void {
+    if (error instanceof RoundRefused) {
       if (error.error === "STORAGE_FULL") {
-        parts.services.reserve.refused();
+        this.#parts.services.reserve.refused();
       }
       this.#tellRefused(error);
       this.discardPending(new MillraceError(error.error, error.message));
-    } finally {
-      releaseAll(holds);
+      // An earlier commit's bytes were synced meanwhile.
+      this.#settle();
+    } else if (!this.#parts.isOffline) {
+      this.#fail(error);
     }
-    this.#settle();
   }
 
   /** Once in a while: a full disk refuses as fast as clients ask. */
@@ -316,17 +330,6 @@ export class LogWriter implements CommitTarget {
     const mayBlock = isAlone && isSingle && this.#wasSingle && this.#writeListeners.size === 0;
     this.#wasSingle = isSingle;
     return syncRound(this.#parts, mayBlock ? extent?.sizeBytes : undefined);
-  }
-
-  #journal(extent: JournalExtent): Promise<boolean> {
-    const { marks, services } = this.#parts;
-    const { written } = marks;
-    return services.journal.append(extent, this).then((isDurable) => {
-      if (isDurable && !this.#parts.isOffline) {
-        marks.journaledTo(written);
-      }
-      return isDurable;
-    });
   }
 
   /** Rolls back everything unwritten (log end, producers, epochs), and rejects its waiters. */
@@ -401,8 +404,6 @@ export class LogWriter implements CommitTarget {
 
   /** One at a time, in order, each whatever became of the one before. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#lastChange.then(work, work);
-    this.#lastChange = result.catch(() => undefined);
-    return result;
+    return this.#lock.run(work);
   }
 }

@@ -35,6 +35,8 @@ export interface SpaceReserveOptions {
 export class SpaceReserve {
   readonly #options: SpaceReserveOptions;
   #isHeld = false;
+  /** The size of the file, when it was last found or made. */
+  #sizeBytes = 0;
   #refusedAtMs = Number.NEGATIVE_INFINITY;
   #dropping: Promise<void> | undefined;
   #making: Promise<void> | undefined;
@@ -48,6 +50,11 @@ export class SpaceReserve {
   /** Whether records may be written. */
   get isHeld(): boolean {
     return this.#isHeld || this.#options.reserveBytes === 0;
+  }
+
+  /** The space that `drop` would free. */
+  get heldBytes(): number {
+    return this.#isHeld ? this.#sizeBytes : 0;
   }
 
   /** Records are refused for want of space, or were a moment ago. */
@@ -72,6 +79,7 @@ export class SpaceReserve {
     const wanted = await this.#affordableBytes(size);
     if (size >= RESERVE_BYTES_MIN && size >= wanted) {
       this.#isHeld = true;
+      this.#sizeBytes = size;
       return;
     }
     await this.#make();
@@ -205,6 +213,7 @@ export class SpaceReserve {
       await this.#remove();
       await this.#write(bytes);
       this.#isHeld = true;
+      this.#sizeBytes = bytes;
       runtime.logger.debug({ path, bytes }, "the reserve for a full disk is there");
     } catch (error) {
       runtime.logger.debug({ path, error }, "the reserve for a full disk cannot be made");

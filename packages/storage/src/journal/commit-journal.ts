@@ -1,12 +1,11 @@
 // The commit journal: one append-only file that makes rounds of many logs durable with one write
-// and one sync, when more than a few logs wait with little each. The logs' own files are written
-// first, without a sync; the journal syncs them one by one before it reuses a file. Two files take
+// and one sync, when more than a few logs wait with little each. The logs' own files get the same
+// bytes without a sync; the journal syncs them one by one before it reuses a file. Two files take
 // turns. Reading them is journal-replay.ts; ADR 0007 explains why it is there and what it must not
 // break.
 
 import { FileError, type FileHandle } from "@millrace/runtime";
 import { assertWhole, isFileError, removeIfPresent } from "../files/files.js";
-import { forEachBounded } from "../files/for-each-bounded.js";
 import type { SmallIo } from "../files/small-io.js";
 import { SyncFailed } from "../files/write-faults.js";
 import type { StorageFailure } from "../log-types.js";
@@ -21,9 +20,10 @@ import {
   JOURNAL_HEADER_BYTES,
   type JournalEntry,
   type JournalExtent,
-  journalEntryBytes,
 } from "./commit-journal-format.js";
 import { removeJournal } from "./journal-replay.js";
+import { landLogs } from "./land-logs.js";
+import { WaitingFrame } from "./waiting-frame.js";
 
 /** Beyond its half, for what is not records: it cannot wait. */
 const NOTES_BYTES_MAX = 4 * JOURNAL_BODY_BYTES_MAX;
@@ -64,26 +64,20 @@ interface Generation {
   readonly logs: Map<string, JournaledLog>;
 }
 
-interface Waiting {
-  readonly entry: JournalEntry;
-  readonly log: JournaledLog | undefined;
-  readonly sizeBytes: number;
-  readonly resolve: (isDurable: boolean) => void;
-  readonly reject: (error: unknown) => void;
-}
-
 export class CommitJournal {
   readonly #options: CommitJournalOptions;
   /** By file; undefined until it is needed first. */
   readonly #generations: [Generation | undefined, Generation | undefined] = [undefined, undefined];
   #current: 0 | 1 = 0;
   #lastGeneration = 0;
-  #waiting: Waiting[] = [];
+  /** The frames whose write has not begun. */
+  readonly #waiting: WaitingFrame<JournaledLog>[] = [];
   #isWriting = false;
   /** Frames are written one at a time, so they share their memory. */
   #frameMemory: Uint8Array | undefined;
   #recycling: Promise<void> | undefined;
   #isFull = false;
+  #isClosing = false;
   /**
    * Nothing is written behind what may not be on the disk: a replay would take it, without what it
    * follows.
@@ -130,6 +124,7 @@ export class CommitJournal {
 
   /** Every log is closed, its file synced: nothing needs to be replayed, and the files go. */
   async close(): Promise<void> {
+    this.#isClosing = true;
     await this.#recycling;
     const { path, runtime } = this.#options;
     for (const index of [0, 1] as const) {
@@ -142,61 +137,44 @@ export class CommitJournal {
   }
 
   #enqueue(entry: JournalEntry, log: JournaledLog | undefined): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      const sizeBytes = journalEntryBytes(entry);
-      this.#waiting.push({ entry, log, sizeBytes, resolve, reject });
-      if (!this.#isWriting) {
-        this.#isWriting = true;
-        // All rounds that begin in this turn share a frame.
-        this.#options.runtime.clock.defer(() => void this.#writeAll());
-      }
-    });
+    let frame = this.#waiting.at(-1);
+    if (frame?.tryAdd(entry, log) !== true) {
+      frame = new WaitingFrame(entry, log);
+      this.#waiting.push(frame);
+    }
+    if (!this.#isWriting) {
+      this.#isWriting = true;
+      // All rounds that begin in this turn share a frame.
+      this.#options.runtime.clock.defer(() => void this.#writeAll());
+    }
+    return frame.isDurable;
   }
 
   async #writeAll(): Promise<void> {
-    while (this.#waiting.length > 0) {
-      const group = this.#takeGroup();
+    for (let frame = this.#waiting.shift(); frame !== undefined; frame = this.#waiting.shift()) {
       try {
-        const isDurable = await this.#writeFrame(group);
-        for (const { resolve } of group) {
-          resolve(isDurable);
-        }
+        frame.resolve(await this.#writeFrame(frame));
       } catch (error) {
         this.#syncFailure ??= error instanceof SyncFailed ? error : undefined;
-        for (const { reject } of group) {
-          reject(error);
-        }
+        frame.reject(error);
       }
     }
     this.#isWriting = false;
   }
 
-  #takeGroup(): Waiting[] {
-    let bytes = 0;
-    let count = 0;
-    const kind = this.#waiting[0]?.entry.kind;
-    for (const { entry, sizeBytes } of this.#waiting) {
-      bytes += sizeBytes;
-      if (entry.kind !== kind || (count > 0 && bytes > JOURNAL_BODY_BYTES_MAX)) {
-        break;
-      }
-      count++;
-    }
-    const group = this.#waiting.slice(0, count);
-    this.#waiting = this.#waiting.slice(count);
-    return group;
-  }
-
-  async #writeFrame(group: readonly Waiting[]): Promise<boolean> {
+  async #writeFrame({
+    entries,
+    kind,
+    logs,
+    sizeBytes,
+  }: WaitingFrame<JournaledLog>): Promise<boolean> {
     if (this.#syncFailure !== undefined) {
       throw this.#syncFailure;
     }
-    const sizeBytes = group.reduce((sum, waiting) => sum + waiting.sizeBytes, 0);
     const frameBytes = JOURNAL_FRAME_HEADER_BYTES + sizeBytes;
-    const kind = group[0]?.entry.kind;
     const isRecords = kind === "extent";
-    // A lost extent is still in the log's own file, unless the power went. Nothing else records
-    // what is to be forgotten, or which epochs have begun.
+    // A lost extent is still in the log's own file or on another replica, unless the power went.
+    // Nothing else records what is to be forgotten, or which epochs have begun.
     const copies = isRecords ? 1 : copiesThatSurvive(frameBytes);
     let generation: Generation | undefined;
     try {
@@ -205,12 +183,9 @@ export class CommitJournal {
         return false;
       }
       // Before the write: even a frame that fails may be found by a replay.
-      for (const { entry, log } of group) {
-        if (log !== undefined) {
-          generation.logs.set(entry.name, log);
-        }
+      for (const { name, log } of logs) {
+        generation.logs.set(name, log);
       }
-      const entries = group.map(({ entry }) => entry);
       const { compute } = this.#options.runtime;
       this.#frameMemory ??= new Uint8Array(JOURNAL_FRAME_HEADER_BYTES + JOURNAL_BODY_BYTES_MAX);
       const frame = encodeJournalFrame(entries, sizeBytes, {
@@ -312,14 +287,22 @@ export class CommitJournal {
     generation.logs.clear();
   }
 
-  /**
-   * A few logs at a time: rounds and reads need the threads, too. But while this takes longer than
-   * filling the other file, every log syncs for itself.
-   */
+  /** The used share of the current file; 1 when the journal closes. */
+  get #pressure(): number {
+    const usedBytes = this.#generations[this.#current]?.position ?? 0;
+    return this.#isClosing ? 1 : usedBytes / (this.#options.storage.journalBytes / 2);
+  }
+
+  /** While this takes longer than filling the other file, every log syncs for itself. */
   async #recycle(generation: Generation): Promise<void> {
     try {
       const logs = [...generation.logs.values()];
-      await forEachBounded(logs, this.#options.storage.syncsAtOnceMax, (log) => log.land());
+      const { runtime, storage } = this.#options;
+      await landLogs(logs, {
+        clock: runtime.clock,
+        atOnceMax: storage.syncsAtOnceMax,
+        pressure: () => this.#pressure,
+      });
       // All at once: they share a frame of the other file. In files of their own they would take
       // two syncs each.
       await Promise.all(logs.map((log) => log.landEpochs()));

@@ -153,6 +153,11 @@ export class Log {
     this.#parts.uploadedOffset = offset;
   }
 
+  /** @internal Other nodes store what is acknowledged, so this log may defer writes (ADR 7). */
+  set hasOtherReplicas(value: boolean) {
+    this.#parts.hasOtherReplicas = value;
+  }
+
   get segmentCount(): number {
     return this.#parts.segments.all.length;
   }

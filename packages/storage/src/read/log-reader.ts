@@ -59,7 +59,7 @@ export class LogReader {
     if (options.offset >= endOffset || this.#isKnownTooLarge(options)) {
       return { chunks: [], sizeBytes: 0, nextOffset: options.offset };
     }
-    return this.#readTail({ ...options, endOffset }) ?? this.#readDisk({ ...options, endOffset });
+    return this.#readTail(options, endOffset) ?? this.#readDisk({ ...options, endOffset });
   }
 
   /** The error for a damaged offset names the damage's end, where a reader can go on. */
@@ -98,7 +98,7 @@ export class LogReader {
     return isValid ? cursor : undefined;
   }
 
-  #readTail(options: ReadOptions): LogSlice | undefined {
+  #readTail(options: ReadOptions, endOffset: number): LogSlice | undefined {
     const batches = this.#log.tail.from(options.offset);
     if (batches === undefined) {
       return undefined;
@@ -111,7 +111,7 @@ export class LogReader {
       const fits =
         sizeBytes + bytes.byteLength <= options.maxBytes ||
         (chunks.length === 0 && options.minOneBatch);
-      if (!fits || lastOffset >= options.endOffset) {
+      if (!fits || lastOffset >= endOffset) {
         break;
       }
       chunks.push(bytes);

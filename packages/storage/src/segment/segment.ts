@@ -13,6 +13,7 @@ import {
   segmentFileName,
   TIME_INDEX_SUFFIX,
 } from "../files/segment-name.js";
+import { WriteBehindFile } from "../files/write-behind-file.js";
 import { scanBatches } from "./batch-scanner.js";
 import { BatchSequence } from "./batch-sequence.js";
 import { INDEX_STATE_SUFFIX, type IndexState } from "./index-state.js";
@@ -60,9 +61,9 @@ export class Segment {
   #runs: readonly UndamagedRun[] | undefined;
   #mappedBytes: number | undefined;
   #loading: Promise<SegmentIndexes> | undefined;
-  #file: Promise<FileHandle> | undefined;
+  #file: Promise<WriteBehindFile> | undefined;
   /** The resolved value of `#file`. */
-  #openFile: FileHandle | undefined;
+  #openFile: WriteBehindFile | undefined;
   #readers = 0;
   #suffix = "";
   /** The open file must stay: its name may soon be another's. */
@@ -95,7 +96,7 @@ export class Segment {
       const name = segmentFileName(place.baseOffset, suffix);
       await removeIfPresent(place.fileSystem, `${place.directory}/${name}`);
     }
-    const file = await place.fileSystem.open(segment.path, "createNew");
+    const file = new WriteBehindFile(await place.fileSystem.open(segment.path, "createNew"));
     segment.#file = Promise.resolve(file);
     segment.#openFile = file;
     return segment;
@@ -151,14 +152,16 @@ export class Segment {
   }
 
   /** The file, if it is open already. */
-  get openFile(): FileHandle | undefined {
+  get openFile(): WriteBehindFile | undefined {
     return this.#openFile;
   }
 
   /** The open file; opened at first use. */
   file(): Promise<FileHandle> {
     if (this.#file === undefined) {
-      const opening = this.#place.fileSystem.open(this.path, "readWrite");
+      const opening = this.#place.fileSystem
+        .open(this.path, "readWrite")
+        .then((file) => new WriteBehindFile(file));
       this.#file = opening;
       opening.then(
         (file) => {

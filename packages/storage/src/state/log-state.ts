@@ -4,6 +4,7 @@
 
 import type { BufferPool } from "@millrace/runtime";
 import type { SmallIo } from "../files/small-io.js";
+import type { DeferredWrite, WriteBehindFile } from "../files/write-behind-file.js";
 import type { CommitJournal } from "../journal/commit-journal.js";
 import type { LogConfig } from "../log-config.js";
 import type { LogId, StorageFailure } from "../log-types.js";
@@ -26,6 +27,11 @@ export interface LogServices {
   readonly smallCopies: SmallCopies;
   /** The I/O of records. */
   readonly io: SmallIo;
+  /** Takes journaled bytes that reach their file later. */
+  readonly writeBehind: {
+    hasRoomFor(sizeBytes: number): boolean;
+    defer(file: WriteBehindFile, write: DeferredWrite): void;
+  };
   /** The first fault after which nothing is promised any more. */
   readonly failure: StorageFailure | undefined;
   /** Appended bytes that are not written yet, over all logs. */
@@ -86,6 +92,8 @@ export interface LogState {
    * lowers it.
    */
   committedOffset: number;
+  /** Set through `Log.hasOtherReplicas`. */
+  hasOtherReplicas?: boolean;
   /** Set through `Log.uploadedOffset`. */
   uploadedOffset?: number | undefined;
   /**

@@ -141,13 +141,15 @@ export class OffsetMarks {
       this.#flushed <= this.#written &&
       this.#written <= this.#end &&
       this.#start <= this.#end;
-    assertInvariant(inOrder, "landed <= synced <= flushed <= written <= end", {
-      start: this.#start,
-      landed: this.#landed,
-      synced: this.#synced,
-      flushed: this.#flushed,
-      written: this.#written,
-      end: this.#end,
-    });
+    if (!inOrder) {
+      assertInvariant(false, "landed <= synced <= flushed <= written <= end", {
+        start: this.#start,
+        landed: this.#landed,
+        synced: this.#synced,
+        flushed: this.#flushed,
+        written: this.#written,
+        end: this.#end,
+      });
+    }
   }
 }

@@ -6,7 +6,7 @@ import { parseLogConfig } from "@millrace/storage";
 import { isError } from "./compare.js";
 import { epochAfterCut } from "./epochs.js";
 import { followAnotherLeader, startAnew } from "./follower.js";
-import { drawEntries } from "./hazards.js";
+import { defersWrites, drawEntries } from "./hazards.js";
 import type { Life, OpenLog } from "./life.js";
 import { ModelLog } from "./model-log.js";
 import { excuse } from "./reads.js";
@@ -185,6 +185,7 @@ export async function create(
 export async function finishCreation(life: Life, model: ModelLog): Promise<void> {
   try {
     const log = await life.manager.createLog(model.id, parseLogConfig(model.entries));
+    log.hasOtherReplicas = defersWrites(life.hazards);
     if (!life.isOver) {
       model.state = "present";
       life.logs.set(model.name, { model, log });

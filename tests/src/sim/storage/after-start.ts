@@ -13,6 +13,7 @@ import {
   joined,
   readWhole,
 } from "./compare.js";
+import { defersWrites } from "./hazards.js";
 import type { Life } from "./life.js";
 import type { ModelBatch, ModelLog } from "./model-log.js";
 
@@ -91,6 +92,7 @@ async function checkHealthy(life: Life, model: ModelLog, log: Log): Promise<void
   }
   takeOver(model, log);
   log.updateConfig(parseLogConfig(model.entries));
+  log.hasOtherReplicas = defersWrites(life.hazards);
   life.tally.read += await readWhole(model, log, life.random);
   await checkTimestamps(model, log, life.random);
   checkEpochs(model, log);

@@ -57,12 +57,16 @@ export function drawHazards(random: Random): Hazards {
       roundBytesMax: [300, 2_000, 1_000_000][random.below(3)] ?? 0,
       checkpointIntervalMs: between(2, 200),
       checkpointBytes: 500 + random.below(20_000),
-      reserveBytes: maybe(0.15, 65_536),
+      reserveBytes: maybe(isCrowded ? 0.6 : 0.15, 65_536),
       // What is looked at when it was given back already is no batch any more.
       spoilsFreeMemory: true,
     },
   };
 }
+
+/** Crowded seeds with a reserve play a replica, whose journaled rounds reach their own files later. */
+export const defersWrites = ({ storage }: Hazards): boolean =>
+  storage.journalBytes !== undefined && storage.reserveBytes !== 0;
 
 /** More logs wait than may sync at once: they share the commit journal, which is so small that it is emptied all the time. */
 function drawJournal(random: Random): Partial<StorageConfig> {

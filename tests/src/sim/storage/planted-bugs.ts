@@ -12,7 +12,12 @@ import type {
 import { type EpochEnd, type Log, ProducerState } from "@millrace/storage";
 import { believingCompute, plainFileSystem, wrapFiles } from "../seam-wrappers.js";
 import { misreadTimes, trustIndexes } from "./planted-index-bugs.js";
-import { emptiedTooSoon, withoutForgetting, withoutReplay } from "./planted-journal-bugs.js";
+import {
+  emptiedTooSoon,
+  withoutDeferredWrites,
+  withoutForgetting,
+  withoutReplay,
+} from "./planted-journal-bugs.js";
 
 export const storageBugs = [
   "acknowledge-before-sync",
@@ -35,6 +40,7 @@ export const storageBugs = [
   "journal-not-replayed",
   "journal-emptied-before-landing",
   "journal-never-told-to-forget",
+  "deferred-write-dropped",
 ] as const;
 
 export type StorageBug = (typeof storageBugs)[number];
@@ -170,6 +176,8 @@ function plantFiles(fileSystem: FileSystem, planting: Planting): FileSystem {
       return emptiedTooSoon(fileSystem);
     case "journal-never-told-to-forget":
       return withoutForgetting(fileSystem);
+    case "deferred-write-dropped":
+      return withoutDeferredWrites(fileSystem);
     case "trust-index-unchecked":
       return trustIndexes(fileSystem, compute);
     case "misread-time-index":

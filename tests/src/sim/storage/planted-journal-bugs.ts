@@ -1,5 +1,6 @@
 // Planted bugs of the commit journal: a start does not look into it, a file of it is emptied while the logs in it have not
-// synced their own files, and what it was told to forget is replayed. See docs/formats.md for what is where in its files.
+// synced their own files, what it was told to forget is replayed, and deferred bytes never reach their file. See
+// docs/formats.md for what is where in its files.
 
 import { FileError, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { plainFileSystem, wrapFiles } from "../seam-wrappers.js";
@@ -7,6 +8,8 @@ import { plainFileSystem, wrapFiles } from "../seam-wrappers.js";
 const NAME = /\/commit-journal-[01]$/;
 const HEADER_BYTES = 1_024;
 const FRAME_HEADER_BYTES = 12;
+const ENTRY_HEADER_BYTES = 24;
+const EXTENT = 1;
 const FORGET = 2;
 
 /** A start finds no journal. */
@@ -64,6 +67,43 @@ export function withoutForgetting(fileSystem: FileSystem): FileSystem {
       writeSync: (chunks, position) => file.writeSync(zeros(chunks, position), position),
     };
   });
+}
+
+/** A log's file ignores a write that the journal has had first. */
+export function withoutDeferredWrites(fileSystem: FileSystem): FileSystem {
+  const journaled = new Set<string>();
+  return wrapFiles(fileSystem, (file) => {
+    const isDropped = ([first]: readonly Uint8Array[], position: number): boolean => {
+      if (first !== undefined && NAME.test(file.path) && position >= HEADER_BYTES) {
+        for (const start of extentStarts(first)) {
+          journaled.add(start);
+        }
+      }
+      return file.path.endsWith(".log") && first !== undefined && journaled.has(startOf(first));
+    };
+    const sizeOf = (chunks: readonly Uint8Array[]): number =>
+      chunks.reduce((sum, { length }) => sum + length, 0);
+    return {
+      write: async (chunks, position) =>
+        isDropped(chunks, position) ? sizeOf(chunks) : await file.write(chunks, position),
+      writeSync: (chunks, position) =>
+        isDropped(chunks, position) ? sizeOf(chunks) : file.writeSync(chunks, position),
+    };
+  });
+}
+
+/** A batch up to its checksum. */
+const startOf = (batch: Uint8Array): string => batch.subarray(0, 21).join();
+
+function extentStarts(frame: Uint8Array): string[] {
+  const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
+  const starts: string[] = [];
+  for (let at = FRAME_HEADER_BYTES; frame[at] === EXTENT; ) {
+    const from = at + ENTRY_HEADER_BYTES + view.getUint16(at + 2);
+    starts.push(startOf(frame.subarray(from)));
+    at = from + view.getUint32(at + 4);
+  }
+  return starts;
 }
 
 function wrapJournal(

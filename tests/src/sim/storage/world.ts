@@ -18,7 +18,7 @@ import {
   checkVerification,
 } from "./directory-checks.js";
 import { engineLog } from "./engine-log.js";
-import type { Hazards } from "./hazards.js";
+import { defersWrites, type Hazards } from "./hazards.js";
 import { Life, Tally } from "./life.js";
 import type { ModelLog } from "./model-log.js";
 import { hasWrongId, putBack } from "./operator.js";
@@ -113,7 +113,7 @@ export class StorageWorld {
 
   #journalDamaged(): void {
     this.#isJournalDamaged = true;
-    if (this.#lastEnding === "powerLoss") {
+    if (this.#lastEnding === "powerLoss" || defersWrites(this.#hazards)) {
       this.#loseJournal();
     }
   }

@@ -1,0 +1,135 @@
+// Lets rounds that go through the commit journal reach their log's own file later, many in one
+// write (ADR 7). Such bytes are acknowledged before the file has taken them, so a full disk must
+// not refuse them: they wait only while the disk has much room, and together fit into half of the
+// reserve.
+
+import type { FileHandle, Timer } from "@millrace/runtime";
+import { isFileError, writeFully } from "../files/files.js";
+import type { SmallIo } from "../files/small-io.js";
+import type { DeferredWrite, DeferredWriter, WriteBehindFile } from "../files/write-behind-file.js";
+import { SyncFailed } from "../files/write-faults.js";
+import type { StorageFailure } from "../log-types.js";
+import type { StorageRuntime } from "../storage-config.js";
+import type { SpaceReserve } from "./space-reserve.js";
+
+/** A file is written when this much waits for it. */
+const FILE_BYTES_MAX = 32 * 1024;
+/** Each write may begin one more block of the disk. */
+const BLOCK_BYTES = 4 * 1024;
+/** Below the second after which a released reserve is made again. */
+const DELAY_MS_MAX = 500;
+/** The disk has much room when this multiple of the limit is free. */
+const FREE_TIMES = 1024;
+
+export interface WriteBehindOptions {
+  readonly runtime: Pick<StorageRuntime, "clock" | "fileSystem">;
+  /** The data directory. */
+  readonly path: string;
+  readonly bytesMax: number;
+  readonly io: SmallIo;
+  readonly reserve: Pick<SpaceReserve, "heldBytes" | "useAll" | "drop">;
+  readonly hasFailed: () => boolean;
+  readonly fail: (failure: StorageFailure) => void;
+}
+
+export class WriteBehind implements DeferredWriter {
+  readonly #options: WriteBehindOptions;
+  /** The files that got deferred bytes since the last tick. */
+  readonly #files = new Set<WriteBehindFile>();
+  /** The disk space that all deferred bytes may need. */
+  #neededBytes = 0;
+  /** True from a tick that found much free space until the next tick. */
+  #hasMuchRoom = false;
+  #wasAsked = false;
+  #timer: Timer | undefined;
+
+  constructor(options: WriteBehindOptions) {
+    this.#options = options;
+  }
+
+  /** Returns whether `defer` may be called in this step. */
+  hasRoomFor(sizeBytes: number): boolean {
+    const { bytesMax, reserve } = this.#options;
+    if (bytesMax === 0) {
+      return false;
+    }
+    this.#wasAsked = true;
+    this.#timer ??= this.#tickAfter(0);
+    const limit = Math.min(bytesMax, reserve.heldBytes / 2);
+    return this.#hasMuchRoom && this.#neededBytes + sizeBytes + BLOCK_BYTES <= limit;
+  }
+
+  defer(file: WriteBehindFile, write: DeferredWrite): void {
+    this.#neededBytes += write.sizeBytes + (file.deferredBytes === 0 ? BLOCK_BYTES : 0);
+    this.#files.add(file);
+    file.defer(write, this);
+    if (file.deferredBytes >= FILE_BYTES_MAX) {
+      void file.catchUp();
+    }
+  }
+
+  write(file: FileHandle, deferred: DeferredWrite): Promise<void> | undefined {
+    return this.#options.io
+      .write(file, deferred.chunks, deferred.position)
+      ?.catch((error: unknown) => this.#writeIntoReserve(file, deferred, error))
+      .catch((cause: unknown) => {
+        const reason = cause instanceof Error ? cause.message : String(cause);
+        const message = `writing records from the commit journal failed: ${reason}`;
+        this.#options.fail({ path: file.path, message, cause });
+        throw new SyncFailed(cause);
+      });
+  }
+
+  done({ sizeBytes }: DeferredWrite): void {
+    this.#neededBytes -= sizeBytes + BLOCK_BYTES;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#hasMuchRoom = false;
+  }
+
+  /** All files are written at once, before another process takes the space. */
+  async #writeIntoReserve(file: FileHandle, write: DeferredWrite, error: unknown): Promise<void> {
+    if (!isFileError(error, "STORAGE_FULL")) {
+      throw error;
+    }
+    const { reserve } = this.#options;
+    await reserve.drop();
+    this.#catchUpAll();
+    await reserve.useAll(() => writeFully(file, write.chunks, write.position));
+  }
+
+  #catchUpAll(): void {
+    const files = this.#options.hasFailed() ? [] : [...this.#files];
+    this.#files.clear();
+    for (const file of files) {
+      void file.catchUp();
+    }
+  }
+
+  #tickAfter(delayMs: number): Timer {
+    return this.#options.runtime.clock.setTimer(delayMs, () => this.#tick());
+  }
+
+  #tick(): void {
+    const { bytesMax, path, runtime } = this.#options;
+    this.#catchUpAll();
+    if (!this.#wasAsked) {
+      this.#hasMuchRoom = false;
+      this.#timer = undefined;
+      return;
+    }
+    this.#wasAsked = false;
+    const timer = this.#tickAfter(DELAY_MS_MAX);
+    this.#timer = timer;
+    void runtime.fileSystem
+      .availableBytes(path)
+      // Then every round writes its file itself, and reports what is wrong with the disk.
+      .catch(() => 0)
+      .then((freeBytes) => {
+        this.#hasMuchRoom = this.#timer === timer && freeBytes >= bytesMax * FREE_TIMES;
+      });
+  }
+}
