@@ -3,6 +3,7 @@
 // request means for its session; reading and waiting are the fetch handler's.
 
 import type { RequestOf, ResponseOf, WireErrorName } from "@millrace/protocol";
+import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 
 export type FetchRequest = RequestOf<"fetch">;
 export type FetchPartition = FetchRequest["partitions"][number];
@@ -24,8 +25,6 @@ interface SessionPartition {
   logStartOffset: number;
 }
 
-type PartitionName = Pick<FetchPartition, "topicId" | "partition">;
-
 export class FetchSession {
   readonly id: number;
   readonly owner: object;
@@ -39,8 +38,7 @@ export class FetchSession {
    * starves.
    */
   readonly #partitions = new Set<SessionPartition>();
-  /** The same by topic and number. A joined text key would cost more than the rest of a visit. */
-  readonly #byTopic = new Map<string, Map<number, SessionPartition>>();
+  readonly #byName = new PartitionMap<SessionPartition>();
 
   constructor(options: { id: number; owner: object; nowMs: number }) {
     this.id = options.id;
@@ -58,7 +56,7 @@ export class FetchSession {
       this.#forget(entry);
     }
     for (const entry of request.partitions) {
-      const known = this.#find(entry);
+      const known = this.#byName.get(entry);
       if (known === undefined) {
         this.#add(entry);
       } else {
@@ -67,27 +65,17 @@ export class FetchSession {
     }
   }
 
-  #find({ topicId, partition }: PartitionName): SessionPartition | undefined {
-    return this.#byTopic.get(topicId)?.get(partition);
-  }
-
   #add(request: FetchPartition): void {
     const added = { request, highWatermark: -1, logStartOffset: -1 };
-    const ofTopic = this.#byTopic.get(request.topicId) ?? new Map<number, SessionPartition>();
-    this.#byTopic.set(request.topicId, ofTopic.set(request.partition, added));
+    this.#byName.set(request, added);
     this.#partitions.add(added);
   }
 
-  #forget({ topicId, partition }: PartitionName): void {
-    const ofTopic = this.#byTopic.get(topicId);
-    const known = ofTopic?.get(partition);
-    if (ofTopic === undefined || known === undefined) {
-      return;
-    }
-    this.#partitions.delete(known);
-    ofTopic.delete(partition);
-    if (ofTopic.size === 0) {
-      this.#byTopic.delete(topicId);
+  #forget(name: PartitionName): void {
+    const known = this.#byName.get(name);
+    if (known !== undefined) {
+      this.#partitions.delete(known);
+      this.#byName.delete(name);
     }
   }
 
@@ -99,7 +87,7 @@ export class FetchSession {
   /** The part of a response that is news: records, an error, or moved marks. */
   changed(answers: readonly FetchedPartition[]): FetchedPartition[] {
     return answers.filter((answer) => {
-      const known = this.#find(answer);
+      const known = this.#byName.get(answer);
       if (known === undefined) {
         return true;
       }

@@ -16,6 +16,7 @@ import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import type { FollowerSession } from "../replication/leadership.js";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
+import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { wireErrorOf } from "../util/wire-error.js";
 import { Misfits } from "./full-response.js";
 
@@ -26,6 +27,12 @@ type Answer = ResponseOf<"fetch">["partitions"][number];
 /** There is one on a connection. */
 export const REPLICA_SESSION_ID = 1;
 
+/**
+ * A busy session reports the marks of partitions without records this often. A partition's records
+ * bring its marks along.
+ */
+const STALE_MS_MAX = 100;
+
 /** The connection among all followers' that was accepted last. */
 export interface NewestSession {
   number: number;
@@ -34,18 +41,21 @@ export interface NewestSession {
 interface Followed {
   wanted: Wanted;
   readonly leader: ReplicaLeader | undefined;
-  readonly unwatch: () => void;
+  unwatch: (() => void) | undefined;
   /** It got records, and has not said yet what it wants next. */
   isServed: boolean;
+}
+
+/** One partition's part of a response. */
+interface Read {
+  readonly answer: Answer;
+  readonly slice?: LogSlice;
 }
 
 export interface ReplicaAnswer {
   readonly partitions: readonly Answer[];
   readonly slices: readonly LogSlice[];
 }
-
-const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): string =>
-  `${topicId}:${partition}`;
 
 export class ReplicaSession implements FollowerSession {
   readonly nodeId: NodeId;
@@ -59,11 +69,12 @@ export class ReplicaSession implements FollowerSession {
   #newestAtAnswer = 0;
   #order: number;
   readonly #partitions: PartitionSet;
-  readonly #followed = new Map<string, Followed>();
+  readonly #followed = new PartitionMap<Followed>();
   /** These partitions have records or an error for the follower. */
-  readonly #due = new Set<string>();
-  /** Their high watermark moved: the next response reports it. */
-  readonly #stale = new Set<string>();
+  readonly #due = new Set<Followed>();
+  /** Their high watermark moved, which a later response reports. */
+  readonly #stale = new Set<Followed>();
+  #staleToldMs = Number.NEGATIVE_INFINITY;
   #epoch = 0;
   #endWait: (() => void) | undefined;
 
@@ -100,7 +111,7 @@ export class ReplicaSession implements FollowerSession {
     }
     this.#epoch = request.sessionEpoch + 1;
     for (const place of request.forgotten) {
-      this.#forget(keyOf(place));
+      this.#forget(place);
     }
     for (const wanted of request.partitions) {
       this.#take(wanted);
@@ -135,38 +146,44 @@ export class ReplicaSession implements FollowerSession {
     this.#endWait = undefined;
   }
 
-  async read(maxBytes: number): Promise<ReplicaAnswer> {
+  async read(maxBytes: number, nowMs: number): Promise<ReplicaAnswer> {
     const partitions: Answer[] = [];
     const slices: LogSlice[] = [];
     let bytesLeft = maxBytes;
     const misfits = new Misfits(maxBytes);
-    for (const key of [...this.#due]) {
+    for (const followed of [...this.#due]) {
       if (bytesLeft <= 0 || misfits.areTooMany) {
         break;
       }
-      this.#due.delete(key);
-      const followed = this.#followed.get(key);
-      if (followed !== undefined) {
-        const { answer, slice } = await this.#one(followed, bytesLeft, slices.length === 0);
-        partitions.push(answer);
-        if (slice !== undefined) {
-          slices.push(slice);
-          bytesLeft -= slice.sizeBytes;
-        }
-        if (slice?.sizeBytes === 0) {
-          misfits.add({ partitionBytes: followed.wanted.maxBytes, roomBytes: bytesLeft });
-        }
+      // An earlier wait for the disk may have seen it forgotten.
+      if (!this.#due.delete(followed)) {
+        continue;
+      }
+      const reading = this.#one(followed, bytesLeft, slices.length === 0);
+      const { answer, slice } = reading instanceof Promise ? await reading : reading;
+      partitions.push(answer);
+      if (slice !== undefined) {
+        slices.push(slice);
+        bytesLeft -= slice.sizeBytes;
+      }
+      if (slice?.sizeBytes === 0) {
+        misfits.add({ partitionBytes: followed.wanted.maxBytes, roomBytes: bytesLeft });
       }
     }
-    for (const key of this.#stale) {
-      const leader = this.#followed.get(key)?.leader;
-      if (leader !== undefined) {
-        partitions.push(marksOf(leader));
+    if (slices.length === 0 || nowMs - this.#staleToldMs >= STALE_MS_MAX) {
+      this.#staleToldMs = nowMs;
+      for (const marks of this.#takeStale()) {
+        partitions.push(marks);
       }
     }
-    this.#stale.clear();
     this.#newestAtAnswer = this.#newest.number;
     return { partitions, slices };
+  }
+
+  #takeStale(): Answer[] {
+    const stale = [...this.#stale];
+    this.#stale.clear();
+    return stale.flatMap(({ leader }) => (leader === undefined ? [] : marksOf(leader)));
   }
 
   /** The connection closed. */
@@ -176,48 +193,49 @@ export class ReplicaSession implements FollowerSession {
   }
 
   #forgetAll(): void {
-    for (const key of [...this.#followed.keys()]) {
-      this.#forget(key);
+    for (const { wanted } of this.#followed.values()) {
+      this.#forget(wanted);
     }
   }
 
-  #forget(key: string): void {
-    this.#followed.get(key)?.unwatch();
-    this.#followed.delete(key);
-    this.#due.delete(key);
-    this.#stale.delete(key);
+  #forget(name: PartitionName): void {
+    const followed = this.#followed.get(name);
+    if (followed !== undefined) {
+      followed.unwatch?.();
+      this.#followed.delete(name);
+      this.#due.delete(followed);
+      this.#stale.delete(followed);
+    }
   }
 
-  #take(wanted: Wanted): void {
-    const key = keyOf(wanted);
-    const leader = this.#leaderFor(wanted);
-    const known = this.#followed.get(key);
+  #follow(wanted: Wanted, leader: ReplicaLeader | undefined): Followed {
+    const known = this.#followed.get(wanted);
     if (known !== undefined && known.leader === leader) {
       known.wanted = wanted;
       known.isServed = false;
-    } else {
-      known?.unwatch();
-      const unwatch = leader?.watch(() => this.#changed(key)) ?? ((): void => undefined);
-      this.#followed.set(key, { wanted, leader, unwatch, isServed: false });
+      this.#due.delete(known);
+      return known;
     }
-    this.#due.delete(key);
+    this.#forget(wanted);
+    const followed: Followed = { wanted, leader, unwatch: undefined, isServed: false };
+    followed.unwatch = leader?.watch(() => this.#changed(followed));
+    this.#followed.set(wanted, followed);
+    return followed;
+  }
+
+  #take(wanted: Wanted): void {
+    const leader = this.#leaderFor(wanted);
+    const followed = this.#follow(wanted, leader);
     if (leader === undefined || problemOf(leader, wanted) !== undefined) {
-      this.#due.add(key);
+      this.#due.add(followed);
       return;
     }
     const { fetchOffset: offset, flushedOffset } = wanted;
     if (leader.fetched(this, { offset, flushedOffset })) {
       leader.followerStarts.report(this.nodeId, wanted.logStartOffset);
-      this.#changed(key);
+      this.#changed(followed);
     } else {
-      this.#forget(key);
-      this.#followed.set(key, {
-        wanted,
-        leader: undefined,
-        unwatch: () => undefined,
-        isServed: false,
-      });
-      this.#due.add(key);
+      this.#due.add(this.#follow(wanted, undefined));
     }
   }
 
@@ -227,22 +245,21 @@ export class ReplicaSession implements FollowerSession {
     return leader?.epoch === currentLeaderEpoch ? leader : undefined;
   }
 
-  #changed(key: string): void {
-    const followed = this.#followed.get(key);
-    if (followed?.leader === undefined || followed.isServed) {
+  #changed(followed: Followed): void {
+    const { leader, wanted } = followed;
+    if (leader === undefined || followed.isServed) {
       return;
     }
-    const { leader, wanted } = followed;
     const { writtenOffset, logStartOffset } = leader.log;
     if (
       leader.isOver ||
       writtenOffset > wanted.fetchOffset ||
       logStartOffset > wanted.fetchOffset
     ) {
-      this.#due.add(key);
+      this.#due.add(followed);
       this.endWait();
     } else {
-      this.#stale.add(key);
+      this.#stale.add(followed);
     }
   }
 
@@ -250,38 +267,42 @@ export class ReplicaSession implements FollowerSession {
    * A response other than progress of a continuing log drops the partition's state, and the
    * follower requests it again.
    */
-  async #one(
-    followed: Followed,
-    bytesLeft: number,
-    isFirst: boolean,
-  ): Promise<{ readonly answer: Answer; readonly slice?: LogSlice }> {
+  #one(followed: Followed, bytesLeft: number, isFirst: boolean): Read | Promise<Read> {
     const { leader, wanted } = followed;
-    const key = keyOf(wanted);
     if (leader === undefined || leader.isOver) {
-      this.#forget(key);
+      this.#forget(wanted);
       return { answer: this.#notLed(wanted) };
     }
     const marks = marksOf(leader);
+    const refuse = (problem: Partial<Answer>): Read => {
+      this.#forget(wanted);
+      return { answer: { ...marks, ...problem } };
+    };
     const problem = problemOf(leader, wanted);
     if (problem !== undefined) {
-      this.#forget(key);
-      return { answer: { ...marks, ...problem } };
+      return refuse(problem);
     }
+    const serve = (slice: LogSlice): Read => {
+      this.#stale.delete(followed);
+      followed.isServed = slice.sizeBytes > 0;
+      marks.recordsLength = slice.sizeBytes;
+      return { answer: marks, slice };
+    };
+    const fail = (error: unknown): Read => {
+      const { error: name, message } = wireErrorOf(error);
+      return refuse(refusal(name, message));
+    };
     try {
-      const slice = await leader.log.read({
+      const slice = leader.log.read({
         offset: wanted.fetchOffset,
         maxBytes: Math.min(wanted.maxBytes, bytesLeft),
         // A full disk may take back what is behind it, and write others in its place.
         endOffset: leader.log.writtenOffset,
         minOneBatch: isFirst,
       });
-      this.#stale.delete(key);
-      followed.isServed = slice.sizeBytes > 0;
-      return { answer: { ...marks, recordsLength: slice.sizeBytes }, slice };
+      return slice instanceof Promise ? slice.then(serve, fail) : serve(slice);
     } catch (error) {
-      this.#forget(key);
-      const { error: name, message } = wireErrorOf(error);
-      return { answer: { ...marks, ...refusal(name, message) } };
+      return fail(error);
     }
   }
 
@@ -334,7 +355,12 @@ function problemOf(leader: ReplicaLeader, wanted: Wanted): Partial<Answer> | und
     : undefined;
 }
 
-function marksOf({ log, highWatermark, epoch, nodeId }: ReplicaLeader): Answer {
+function marksOf({
+  log,
+  highWatermark,
+  epoch,
+  nodeId,
+}: ReplicaLeader): Answer & { recordsLength: number } {
   return {
     topicId: log.topicId,
     partition: log.partition,

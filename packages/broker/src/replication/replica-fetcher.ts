@@ -1,6 +1,6 @@
 // Fetches from one leader node, on one connection, for all partitions that it leads and this node
-// follows: one fetch at a time, which waits at the leader until there is something. Offsets that
-// are flushed meanwhile are reported separately.
+// follows: one fetch at a time, which waits at the leader until there is something. The next fetch
+// carries the flushed offsets (flush-wait.ts). Those that are flushed later are reported separately.
 
 import { Backoff } from "@millrace/client-core";
 import {
@@ -13,10 +13,14 @@ import {
 import type { Logger, ServerRuntime, Timer } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
 import type { NodeChannelName, NodeRequests } from "../nodes/node-requests.js";
+import { PartitionMap, type PartitionName } from "../util/partition-map.js";
+import { FlushWait } from "./flush-wait.js";
 import type { Next, ReplicaFollower } from "./replica-follower.js";
 
 const MAX_WAIT_MS = 500;
 const FETCH_BYTES_MAX = 10 * 1024 * 1024;
+/** After a larger response the next one is fetched while the disk works. */
+const SMALL_BYTES_MAX = 256 * 1024;
 /** Beyond the time that the leader may wait. */
 const TIMEOUT_MS = 5_000;
 /**
@@ -52,15 +56,13 @@ interface Followed {
   refusedAt?: number | undefined;
 }
 
-const keyOf = ({ topicId, partition }: { topicId: string; partition: number }): string =>
-  `${topicId}:${partition}`;
-
 export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions;
-  readonly #followed = new Map<string, Followed>();
+  readonly #followed = new PartitionMap<Followed>();
   /** The next fetch must name these partitions. */
   readonly #toAsk = new Set<ReplicaFollower>();
-  readonly #forgotten = new Map<string, { topicId: string; partition: number }>();
+  readonly #forgotten = new PartitionMap<PartitionName>();
+  readonly #flushWait: FlushWait;
   readonly #flushed = new Set<ReplicaFollower>();
   /** 0: the leader does not know this connection. */
   #sessionEpoch = 0;
@@ -76,14 +78,14 @@ export class ReplicaFetcher {
 
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options;
+    this.#flushWait = new FlushWait(options.runtime.clock);
   }
 
   get isIdle(): boolean {
-    return this.#followed.size === 0;
+    return this.#followed.isEmpty;
   }
 
   add(follower: ReplicaFollower): void {
-    const key = keyOf(follower.log);
     const { flushedOffset, logStartOffset } = follower.log;
     let reportedStart = logStartOffset;
     let reportedOffset = flushedOffset;
@@ -101,9 +103,10 @@ export class ReplicaFetcher {
       if (follower.fellBack()) {
         this.#afterwards(follower, { refusal: "fetched records could not be written to the disk" });
       }
+      this.#flushWait.moved(follower.log);
     });
-    this.#followed.set(key, { follower, unsubscribe, againMs: ASK_AGAIN_MS });
-    this.#forgotten.delete(key);
+    this.#followed.set(follower.log, { follower, unsubscribe, againMs: ASK_AGAIN_MS });
+    this.#forgotten.delete(follower.log);
     this.#ask(follower);
     if (!this.#isRunning) {
       this.#isRunning = true;
@@ -112,16 +115,15 @@ export class ReplicaFetcher {
   }
 
   remove(follower: ReplicaFollower): void {
-    const key = keyOf(follower.log);
-    const followed = this.#followed.get(key);
+    const followed = this.#followed.get(follower.log);
     if (followed?.follower === follower) {
       followed.unsubscribe();
-      this.#followed.delete(key);
+      this.#followed.delete(follower.log);
       this.#toAsk.delete(follower);
       this.#flushed.delete(follower);
       this.#options.runtime.stalls?.resolved(this.#workOf(follower));
       const { topicId, partition } = follower.log;
-      this.#forgotten.set(key, { topicId, partition });
+      this.#forgotten.set(follower.log, { topicId, partition });
       this.#wakeWhenIdle();
     }
   }
@@ -137,7 +139,7 @@ export class ReplicaFetcher {
 
   /** Adds the partition to the next fetch, and ends the fetch that waits at the leader. */
   #ask(follower: ReplicaFollower): void {
-    if (this.#followed.get(keyOf(follower.log))?.follower !== follower) {
+    if (this.#followed.get(follower.log)?.follower !== follower) {
       return;
     }
     this.#toAsk.add(follower);
@@ -164,7 +166,7 @@ export class ReplicaFetcher {
 
   /** One report at a time; what is flushed by the same sync goes together. */
   #reportSoon(): void {
-    if (!this.#isReporting && this.#sessionEpoch > 0) {
+    if (!this.#isReporting && this.#sessionEpoch > 0 && !this.#flushWait.isWaiting) {
       this.#isReporting = true;
       this.#options.runtime.clock.defer(() => void this.#reportAll());
     }
@@ -195,7 +197,7 @@ export class ReplicaFetcher {
       { channel, timeoutMs: TIMEOUT_MS },
     );
     for (const place of body.startAnew) {
-      const follower = this.#followed.get(keyOf(place))?.follower;
+      const follower = this.#followed.get(place)?.follower;
       if (follower?.log.damage !== undefined) {
         this.#afterwards(
           follower,
@@ -256,18 +258,22 @@ export class ReplicaFetcher {
       sessionId: this.#sessionEpoch === 0 ? 0 : 1,
       sessionEpoch: this.#sessionEpoch,
       partitions: this.#takeWanted(),
-      forgotten: [...this.#forgotten.values()],
+      forgotten: this.#forgotten.values(),
       rack: null,
     };
     this.#forgotten.clear();
     this.#isFetching = true;
     this.#sessionEpoch++;
+    if (this.#flushed.size > 0) {
+      this.#reportSoon();
+    }
     const startMs = runtime.clock.monotonicMs();
     const timeoutMs = MAX_WAIT_MS + TIMEOUT_MS;
     try {
       const answer = await nodes.request(leaderId, "fetch", request, { channel, timeoutMs });
       this.#isFetching = false;
       this.#takeAll(answer.body.partitions, answer.records);
+      await this.#flushWait.wait();
       if (channel === "catch-up" && answer.records.length > 0) {
         // Half of the time belongs to others.
         const tookMs = runtime.clock.monotonicMs() - startMs;
@@ -286,6 +292,7 @@ export class ReplicaFetcher {
         void follower.truncation.then(() => this.#ask(follower));
       } else if (follower.log.damage === undefined) {
         wanted.push(follower.wanted());
+        this.#flushed.delete(follower);
       }
     }
     this.#toAsk.clear();
@@ -293,12 +300,16 @@ export class ReplicaFetcher {
   }
 
   #takeAll(answers: ResponseOf<"fetch">["partitions"], records: Uint8Array): void {
+    const isSmall = this.#options.channel === "replica" && records.length <= SMALL_BYTES_MAX;
     let position = 0;
     for (const answer of answers) {
       const end = position + answer.recordsLength;
-      const follower = this.#followed.get(keyOf(answer))?.follower;
+      const follower = this.#followed.get(answer)?.follower;
       if (follower !== undefined) {
         this.#afterwards(follower, follower.take(answer, records.subarray(position, end)));
+        if (isSmall && end > position) {
+          this.#flushWait.add(follower.log);
+        }
       }
       position = end;
     }
@@ -313,7 +324,7 @@ export class ReplicaFetcher {
       );
       return;
     }
-    const followed = this.#followed.get(keyOf(follower.log));
+    const followed = this.#followed.get(follower.log);
     const { clock, stalls } = this.#options.runtime;
     if (typeof next === "object" && followed !== undefined) {
       followed.refusedAt = follower.log.flushedOffset;

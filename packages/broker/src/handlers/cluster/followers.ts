@@ -96,7 +96,10 @@ export async function fetchAsReplica(
     timer.cancel();
     call.startedAtMs = clock.monotonicMs();
   }
-  const { partitions, slices } = await session.read(request.maxBytes);
+  const { partitions, slices } = await session.read(
+    request.maxBytes,
+    broker.runtime.clock.monotonicMs(),
+  );
   return {
     body: { sessionId: REPLICA_SESSION_ID, partitions },
     records: slices.flatMap(({ chunks }) => chunks),

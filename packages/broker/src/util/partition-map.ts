@@ -1,0 +1,41 @@
+// A map from partitions to values, for the paths that every batch takes. A joined text key would
+// cost more than the rest of a visit.
+
+export interface PartitionName {
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export class PartitionMap<Value> {
+  readonly #byTopic = new Map<string, Map<number, Value>>();
+
+  get isEmpty(): boolean {
+    return this.#byTopic.size === 0;
+  }
+
+  get({ topicId, partition }: PartitionName): Value | undefined {
+    return this.#byTopic.get(topicId)?.get(partition);
+  }
+
+  set({ topicId, partition }: PartitionName, value: Value): void {
+    const ofTopic = this.#byTopic.get(topicId) ?? new Map<number, Value>();
+    this.#byTopic.set(topicId, ofTopic.set(partition, value));
+  }
+
+  delete({ topicId, partition }: PartitionName): void {
+    const ofTopic = this.#byTopic.get(topicId);
+    ofTopic?.delete(partition);
+    if (ofTopic?.size === 0) {
+      this.#byTopic.delete(topicId);
+    }
+  }
+
+  clear(): void {
+    this.#byTopic.clear();
+  }
+
+  /** Returns a copy, so the map may change while the caller walks it. */
+  values(): Value[] {
+    return [...this.#byTopic.values()].flatMap((ofTopic) => [...ofTopic.values()]);
+  }
+}
