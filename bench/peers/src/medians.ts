@@ -1,6 +1,6 @@
 // Figures of several rounds by what was measured, printed as medians: for comparisons with a program of their own.
 
-import { spread } from "./statistics.js";
+import { round, spread } from "./statistics.js";
 
 export class Medians {
   readonly #rows = new Map<string, Map<string, number[]>>();
@@ -14,14 +14,17 @@ export class Medians {
     }
   }
 
-  /** As a table, or as one line of JSON. */
+  /** As a table with the range over the rounds, or as one line of JSON with the medians alone. */
   print({ json }: { readonly json: boolean }): void {
-    const median = (all: readonly number[]): number =>
-      Number((spread(all)?.median ?? 0).toFixed(2));
+    const cell = (all: readonly number[]): number | string => {
+      const { min = 0, median = 0, max = 0 } = spread(all) ?? {};
+      const middle = round(median, 2);
+      return json || min === max ? middle : `${middle} (${round(min, 2)} to ${round(max, 2)})`;
+    };
     const table = Object.fromEntries(
       [...this.#rows].map(([title, row]) => [
         title,
-        Object.fromEntries([...row].map(([name, all]) => [name, median(all)])),
+        Object.fromEntries([...row].map(([name, all]) => [name, cell(all)])),
       ]),
     );
     if (json) {

@@ -1,6 +1,6 @@
 // CPU time and memory of processes, from Linux's /proc. A process that is gone counts as zero.
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 
 /** `utime` and `stime` count in these (USER_HZ, 100 on every Linux). */
 const TICKS_PER_SECOND = 100;
@@ -29,13 +29,15 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / TICKS_PER_SECOND;
 }
 
-/** The bytes that these processes have dirtied for the disk so far. A page counts again after each write-back. */
-export const writtenBytes = (pids: readonly number[]): number =>
-  pids.reduce(
-    (sum, pid) =>
-      sum + Number(/^write_bytes: (\d+)/m.exec(readOrEmpty(`/proc/${pid}/io`))?.[1] ?? 0),
-    0,
-  );
+const SECTOR_BYTES = 512;
+
+/** The bytes written so far to the device that holds `directory`, by any process. NaN when it has no block device. */
+export function deviceWrittenBytes(directory: string): number {
+  const { dev } = statSync(directory);
+  const device = `${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`;
+  const fields = readOrEmpty(`/sys/dev/block/${device}/stat`).trim().split(/\s+/);
+  return Number(fields[6]) * SECTOR_BYTES;
+}
 
 function statusBytes(pid: number, name: "VmRSS" | "VmHWM"): number {
   const match = new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(readOrEmpty(`/proc/${pid}/status`));

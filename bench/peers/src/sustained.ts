@@ -1,4 +1,5 @@
-// npm run bench:peers -- --sustained [--rounds 1] [--seconds 30] [--brokers 1,3] [--only millrace,kafka] [--json]
+// npm run bench:peers -- --sustained [--rounds 1] [--seconds 30] [--brokers 1,3] [--only millrace,kafka]
+//   [--rates 0,5000,500] [--against CHECKOUT] [--json]
 //
 // The shape of a service: keyed records of 1 KiB over 48 partitions, acks=all, with a producer and a group member at once.
 // Each server is warmed up until its rate stops rising, and then runs saturated, and paced at two rates.
@@ -6,13 +7,14 @@
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { clients, type ServerKind } from "./clients.js";
+import { diskMegabytesPerSecond } from "./disk.js";
 import { kafkaClassPath, prepare } from "./fetch.js";
 import { Medians } from "./medians.js";
-import { builtDirectory } from "./places.js";
-import { cpuSeconds, peakBytes, writtenBytes } from "./proc.js";
+import { builtDirectory, checkout } from "./places.js";
+import { cpuSeconds, deviceWrittenBytes, peakBytes } from "./proc.js";
 import { clientJvm } from "./run-process.js";
 import { startServer } from "./servers/start.js";
 import { type LoadProcess, startLoad } from "./sustained/load-process.js";
@@ -24,6 +26,8 @@ interface Contender {
   readonly durability: string;
   /** The client that makes the load. */
   readonly load: "millrace" | "java" | "nats";
+  /** The built checkout that has Millrace's broker and SDK. Default: this one. */
+  readonly root?: string;
 }
 
 const contenders: readonly Contender[] = [
@@ -36,11 +40,10 @@ const contenders: readonly Contender[] = [
 ];
 
 const shape = { topic: "orders", partitions: 48, recordBytes: 1024, keys: 100_000, window: 20_000 };
-/** 0 stands for saturation. */
-const RATES = [0, 5_000, 500];
 /** A JVM's rate can rest on a plateau while its compiler is busy. */
 const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
 const PACED_WARM_UP_SECONDS = 5;
+const BARE_DISK_SECONDS = 5;
 
 const { values } = parseArgs({
   options: {
@@ -49,6 +52,10 @@ const { values } = parseArgs({
     seconds: { type: "string", default: "30" },
     brokers: { type: "string", default: "1,3" },
     only: { type: "string", default: contenders.map(({ name }) => name).join() },
+    /** 0 stands for saturation. */
+    rates: { type: "string", default: "0,5000,500" },
+    /** Each Millrace contender takes turns with the same of this checkout. */
+    against: { type: "string" },
     /** Skips the warm-up, to see whether the benchmark works here. */
     quick: { type: "boolean", default: false },
     "data-dir": { type: "string", default: tmpdir() },
@@ -58,13 +65,15 @@ const { values } = parseArgs({
 
 const say = (message: string): void => void process.stderr.write(`${message}\n`);
 
-const chosen = values.only.split(",").map((wanted) => {
+const chosen = values.only.split(",").flatMap((wanted): Contender[] => {
   const contender = contenders.find(({ name }) => name === wanted);
   if (contender === undefined) {
     say(`--only takes ${contenders.map(({ name }) => name).join(", ")}, not ${wanted}`);
     process.exit(64);
   }
-  return contender;
+  return values.against === undefined || contender.server !== "millrace"
+    ? [contender]
+    : [contender, { ...contender, name: `${wanted}, before`, root: resolve(values.against) }];
 });
 
 async function warmUp(load: LoadProcess, leastSeconds: number): Promise<void> {
@@ -85,32 +94,36 @@ async function measureStretch(
   rate: number,
 ): Promise<Record<string, number>> {
   if (rate > 0) {
-    // The unsynced bytes of the stretch before must not be charged to this one.
     spawnSync("sync");
     await load.run({ rate, seconds: values.quick ? 1 : PACED_WARM_UP_SECONDS });
   }
+  // Bytes count for the stretch that wrote them, whenever they reach the disk.
+  spawnSync("sync");
   const before = {
     cpu: cpuSeconds(pids),
     client: cpuSeconds([load.pid]),
-    disk: writtenBytes(pids),
+    disk: deviceWrittenBytes(values["data-dir"]),
   };
   const { p50, p99, records, seconds } = await load.run({ rate, seconds: Number(values.seconds) });
+  const cpu = { brokers: cpuSeconds(pids), client: cpuSeconds([load.pid]) };
+  spawnSync("sync");
+  const diskBytes = deviceWrittenBytes(values["data-dir"]) - before.disk;
   const replicatedBytes = records * shape.recordBytes * pids.length;
   return {
     "records/s": Math.round(records / seconds),
     ...(p50 !== undefined && p99 !== undefined && { "p50 ms": p50, "p99 ms": p99 }),
-    "brokers' CPU µs/record": ((cpuSeconds(pids) - before.cpu) * 1e6) / records,
-    "client's CPU µs/record": ((cpuSeconds([load.pid]) - before.client) * 1e6) / records,
-    "disk bytes/byte": (writtenBytes(pids) - before.disk) / replicatedBytes,
+    "brokers' CPU µs/record": ((cpu.brokers - before.cpu) * 1e6) / records,
+    "client's CPU µs/record": ((cpu.client - before.client) * 1e6) / records,
+    ...(Number.isFinite(diskBytes) && { "disk bytes/byte": diskBytes / replicatedBytes }),
     "peak MB": Math.round(Math.max(...pids.map((pid) => peakBytes([pid]))) / 1e6),
   };
 }
 
 async function measure(contender: Contender, brokers: number, medians: Medians): Promise<void> {
-  const { durability, name, server: kind } = contender;
+  const { durability, name, root = checkout, server: kind } = contender;
   const directory = mkdtempSync(join(values["data-dir"], "millrace-sustained-"));
   const logFile = join(directory, "server.log");
-  const server = await startServer({ kind, durability, brokers, directory, logFile });
+  const server = await startServer({ kind, durability, brokers, directory, logFile, root });
   const isJava = contender.load === "java";
   const load = startLoad(
     isJava
@@ -120,12 +133,13 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
       ...shape,
       address: isJava ? server.address.replace("ws://", "") : server.address,
       replicas: brokers,
+      root,
       topicConfig: server.topicConfig,
     },
   );
   try {
     await warmUp(load, LEAST_WARM_UP_SECONDS[isJava ? "java" : "other"]);
-    for (const rate of RATES) {
+    for (const rate of values.rates.split(",").map(Number)) {
       const title = `${name} ×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
       const figures = await measureStretch(load, server.pids, rate);
       say(`  ${title}: ${JSON.stringify(figures)}`);
@@ -145,6 +159,9 @@ for (const client of clients.filter(({ name }) => needed.has(name))) {
 }
 const medians = new Medians();
 for (let round = 1; round <= Number(values.rounds); round++) {
+  const bare = { "MB/s": diskMegabytesPerSecond(values["data-dir"], BARE_DISK_SECONDS) };
+  say(`round ${round}: the bare disk, with a sync for each MiB: ${JSON.stringify(bare)}`);
+  medians.add("bare disk", bare);
   for (const brokers of values.brokers.split(",").map(Number)) {
     for (const contender of chosen) {
       say(`round ${round}: ${contender.name} ×${brokers}`);

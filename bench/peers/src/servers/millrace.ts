@@ -11,10 +11,9 @@ import {
   whenAllUp,
 } from "./server.js";
 
-const main = join(checkout, "apps", "broker", "dist", "main.cjs");
-
 export async function startMillrace(request: ServerRequest): Promise<RunningServer> {
-  const { brokers = 1, directory, durability, logFile } = request;
+  const { brokers = 1, directory, durability, logFile, root = checkout } = request;
+  const main = join(root, "apps", "broker", "dist", "main.cjs");
   const ports = await Promise.all(Array.from({ length: brokers }, freePort));
   const urls = ports.map((port) => `ws://127.0.0.1:${port}`);
   const secret = { MILLRACE_CLUSTER_SECRET: randomBytes(32).toString("base64") };

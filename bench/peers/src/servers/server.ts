@@ -15,6 +15,8 @@ export interface ServerRequest {
   readonly durability: string;
   /** Default 1. Millrace, Kafka and NATS take more: a cluster, whose topics have a replica on three of them. */
   readonly brokers?: number;
+  /** The built checkout whose broker runs. Default: this one. Only Millrace has it. */
+  readonly root?: string;
   /** Empty, and removed by the caller. */
   readonly directory: string;
   readonly logFile: string;

@@ -7,6 +7,8 @@ import { summarise } from "../statistics.js";
 
 export interface LoadTask {
   readonly address: string;
+  /** The checkout whose SDK makes the load. */
+  readonly root: string;
   readonly topic: string;
   readonly partitions: number;
   readonly replicas: number;

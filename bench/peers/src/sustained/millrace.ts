@@ -1,9 +1,12 @@
 // The load with Millrace's SDK at its defaults.
 
-import { Millrace } from "millrace";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import type * as Sdk from "millrace";
 import { serveLoad } from "./load.js";
 
-await serveLoad(async ({ address, partitions, replicas, topic, topicConfig }, onValue) => {
+await serveLoad(async ({ address, partitions, replicas, root, topic, topicConfig }, onValue) => {
+  const { Millrace } = createRequire(join(root, "package.json"))("millrace") as typeof Sdk;
   const client = new Millrace(address);
   const admin = client.admin();
   while ((await admin.describeCluster()).brokers.length < replicas) {
