@@ -26,7 +26,9 @@ export interface SinkOptions<Key, Value> extends RegistryOptions {
 
 /** A typed topic whose values a stream's values fit. Its `key` codec checks the keys at run time. */
 export interface OutputTopic<Value> {
+  /** The topic's name. */
   readonly name: string;
+  /** Carries the type of the values that the topic takes. */
   readonly record: (record: { readonly key: never; readonly value: Value }) => unknown;
 }
 
