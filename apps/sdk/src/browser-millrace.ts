@@ -1,5 +1,6 @@
 // The client in browsers and workers.
 
+import type { Duration } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { createBrowserRuntime } from "@millrace/runtime/browser";
 import { Client, type MillraceOptions } from "./client.js";
@@ -10,7 +11,7 @@ import { Client, type MillraceOptions } from "./client.js";
  */
 export class Millrace extends Client {
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(options: string | readonly string[] | MillraceOptions) {
+  constructor(options: string | readonly string[] | MillraceOptions<Duration>) {
     super(options, ({ tls }) => {
       if (tls !== undefined) {
         throw new MillraceError(

@@ -1,11 +1,12 @@
 // The objects that a client creates, and closes with itself.
 
+import type { Duration } from "@millrace/client-core";
 import { readOptions } from "@millrace/client-core";
 import { type CloseOptions, closeOptions } from "@millrace/client-producer";
 import type { Clock } from "@millrace/runtime";
 
 interface Child {
-  close(options: CloseOptions): Promise<void>;
+  close(options: CloseOptions<Duration>): Promise<void>;
 }
 
 /**
@@ -30,7 +31,7 @@ export class Children {
   }
 
   /** Closes all children, whatever happens to one. Resolves to their errors. */
-  async close(options: CloseOptions): Promise<unknown[]> {
+  async close(options: CloseOptions<Duration>): Promise<unknown[]> {
     const open = [...this.#references].flatMap((reference) => reference.deref() ?? []);
     const outcomes = await Promise.allSettled(open.map((child) => child.close(options)));
     return outcomes.flatMap((outcome) => (outcome.status === "rejected" ? [outcome.reason] : []));
@@ -38,7 +39,10 @@ export class Children {
 }
 
 /** Starts the time limit of a `close`. Returns a function that gives the time that is left. */
-export function closeBudget(clock: Clock, options: CloseOptions): () => { timeoutMs: number } {
+export function closeBudget(
+  clock: Clock,
+  options: CloseOptions<Duration>,
+): () => { timeoutMs: number } {
   const { timeoutMs } = readOptions(options, closeOptions);
   const startMs = clock.monotonicMs();
   return () => ({ timeoutMs: Math.max(0, timeoutMs - Math.round(clock.monotonicMs() - startMs)) });

@@ -14,6 +14,7 @@ import {
   readDeadLetters,
   recordTimes,
 } from "@millrace/client-consumer";
+import type { Duration } from "@millrace/client-core";
 import {
   ClusterClient,
   type ClusterClientOptions,
@@ -57,7 +58,8 @@ import type { TypedConsumer, TypedConsumerOptions } from "./typed/typed-consumer
 import { isQueue, type TypedQueueConsumer, type TypedQueueOptions } from "./typed/typed-queue.js";
 
 /** Options of a client. */
-export interface MillraceOptions extends Omit<ClusterClientOptions, "runtime"> {
+export interface MillraceOptions<Time = number>
+  extends Omit<ClusterClientOptions<Time>, "runtime"> {
   /**
    * The logger: pino's; or `console` or NestJS', which receive level info and above. Default: standard
    * error, or the browser's console. A healthy client logs nothing.
@@ -113,7 +115,7 @@ const millraceOptions = {
   runtime: optional(clusterClientOptions.runtime),
   tls: optional(objectOf<TlsOptions>(tlsOptions)),
   tracing: optional(tracingRule),
-} satisfies OptionTable<MillraceOptions>;
+} satisfies OptionTable<MillraceOptions<Duration>>;
 
 /**
  * Returns whether the options leave the address to the environment. An unknown option may be a
@@ -157,7 +159,7 @@ export abstract class Client implements AsyncDisposable {
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
   constructor(
-    options: string | readonly string[] | MillraceOptions,
+    options: string | readonly string[] | MillraceOptions<Duration>,
     createRuntime: RuntimeFactory,
   ) {
     // The log is known only once the options are read.
@@ -220,7 +222,7 @@ export abstract class Client implements AsyncDisposable {
    * Creates a producer. Reuse it, because each producer batches its own records.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  producer(options: ProducerOptions = {}): Producer {
+  producer(options: ProducerOptions<Duration> = {}): Producer {
     return this.#createProducer(options, false);
   }
 
@@ -232,7 +234,7 @@ export abstract class Client implements AsyncDisposable {
    */
   async transaction<T>(
     callback: (transaction: Transaction) => T | Promise<T>,
-    options?: TransactionOptions,
+    options?: TransactionOptions<Duration>,
   ): Promise<T> {
     const client = this.#open;
     this.#transactions ??= this.#others.add(new LateTransactions(client));
@@ -241,27 +243,31 @@ export abstract class Client implements AsyncDisposable {
 
   /** Creates a worker of a queue on a typed topic, as the topic's `consumer` does. */
   consumer<KeyIn, KeyOut, ValueIn, ValueOut>(
-    options: TypedQueueOptions & { readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut> },
+    options: TypedQueueOptions<Duration> & {
+      readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut>;
+    },
   ): TypedQueueConsumer<KeyOut, ValueOut>;
   /** Creates a consumer of a typed topic, as the topic's `consumer` does. */
   consumer<KeyIn, KeyOut, ValueIn, ValueOut>(
-    options: TypedConsumerOptions & { readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut> },
+    options: TypedConsumerOptions<Duration> & {
+      readonly topics: Topic<KeyIn, KeyOut, ValueIn, ValueOut>;
+    },
   ): TypedConsumer<KeyOut, ValueOut>;
   /**
    * Creates a worker of a queue. Any number of them share a partition.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  consumer(options: QueueConsumerOptions): QueueConsumer;
+  consumer(options: QueueConsumerOptions<Duration>): QueueConsumer;
   /**
    * Creates a consumer: `for await (const record of client.consumer({ topics: ["orders"] }))`.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  consumer(options: ConsumerOptions): Consumer;
+  consumer(options: ConsumerOptions<Duration>): Consumer;
   consumer(given: object): object {
-    const options = copyOptions<ConsumerOptions>(given);
+    const options = copyOptions<ConsumerOptions<Duration>>(given);
     const { topics, ...rest } = options;
     if (topics instanceof Topic) {
-      return Topic.consumerOn(this, topics, rest as TypedConsumerOptions);
+      return Topic.consumerOn(this, topics, rest as TypedConsumerOptions<Duration>);
     }
     this.#outlet ??= createOutlet({
       admin: () => this.admin(),
@@ -348,7 +354,7 @@ export abstract class Client implements AsyncDisposable {
    * Creates an admin client.
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
    */
-  admin(options: AdminOptions = {}): Admin {
+  admin(options: AdminOptions<Duration> = {}): Admin {
     return this.#others.add(new Admin({ ...copyOptions(options), client: this.#open }));
   }
 
@@ -358,7 +364,7 @@ export abstract class Client implements AsyncDisposable {
    * handlers are aborted, and unsent records and transactions fail with `CLOSED`.
    * Further calls return the first call's promise.
    */
-  async close(options: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions<Duration> = {}): Promise<void> {
     const given = readOptions(options, closeOptions, {}, warnerOf(this.#cluster.runtime.logger));
     this.#closed ??= this.#close(given);
     await this.#closed;
@@ -382,7 +388,7 @@ export abstract class Client implements AsyncDisposable {
     return this.#cluster;
   }
 
-  #createProducer(options: ProducerOptions, isDeadLetter: boolean): Producer {
+  #createProducer(options: ProducerOptions<Duration>, isDeadLetter: boolean): Producer {
     const all = { ...copyOptions(options), client: this.#open };
     const tracing = this.#tracing;
     return this.#others.add(
@@ -392,7 +398,7 @@ export abstract class Client implements AsyncDisposable {
     );
   }
 
-  async #close(options: CloseOptions): Promise<void> {
+  async #close(options: CloseOptions<Duration>): Promise<void> {
     const remaining = closeBudget(this.#cluster.runtime.clock, options);
     const errors = this.#readers.isEmpty ? [] : await this.#readers.close(options);
     this.#areReadersClosed = true;
@@ -409,7 +415,7 @@ export abstract class Client implements AsyncDisposable {
 
 /** Any other value is a bootstrap address, or is refused as one. */
 function isObject(
-  options: string | readonly string[] | MillraceOptions,
-): options is MillraceOptions {
+  options: string | readonly string[] | MillraceOptions<Duration>,
+): options is MillraceOptions<Duration> {
   return typeof options === "object" && options !== null && !Array.isArray(options);
 }

@@ -3,7 +3,7 @@
 
 import type { Admin } from "@millrace/client-admin";
 import type { DeadLetter, DeadLetterProducer } from "@millrace/client-consumer";
-import type { ClusterClient } from "@millrace/client-core";
+import type { ClusterClient, Duration } from "@millrace/client-core";
 import { loadResults, type Producer, type ProducerOptions } from "@millrace/client-producer";
 import {
   type ErrorName,
@@ -31,7 +31,7 @@ const hasCode = (error: unknown, ...codes: readonly ErrorName[]): boolean =>
 
 interface Clients {
   admin(): Admin;
-  producer(options: ProducerOptions): Producer;
+  producer(options: ProducerOptions<Duration>): Producer;
   readonly cluster: ClusterClient;
 }
 

@@ -1,5 +1,6 @@
 // The client on Node, Bun and Deno.
 
+import type { Duration } from "@millrace/client-core";
 import { copyOptions } from "@millrace/client-core";
 import {
   bootstrapFromEnvironment,
@@ -11,7 +12,7 @@ import { Client, type MillraceOptions, omitsBootstrap } from "./client.js";
 /** The logger of all clients that are given none. */
 const logger = createStderrLogger({ level: "info" });
 
-type Bootstrap = MillraceOptions["bootstrap"] | undefined;
+type Bootstrap = MillraceOptions<Duration>["bootstrap"] | undefined;
 
 /**
  * A client of one cluster. It connects on first use and reconnects without limit. Without an
@@ -27,13 +28,13 @@ export class Millrace extends Client {
       | [
           options:
             | Bootstrap
-            | (Omit<MillraceOptions, "bootstrap"> & { readonly bootstrap?: Bootstrap }),
+            | (Omit<MillraceOptions<Duration>, "bootstrap"> & { readonly bootstrap?: Bootstrap }),
         ]
   ) {
     const [options] = given.length === 0 ? [{}] : given;
     const all = omitsBootstrap(options)
       ? { ...copyOptions(options), bootstrap: bootstrapFromEnvironment() }
       : options;
-    super(all as MillraceOptions, ({ tls }) => createNodeRuntime({ tls, logger }));
+    super(all as MillraceOptions<Duration>, ({ tls }) => createNodeRuntime({ tls, logger }));
   }
 }

@@ -6,6 +6,7 @@
  * @packageDocumentation
  */
 
+import type { Duration } from "@millrace/client-core";
 import { describeCauses } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
 import { reasonOf } from "@millrace/protocol";
@@ -241,9 +242,9 @@ function placeOf(record: unknown): Attributes {
 }
 
 /** Copies of the records; undefined when the producer is going to refuse one of them. */
-function readable(input: RecordsToSend): ProducerRecord[] | undefined {
+function readable(input: RecordsToSend): ProducerRecord<Duration>[] | undefined {
   try {
-    const given = (Array.isArray(input) ? input : [input]) as readonly ProducerRecord[];
+    const given = (Array.isArray(input) ? input : [input]) as readonly ProducerRecord<Duration>[];
     // Each member by name: a record may be an object of a class, with getters.
     const records = given.map(({ topic, key, value, partition, headers, timestamp }) => {
       const copy = headers && [...headers];

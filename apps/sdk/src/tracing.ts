@@ -2,6 +2,7 @@
 // `millrace/opentelemetry` does for OpenTelemetry.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
+import type { Duration } from "@millrace/client-core";
 import { objectWith, parseBootstrap } from "@millrace/client-core";
 import {
   Producer,
@@ -13,7 +14,7 @@ import {
 } from "@millrace/client-producer";
 
 /** The argument of `producer.send`. */
-export type RecordsToSend = ProducerRecord | readonly ProducerRecord[];
+export type RecordsToSend = ProducerRecord<Duration> | readonly ProducerRecord<Duration>[];
 
 /** The context of each traced call. */
 export interface TracedClient {
@@ -83,21 +84,24 @@ export class TracedProducer extends Producer {
   readonly #tracing: Tracing;
   readonly #about: TracedSend;
 
-  constructor(options: ProducerConstructorOptions, tracing: Tracing, about: TracedSend) {
+  constructor(options: ProducerConstructorOptions<Duration>, tracing: Tracing, about: TracedSend) {
     super(options);
     this.#tracing = tracing;
     this.#about = about;
   }
 
-  override send(record: ProducerRecord, options?: SendOptions): Promise<RecordMetadata>;
-  override send(records: readonly ProducerRecord[], options?: SendOptions): Promise<SentRecords>;
+  override send(record: ProducerRecord<Duration>, options?: SendOptions): Promise<RecordMetadata>;
+  override send(
+    records: readonly ProducerRecord<Duration>[],
+    options?: SendOptions,
+  ): Promise<SentRecords>;
   override send(
     input: RecordsToSend,
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     const send = (records: RecordsToSend): Promise<RecordMetadata | SentRecords> =>
       // One of the two signatures: the compiler does not choose by a union.
-      super.send(records as ProducerRecord, options);
+      super.send(records as ProducerRecord<Duration>, options);
     return this.#tracing.traceSend(input, send, this.#about);
   }
 }

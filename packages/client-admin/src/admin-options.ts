@@ -10,17 +10,17 @@ import * as takes from "./arguments.js";
 import type { ClusterPort } from "./cluster-port.js";
 
 /** The options that all calls of one admin client share. */
-export interface AdminOptions {
+export interface AdminOptions<Time = number> {
   /** The timeout of each call, including its retries. Default 60 s. */
-  readonly timeoutMs?: Duration | undefined;
+  readonly timeoutMs?: Time | undefined;
 }
 
 /**
  * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
  */
-export type AdminConstructorOptions = AdminOptions &
-  ({ readonly client: ClusterPort } | ClusterClientOptions);
+export type AdminConstructorOptions<Time = number> = AdminOptions<Time> &
+  ({ readonly client: ClusterPort } | ClusterClientOptions<Time>);
 
 export const adminOptions = {
   timeoutMs: withDefault(takes.timeout, 60_000),
-} satisfies OptionTable<AdminOptions>;
+} satisfies OptionTable<AdminOptions<Duration>>;

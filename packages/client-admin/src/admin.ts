@@ -1,6 +1,7 @@
 // The public admin client. Every method repeats what may be repeated until `timeoutMs`; one about
 // several things returns a result for each.
 
+import type { Duration } from "@millrace/client-core";
 import { readArgument, readOptionsAndClient } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import { type AdminConstructorOptions, adminOptions } from "./admin-options.js";
@@ -57,7 +58,7 @@ export class Admin implements AsyncDisposable {
   #closed: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(options: AdminConstructorOptions) {
+  constructor(options: AdminConstructorOptions<Duration>) {
     const { client, config, ownsClient } = readOptionsAndClient<ClusterPort, typeof adminOptions>(
       options,
       adminOptions,
@@ -99,7 +100,10 @@ export class Admin implements AsyncDisposable {
    * Deletes a topic with all its records.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ...
    */
-  async deleteTopic(name: string, options: CallOptions = {}): Promise<topicCalls.DeletedTopic> {
+  async deleteTopic(
+    name: string,
+    options: CallOptions<Duration> = {},
+  ): Promise<topicCalls.DeletedTopic> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = readCallOptions(this.#context, options, takes.callOptions);
     return requireValue((await topicCalls.deleteTopics(this.#open, [topic], given)).get(topic));
@@ -112,7 +116,10 @@ export class Admin implements AsyncDisposable {
    * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `RESOURCE_NOT_FOUND` without a backup,
    *   `CORRUPT_MESSAGE` for a damaged one, `INVALID_CONFIG` if backups are off
    */
-  async restoreTopic(name: string, options: RestoreTopicOptions = {}): Promise<RestoredTopic> {
+  async restoreTopic(
+    name: string,
+    options: RestoreTopicOptions<Duration> = {},
+  ): Promise<RestoredTopic> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = readCallOptions(this.#context, options, restoreOptions);
     return await restoreTopic(this.#open, topic, given);
@@ -121,7 +128,7 @@ export class Admin implements AsyncDisposable {
   /** Deletes several topics. Returns one result per name, in order. */
   async deleteTopics(
     names: readonly string[],
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<readonly ItemResult<topicCalls.DeletedTopic>[]> {
     const topics = readArgument(names, "names", takes.topicNames);
     const given = readCallOptions(this.#context, options, takes.callOptions);
@@ -131,7 +138,7 @@ export class Admin implements AsyncDisposable {
 
   /** Lists the topics, sorted by name. Internal topics are included on request. */
   async listTopics(
-    options: CallOptions & { readonly includeInternal?: boolean | undefined } = {},
+    options: CallOptions<Duration> & { readonly includeInternal?: boolean | undefined } = {},
   ): Promise<readonly topicCalls.TopicListing[]> {
     return topicCalls.listTopics(
       this.#open,
@@ -145,7 +152,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeTopic(
     name: string,
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<topicCalls.TopicDescription> {
     const topic = readArgument(name, "name", takes.topicName);
     const given = readCallOptions(this.#context, options, takes.callOptions);
@@ -155,7 +162,7 @@ export class Admin implements AsyncDisposable {
   /** Describes the named topics, or all. Returns one result per topic, in order. */
   async describeTopics(
     names?: readonly string[],
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<readonly ItemResult<topicCalls.TopicDescription>[]> {
     const topics = names && readArgument(names, "names", takes.topicNames);
     const given = readCallOptions(this.#context, options, takes.callOptions);
@@ -171,7 +178,7 @@ export class Admin implements AsyncDisposable {
   async createPartitions(
     name: string,
     totalCount: number,
-    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<void> {
     const given = readCallOptions(this.#context, options, takes.validateOptions);
     const request = {
@@ -188,7 +195,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeConfig(
     resource: configs.ConfigResource,
-    options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
+    options: CallOptions<Duration> & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<configs.ConfigDescription> {
     const one = readArgument(resource, "resource", takes.configResource);
     const given = readCallOptions(this.#context, options, takes.describeConfigOptions);
@@ -199,7 +206,7 @@ export class Admin implements AsyncDisposable {
   /** Returns the settings of several resources, one result each, in order. */
   async describeConfigs(
     resources: readonly configs.ConfigResource[],
-    options: CallOptions & { readonly keys?: readonly string[] | undefined } = {},
+    options: CallOptions<Duration> & { readonly keys?: readonly string[] | undefined } = {},
   ): Promise<readonly ItemResult<configs.ConfigDescription>[]> {
     const all = readArgument(resources, "resources", takes.configResources);
     const given = readCallOptions(this.#context, options, takes.describeConfigOptions);
@@ -215,7 +222,7 @@ export class Admin implements AsyncDisposable {
   async alterConfig(
     resource: configs.ConfigResource,
     change: configs.ConfigChange,
-    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<void> {
     const one = {
       resource: readArgument(resource, "resource", takes.configResource),
@@ -229,7 +236,7 @@ export class Admin implements AsyncDisposable {
   /** Changes several resources, each atomically. Returns one result per resource, in order. */
   async alterConfigs(
     changes: readonly configs.ResourceChange[],
-    options: CallOptions & { readonly validateOnly?: boolean | undefined } = {},
+    options: CallOptions<Duration> & { readonly validateOnly?: boolean | undefined } = {},
   ): Promise<readonly ItemResult<{ readonly name: string }>[]> {
     const all = readArgument(changes, "changes", takes.resourceChanges, warnIn(this.#context));
     const given = readCallOptions(this.#context, options, takes.validateOptions);
@@ -246,7 +253,7 @@ export class Admin implements AsyncDisposable {
   async listOffsets(
     topic: string,
     at: partitionOffsets.OffsetSpec,
-    options: CallOptions & { readonly partitions?: readonly number[] | undefined } = {},
+    options: CallOptions<Duration> & { readonly partitions?: readonly number[] | undefined } = {},
   ): Promise<readonly partitionOffsets.PartitionOffset[]> {
     const given = readCallOptions(this.#context, options, takes.listOffsetsOptions);
     const request = {
@@ -264,7 +271,7 @@ export class Admin implements AsyncDisposable {
   async deleteRecords(
     topic: string,
     deletions: readonly partitionOffsets.RecordDeletion[],
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<readonly partitionOffsets.DeletedRecords[]> {
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
@@ -278,7 +285,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Lists all consumer groups, sorted by name. */
-  async listGroups(options: CallOptions = {}): Promise<readonly groups.GroupListing[]> {
+  async listGroups(options: CallOptions<Duration> = {}): Promise<readonly groups.GroupListing[]> {
     return groups.listGroups(
       this.#open,
       readCallOptions(this.#context, options, takes.callOptions),
@@ -291,7 +298,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeGroup(
     groupId: string,
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<groups.GroupDescription> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return groups.describeGroup(
@@ -307,7 +314,7 @@ export class Admin implements AsyncDisposable {
    */
   async describeQueue(
     groupId: string,
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<readonly QueuePartition[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return describeQueue(
@@ -321,7 +328,7 @@ export class Admin implements AsyncDisposable {
    * Deletes a group and its committed offsets.
    * @throws MillraceError `NON_EMPTY_GROUP` while it has members, ...
    */
-  async deleteGroup(groupId: string, options: CallOptions = {}): Promise<void> {
+  async deleteGroup(groupId: string, options: CallOptions<Duration> = {}): Promise<void> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     await groups.deleteGroup(
       this.#open,
@@ -333,7 +340,7 @@ export class Admin implements AsyncDisposable {
   /** Returns a group's committed offsets, sorted by topic and partition. */
   async listGroupOffsets(
     groupId: string,
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<readonly groups.GroupOffset[]> {
     const id = readArgument(groupId, "groupId", takes.groupId);
     return groups.listGroupOffsets(
@@ -386,7 +393,7 @@ export class Admin implements AsyncDisposable {
   async alterGroupOffsets(
     groupId: string,
     offsets: readonly groups.GroupOffsetChange[],
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<void> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
@@ -406,7 +413,7 @@ export class Admin implements AsyncDisposable {
   async removeGroupMembers(
     groupId: string,
     members: readonly groups.GroupMemberName[],
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<void> {
     const request = {
       groupId: readArgument(groupId, "groupId", takes.groupId),
@@ -420,7 +427,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Returns the cluster's id, its brokers and its controller. */
-  async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
+  async describeCluster(options: CallOptions<Duration> = {}): Promise<ClusterDescription> {
     return describeCluster(this.#open, readCallOptions(this.#context, options, takes.callOptions));
   }
 
@@ -432,7 +439,7 @@ export class Admin implements AsyncDisposable {
   async alterReplicationFactor(
     name: string,
     factor: number,
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<void> {
     const request = {
       topic: readArgument(name, "name", takes.topicName),
@@ -446,7 +453,7 @@ export class Admin implements AsyncDisposable {
   async alterPartitionReassignments(
     topic: string,
     partitions: readonly replicas.PartitionReassignment[],
-    options: CallOptions = {},
+    options: CallOptions<Duration> = {},
   ): Promise<readonly ItemResult<replicas.PartitionName>[]> {
     const request = {
       topic: readArgument(topic, "topic", takes.topicName),
@@ -480,7 +487,7 @@ export class Admin implements AsyncDisposable {
    */
   async drainBroker(
     nodeId: number,
-    options: CallOptions & { readonly isDraining?: boolean | undefined } = {},
+    options: CallOptions<Duration> & { readonly isDraining?: boolean | undefined } = {},
   ): Promise<number> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
     const { isDraining = true, ...given } = readCallOptions(
@@ -495,7 +502,7 @@ export class Admin implements AsyncDisposable {
    * Removes a stopped broker that has no replicas.
    * @throws MillraceError `POLICY_VIOLATION` when it has, ...
    */
-  async unregisterBroker(nodeId: number, options: CallOptions = {}): Promise<void> {
+  async unregisterBroker(nodeId: number, options: CallOptions<Duration> = {}): Promise<void> {
     const node = readArgument(nodeId, "nodeId", takes.nodeId);
     await replicas.unregisterBroker(
       this.#open,
@@ -513,7 +520,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /** Returns one node's current and past traffic, and on request its clients, groups and topics. */
-  async describeStats(options: NodeStatsOptions = {}): Promise<NodeStats> {
+  async describeStats(options: NodeStatsOptions<Duration> = {}): Promise<NodeStats> {
     return describeStats(
       this.#open,
       readCallOptions(this.#context, options, takes.nodeStatsOptions),

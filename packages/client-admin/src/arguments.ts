@@ -1,6 +1,7 @@
 // Validation of the arguments of `Admin`'s methods: one table for each set of options, one rule for
 // each other argument.
 
+import type { Duration } from "@millrace/client-core";
 import {
   abortSignal,
   integerFrom,
@@ -41,7 +42,7 @@ export const topicNames = listOf(topicName);
 export const callOptions = {
   timeoutMs: optional(timeout),
   signal: optional(abortSignal),
-} satisfies OptionTable<CallOptions>;
+} satisfies OptionTable<CallOptions<Duration>>;
 
 /** An operation and what it is done with: of ACLs, and of tokens. */
 export const right = {
@@ -74,7 +75,7 @@ export const electLeadersOptions = {
   ...callOptions,
   topics: optional(topicNames),
   partitions: optional(listOf(partition)),
-} satisfies OptionTable<ElectLeadersOptions>;
+} satisfies OptionTable<ElectLeadersOptions<Duration>>;
 
 const replicas: Rule<readonly number[] | null> = (value, name) =>
   value === null ? null : listOf(nodeId)(value, name);
@@ -94,12 +95,12 @@ export const nodeStatsOptions = {
   points: optional(integerFrom(0, INT32_MAX)),
   intervalSeconds: optional(intervalSeconds),
   include: optional(listOf(oneOf("clients", "groups", "topics"))),
-} satisfies OptionTable<NodeStatsOptions>;
+} satisfies OptionTable<NodeStatsOptions<Duration>>;
 
 export const createTopicsOptions = {
   ...validateOptions,
   ifNotExists: optional(trueOrFalse),
-} satisfies OptionTable<CreateTopicsOptions>;
+} satisfies OptionTable<CreateTopicsOptions<Duration>>;
 
 const configValue = rule<ConfigValue>("a string, a number or a boolean", (value) =>
   ["string", "number", "boolean"].includes(typeof value),

@@ -47,7 +47,7 @@ export interface AssignedPartition {
 }
 
 /** Options of a consumer. Only `topics` or `partitions` is required. */
-export interface ConsumerOptions extends GroupOptions {
+export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
   /**
    * All partitions of these topics, also those added later. Either this or `partitions`. With a
    * `group`, one of them may be a pattern, in which `*` stands for any characters and `?` for one:
@@ -86,7 +86,7 @@ export interface ConsumerOptions extends GroupOptions {
   /** Whether every batch's CRC is checked. Default true. */
   readonly checkCrcs?: boolean | undefined;
   /** Time that the broker may hold a fetch while it waits for records. Default 500. */
-  readonly maxWaitMs?: Duration | undefined;
+  readonly maxWaitMs?: Time | undefined;
   /** The broker responds to a fetch once it has this many bytes. Default 1. */
   readonly minBytes?: number | undefined;
   /** Maximum bytes of a fetch response. Default 8 MiB. */
@@ -101,13 +101,13 @@ export interface ConsumerOptions extends GroupOptions {
   /** A compressed batch that grows beyond this is refused as corrupt. Default 64 MiB. */
   readonly maxDecompressedBytes?: number | undefined;
   /** How often to look for new partitions, and for topics that are gone. Default 30,000. */
-  readonly metadataRefreshMs?: Duration | undefined;
+  readonly metadataRefreshMs?: Time | undefined;
   /** Timeout of each request, in addition to `maxWaitMs`. Default 30,000. */
-  readonly requestTimeoutMs?: Duration | undefined;
+  readonly requestTimeoutMs?: Time | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
-  readonly retryBackoffMs?: Duration | undefined;
+  readonly retryBackoffMs?: Time | undefined;
   /** Largest delay between attempts. Default 1,000. */
-  readonly retryBackoffMaxMs?: Duration | undefined;
+  readonly retryBackoffMaxMs?: Time | undefined;
 }
 
 const SIZE_MAX = 0x7fffffff;
@@ -171,7 +171,7 @@ export const consumerOptions = {
   requestTimeoutMs: withDefault(delay, 30_000),
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
-} satisfies OptionTable<ConsumerOptions & ConsumerSurroundings>;
+} satisfies OptionTable<ConsumerOptions<Duration> & ConsumerSurroundings>;
 
 /** Options of kafkajs and of Kafka's other clients. */
 const consumerHabits: OptionHints = {
@@ -226,9 +226,9 @@ export interface ConsumerSurroundings {
 /**
  * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
  */
-export type ConsumerConstructorOptions = ConsumerOptions &
+export type ConsumerConstructorOptions<Time = number> = ConsumerOptions<Time> &
   ConsumerSurroundings &
-  ({ readonly client: ClusterPort } | ClusterClientOptions);
+  ({ readonly client: ClusterPort } | ClusterClientOptions<Time>);
 
 export interface ConsumerSetup {
   readonly client: ClusterPort;
@@ -238,7 +238,7 @@ export interface ConsumerSetup {
 }
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE`; `INVALID_ARGUMENT` for an address */
-export function readConsumerOptions(options: ConsumerConstructorOptions): ConsumerSetup {
+export function readConsumerOptions(options: ConsumerConstructorOptions<Duration>): ConsumerSetup {
   const {
     client,
     ownsClient,

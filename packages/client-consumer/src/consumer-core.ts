@@ -1,6 +1,7 @@
 // The inside of a consumer: connects fetching, delivery, the group and the run, reacts to the
 // errors of partitions, and closes the parts in order.
 
+import type { Duration } from "@millrace/client-core";
 import { type OptionTable, optional, readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { MillraceError, TopicPartition } from "@millrace/protocol";
@@ -67,7 +68,7 @@ export class ConsumerCore {
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ConsumerConstructorOptions, owner: object) {
+  constructor(options: ConsumerConstructorOptions<Duration>, owner: object) {
     this.owner = owner;
     const { client, ownsClient, config } = readConsumerOptions(options);
     this.client = client;
@@ -130,7 +131,7 @@ export class ConsumerCore {
     return { signal, createBound: until === undefined ? until : () => this.#createBound(until) };
   }
 
-  async run(handler: RecordHandler, options: RunOptions): Promise<void> {
+  async run(handler: RecordHandler, options: RunOptions<Duration>): Promise<void> {
     const run = new Run(
       {
         runtime: this.client.runtime,

@@ -33,7 +33,7 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
   readonly #core: ConsumerCore;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ConsumerConstructorOptions) {
+  constructor(options: ConsumerConstructorOptions<Duration>) {
     this.#core = new ConsumerCore(options, this);
   }
 
@@ -74,9 +74,12 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way,
    *   what ends a loop
    */
-  run(handler: TransactionHandler, options: TransactionalRunOptions): Promise<void>;
-  run(handler: RecordHandler, options?: RunOptions): Promise<void>;
-  async run(handler: RecordHandler | TransactionHandler, options: RunOptions = {}): Promise<void> {
+  run(handler: TransactionHandler, options: TransactionalRunOptions<Duration>): Promise<void>;
+  run(handler: RecordHandler, options?: RunOptions<Duration>): Promise<void>;
+  async run(
+    handler: RecordHandler | TransactionHandler,
+    options: RunOptions<Duration> = {},
+  ): Promise<void> {
     await this.#core.run(handler as RecordHandler, options);
   }
 

@@ -22,7 +22,7 @@ import type { TopicPartition } from "@millrace/protocol";
 export type AssignmentListener = (partitions: readonly TopicPartition[]) => unknown;
 
 /** For a consumer that shares its topics with others. */
-export interface GroupOptions {
+export interface GroupOptions<Time = number> {
   /**
    * The name of the consumer group. Its members share the partitions of their topics: each
    * partition has one of them. The group remembers how far it has come, so that a restart goes on
@@ -46,19 +46,19 @@ export interface GroupOptions {
    * long a record's handler takes does not matter. Default: the broker's
    * `group.consumer.session.timeout.ms`, 30,000.
    */
-  readonly sessionTimeoutMs?: Duration | undefined;
+  readonly sessionTimeoutMs?: Time | undefined;
   /**
    * How long, in milliseconds, this member may finish records of a partition that goes to another
    * one. Then the partition is taken away. Default 300,000, at most 1,800,000.
    */
-  readonly rebalanceTimeoutMs?: Duration | undefined;
+  readonly rebalanceTimeoutMs?: Time | undefined;
   /**
    * Whether processed positions are committed in the background, when a partition goes to another
    * member, and at `close()`. Default true. Otherwise call `commit()`.
    */
   readonly autoCommit?: boolean | undefined;
   /** How often to commit in the background, in milliseconds, if there is news. Default 1,000. */
-  readonly commitIntervalMs?: Duration | undefined;
+  readonly commitIntervalMs?: Time | undefined;
   /** Called with newly assigned partitions. The listener may `seek()`. */
   readonly onAssigned?: AssignmentListener | undefined;
   /**
@@ -91,7 +91,7 @@ export const groupOptions = {
   onAssigned: optional(listener),
   onRevoked: optional(listener),
   onLost: optional(listener),
-} satisfies OptionTable<GroupOptions>;
+} satisfies OptionTable<GroupOptions<Duration>>;
 
 type Given = ConfigOf<typeof groupOptions>;
 

@@ -29,7 +29,7 @@ import { mismatch } from "./options/wording.js";
 
 export type Auth = Credentials | TokenAuth;
 
-export interface ClusterClientOptions {
+export interface ClusterClientOptions<Time = number> {
   readonly runtime: ClientRuntime;
   /**
    * Addresses of one or more brokers: `ws://host:port`, `wss://host` or `host:port`, as a list or a
@@ -44,17 +44,17 @@ export interface ClusterClientOptions {
    */
   readonly auth?: Auth | undefined;
   /** Timeout for connecting, including the handshake. Default 10 s. */
-  readonly connectTimeoutMs?: Duration | undefined;
+  readonly connectTimeoutMs?: Time | undefined;
   /** Default of each request's `timeoutMs`. Default 30 s. */
-  readonly requestTimeoutMs?: Duration | undefined;
+  readonly requestTimeoutMs?: Time | undefined;
   /** First delay between attempts, of `retry` and of dialing. Doubles with each. Default 100 ms. */
-  readonly retryBackoffMs?: Duration | undefined;
+  readonly retryBackoffMs?: Time | undefined;
   /** Largest delay between attempts. Default 1 s. */
-  readonly retryBackoffMaxMs?: Duration | undefined;
+  readonly retryBackoffMaxMs?: Time | undefined;
   /** Topic metadata older than this is fetched again when it is asked for. Default 5 min. */
-  readonly metadataMaxAgeMs?: Duration | undefined;
+  readonly metadataMaxAgeMs?: Time | undefined;
   /** A connection without requests is closed after this time. Default 9 min. */
-  readonly connectionMaxIdleMs?: Duration | undefined;
+  readonly connectionMaxIdleMs?: Time | undefined;
   /** Largest message accepted from a broker. Default 64 MiB. */
   readonly maxFrameBytes?: number | undefined;
   /** @deprecated Another name of `maxFrameBytes`. It wins when both are given. */
@@ -128,7 +128,7 @@ export const clusterClientOptions = {
   connectionMaxIdleMs: withDefault(delay, 540_000),
   maxFrameBytes: withDefault(frameBytes, 64 * 1024 * 1024),
   maxMessageBytes: optional(frameBytes),
-} satisfies OptionTable<ClusterClientOptions>;
+} satisfies OptionTable<ClusterClientOptions<Duration>>;
 
 /** The options with every default filled in. */
 export type ClusterClientConfig = ConfigOf<typeof clusterClientOptions>;
@@ -144,7 +144,9 @@ export const clusterClientHabits: OptionHints = {
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` naming the option. */
-export function parseClusterClientOptions(options: ClusterClientOptions): ClusterClientConfig {
+export function parseClusterClientOptions(
+  options: ClusterClientOptions<Duration>,
+): ClusterClientConfig {
   const warnings: string[] = [];
   const config = readOptions(options, clusterClientOptions, clusterClientHabits, (message) =>
     warnings.push(message),

@@ -29,6 +29,7 @@ import { AllFailed, inTurn } from "./connection/in-turn.js";
 import { shuffled } from "./connection/node-search.js";
 import { openRequest } from "./connection/open-request.js";
 import type { PendingRequest } from "./connection/pending-request.js";
+import type { Duration } from "./internal/duration-rule.js";
 import { MetadataCache } from "./metadata/metadata-cache.js";
 import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
@@ -50,7 +51,7 @@ export class ClusterClient {
   #closed: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_ARGUMENT`, `INVALID_CONFIG_VALUE` */
-  constructor(options: ClusterClientOptions) {
+  constructor(options: ClusterClientOptions<Duration>) {
     this.#config = parseClusterClientOptions(options);
     const { bootstrap, runtime } = this.#config;
     this.runtime = runtime;

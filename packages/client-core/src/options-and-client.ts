@@ -7,6 +7,7 @@ import {
   clusterClientHabits,
   clusterClientOptions,
 } from "./cluster-client-options.js";
+import type { Duration } from "./internal/duration-rule.js";
 import { objectWith } from "./options/option-rules.js";
 import {
   type AnyTable,
@@ -29,7 +30,7 @@ export interface OptionsAndClient<Client, Table extends AnyTable> {
  * @throws MillraceError `INVALID_CONFIG_VALUE`; `INVALID_ARGUMENT` for an address
  */
 export function readOptionsAndClient<Client extends object, Table extends AnyTable>(
-  options: { readonly client: Client } | ClusterClientOptions,
+  options: { readonly client: Client } | ClusterClientOptions<Duration>,
   table: Table,
   habits: OptionHints = {},
 ): OptionsAndClient<Client, Table> {
@@ -63,5 +64,5 @@ const habitsBesideClient: OptionHints = Object.fromEntries(
 /** From those of `options` that a `ClusterClient` takes; it checks them itself. */
 function ownClient(options: object): ClusterClient {
   const own = Object.entries(options).filter(([name]) => Object.hasOwn(clusterClientOptions, name));
-  return new ClusterClient(Object.fromEntries(own) as unknown as ClusterClientOptions);
+  return new ClusterClient(Object.fromEntries(own) as unknown as ClusterClientOptions<Duration>);
 }

@@ -1,13 +1,12 @@
 // The record that a user passes to a producer or a transaction.
 
 import type { TimestampMs } from "@millrace/protocol";
-import type { Duration } from "./internal/duration-rule.js";
 
 /**
  * A record to send. Strings are encoded as UTF-8. Do not change bytes until `send` has settled,
  * because they are copied only when the record enters a batch.
  */
-export interface ProducerRecord {
+export interface ProducerRecord<Time = number> {
   readonly topic: string;
   /** Records of one key share a partition, and so keep their order. Default null. */
   readonly key?: Uint8Array | string | null | undefined;
@@ -26,10 +25,10 @@ export interface ProducerRecord {
    */
   readonly deliverAt?: TimestampMs | Date | undefined;
   /** Like `deliverAt`, in milliseconds from when the broker has the record. */
-  readonly delayMs?: Duration | undefined;
+  readonly delayMs?: Time | undefined;
   /**
    * Consumers skip the record this many milliseconds after it was sent, or was due if it is
    * delayed.
    */
-  readonly ttlMs?: Duration | undefined;
+  readonly ttlMs?: Time | undefined;
 }

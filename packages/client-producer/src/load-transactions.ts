@@ -1,5 +1,6 @@
 // The code of transactions is loaded at the first one, because most pages do not need it.
 
+import type { Duration } from "@millrace/client-core";
 import type { ClusterPort } from "./cluster-port.js";
 import type { GroupReader, GroupResults } from "./transactions/group-results.js";
 import type { Transaction, TransactionOptions, Transactions } from "./transactions/transactions.js";
@@ -16,7 +17,7 @@ export class LateTransactions {
 
   async run<T>(
     callback: (transaction: Transaction) => T | Promise<T>,
-    options?: TransactionOptions,
+    options?: TransactionOptions<Duration>,
   ): Promise<T> {
     return await (await this.#loaded).run(callback, options);
   }

@@ -25,12 +25,12 @@ import type { ClusterPort } from "./cluster-port.js";
 import type { PartitionerOption } from "./intake/partitioner.js";
 
 /** Options of a producer. The defaults never lose, duplicate or reorder a record. */
-export interface ProducerOptions {
+export interface ProducerOptions<Time = number> {
   /**
    * Time in milliseconds that a batch waits for more records while another request to the same
    * broker is in flight. Without such a request a record leaves immediately. Default 5.
    */
-  readonly lingerMs?: Duration | undefined;
+  readonly lingerMs?: Time | undefined;
   /**
    * A batch of this size, in bytes before compression, leaves without lingering. Default: a sixteenth
    * of `bufferBytes`, between 64 and 256 KiB, and at most `maxRequestBytes`.
@@ -44,7 +44,7 @@ export interface ProducerOptions {
    * Time limit for waiting for metadata and buffer space, capped by `deliveryTimeoutMs`. Default
    * 60,000.
    */
-  readonly maxBlockMs?: Duration | undefined;
+  readonly maxBlockMs?: Time | undefined;
   /**
    * The acknowledgement to wait for. `"all"`: durable on every in-sync replica. `1`: durable on the
    * leader. `0`: none. Default `"all"`.
@@ -77,13 +77,13 @@ export interface ProducerOptions {
    * Time limit from `send` to the acknowledgement, including all waits and retries. In a list, each
    * record's time starts with its turn. Default 120,000.
    */
-  readonly deliveryTimeoutMs?: Duration | undefined;
+  readonly deliveryTimeoutMs?: Time | undefined;
   /** Timeout of one attempt, capped by the rest of `deliveryTimeoutMs`. Default 30,000. */
-  readonly requestTimeoutMs?: Duration | undefined;
+  readonly requestTimeoutMs?: Time | undefined;
   /** First delay between attempts; doubles, with jitter. Default 100. */
-  readonly retryBackoffMs?: Duration | undefined;
+  readonly retryBackoffMs?: Time | undefined;
   /** Largest delay between attempts. Default 1,000. */
-  readonly retryBackoffMaxMs?: Duration | undefined;
+  readonly retryBackoffMaxMs?: Time | undefined;
   /** Maximum requests in flight per broker, and batches per partition; 1 to 5. Default 5. */
   readonly maxInFlight?: number | undefined;
 }
@@ -119,7 +119,7 @@ const producerOptions = {
   retryBackoffMs: withDefault(delay, 100),
   retryBackoffMaxMs: withDefault(delay, 1_000),
   maxInFlight: withDefault(integerFrom(1, IN_FLIGHT_BATCHES_MAX), IN_FLIGHT_BATCHES_MAX),
-} satisfies OptionTable<ProducerOptions>;
+} satisfies OptionTable<ProducerOptions<Duration>>;
 
 function isPartitioner(value: unknown): boolean {
   const isNamed = value === "sticky" || value === "roundRobin";
@@ -151,8 +151,8 @@ interface Dependent {
 /**
  * With a client that others use too (`client`), or with one of its own (`runtime` and `bootstrap`).
  */
-export type ProducerConstructorOptions = ProducerOptions &
-  ({ readonly client: ClusterPort } | ClusterClientOptions);
+export type ProducerConstructorOptions<Time = number> = ProducerOptions<Time> &
+  ({ readonly client: ClusterPort } | ClusterClientOptions<Time>);
 
 export interface ProducerSetup {
   readonly client: ClusterPort;
@@ -166,7 +166,7 @@ export interface ProducerSetup {
  * @throws MillraceError `INVALID_CONFIG_VALUE`, `UNSUPPORTED_COMPRESSION_TYPE`; `INVALID_ARGUMENT`
  *   for an address
  */
-export function readProducerOptions(options: ProducerConstructorOptions): ProducerSetup {
+export function readProducerOptions(options: ProducerConstructorOptions<Duration>): ProducerSetup {
   const {
     client,
     ownsClient,

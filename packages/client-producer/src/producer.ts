@@ -63,9 +63,9 @@ export interface SendOptions {
 }
 
 /** For `close`. */
-export interface CloseOptions {
+export interface CloseOptions<Time = number> {
   /** The time that unsent records may take; then they fail with `CLOSED`. Default 30,000. */
-  readonly timeoutMs?: Duration | undefined;
+  readonly timeoutMs?: Time | undefined;
 }
 
 /** This part of `bufferBytes` may be held, beside it, as memory for the next batches. */
@@ -96,7 +96,7 @@ export class Producer implements AsyncDisposable {
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: ProducerConstructorOptions) {
+  constructor(options: ProducerConstructorOptions<Duration>) {
     const { client, ownsClient, config } = readProducerOptions(options);
     this.#client = client;
     this.#ownsClient = ownsClient;
@@ -147,7 +147,7 @@ export class Producer implements AsyncDisposable {
    * Sends a list of records, which is cheaper than separate calls. If any record fails, the promise
    * rejects after all have settled, with `details.failed` and `details.acknowledged`.
    */
-  send(records: readonly ProducerRecord[], options?: SendOptions): Promise<SentRecords>;
+  send(records: readonly ProducerRecord<Duration>[], options?: SendOptions): Promise<SentRecords>;
   /**
    * Sends one record; resolves when it is acknowledged as `acks` asks. Waits, at most `maxBlockMs`,
    * while the buffer is full.
@@ -155,9 +155,9 @@ export class Producer implements AsyncDisposable {
    *   `RECORD_TOO_LARGE`, `INVALID_ARGUMENT`, `UNKNOWN_TOPIC_OR_PARTITION`, `BUFFER_FULL`,
    *   `DELIVERY_TIMEOUT`, `ABORTED`, `CLOSED`, or what the broker answered.
    */
-  send(record: ProducerRecord, options?: SendOptions): Promise<RecordMetadata>;
+  send(record: ProducerRecord<Duration>, options?: SendOptions): Promise<RecordMetadata>;
   send(
-    input: ProducerRecord | readonly ProducerRecord[],
+    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     try {
@@ -215,7 +215,7 @@ export class Producer implements AsyncDisposable {
   }
 
   /** Refuses new records, flushes, and closes the client if the producer owns it. Idempotent. */
-  async close(options: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions<Duration> = {}): Promise<void> {
     const { timeoutMs } = readOptions(options, closeOptions, {}, this.#warn);
     this.#closing ??= this.#close(timeoutMs);
     await this.#closing;
@@ -276,7 +276,7 @@ export class Producer implements AsyncDisposable {
   }
 
   #start(
-    input: ProducerRecord | readonly ProducerRecord[],
+    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
     submit = (call: SendCall): void => this.#submit(call),
   ): Promise<RecordMetadata | SentRecords> {
     return new Promise((resolve, reject) => {
@@ -296,7 +296,7 @@ export class Producer implements AsyncDisposable {
   }
 
   #startUnder(
-    input: ProducerRecord | readonly ProducerRecord[],
+    input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
     signal: AbortSignalLike,
   ): Promise<RecordMetadata | SentRecords> {
     const calls: SendCall[] = [];
@@ -390,7 +390,7 @@ export class Producer implements AsyncDisposable {
 /** @internal */
 export const closeOptions = {
   timeoutMs: withDefault(duration(numberFrom(0, 0x7fffffff)), 30_000),
-} satisfies OptionTable<CloseOptions>;
+} satisfies OptionTable<CloseOptions<Duration>>;
 
 const sendOptions = { signal: optional(abortSignal) } satisfies OptionTable<SendOptions>;
 
@@ -415,7 +415,7 @@ function signalOf(options: SendOptions, warn: Warn): AbortSignalLike | undefined
 }
 
 function isList(
-  input: ProducerRecord | readonly ProducerRecord[],
-): input is readonly ProducerRecord[] {
+  input: ProducerRecord<Duration> | readonly ProducerRecord<Duration>[],
+): input is readonly ProducerRecord<Duration>[] {
   return Array.isArray(input);
 }

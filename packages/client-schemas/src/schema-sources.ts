@@ -1,5 +1,6 @@
 // Translates between schemas with the text of their references, and the registry's versions.
 
+import type { Duration } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import type { Schema, SchemaReference, SchemaVersion } from "./schema.js";
 import { internalsOf, type RegistryCallOptions, type SchemaRegistry } from "./schema-registry.js";
@@ -9,7 +10,7 @@ import type { ReferencedSchema, SchemaSource, Warn } from "./schema-serde.js";
 export async function resolveSource(
   registry: Pick<SchemaRegistry, "get">,
   root: Schema,
-  options: RegistryCallOptions = {},
+  options: RegistryCallOptions<Duration> = {},
 ): Promise<SchemaSource> {
   const fetched = new Map<string, SchemaSource>();
   const resolve = async ({ schemaType, schema, references }: Schema): Promise<SchemaSource> => {
@@ -30,7 +31,7 @@ export async function resolveSource(
 export async function fetchSource(
   registry: SchemaRegistry,
   id: number | string,
-  options: RegistryCallOptions = {},
+  options: RegistryCallOptions<Duration> = {},
 ): Promise<SchemaSource> {
   return resolveSource(registry, await registry.getById(id, options), options);
 }

@@ -20,7 +20,7 @@ import { memoryStore } from "./state/memory-store.js";
 import type { StoreProvider } from "./state/store.js";
 
 /** Options of an application. */
-export interface StreamsOptions {
+export interface StreamsOptions<Time = number> {
   /**
    * The application's name, of letters, digits, `_` and `-`. It names the consumer group, and the
    * internal topics start with it. Processes with the same name share the work.
@@ -44,16 +44,16 @@ export interface StreamsOptions {
    * The event time of a partition follows the wall clock once it has had no record for this long.
    * `Infinity` turns that off. Default 30,000.
    */
-  readonly idleMs?: Duration | undefined;
+  readonly idleMs?: Time | undefined;
   /**
    * Warns about keys outside their murmur2 partition, and ends the run if two tasks of a process
    * turn out to share a key. Default true.
    */
   readonly checkPartitioning?: boolean | undefined;
   /** The time between commits, which delays the output at each `keyBy` and `to`. Default 100. */
-  readonly commitIntervalMs?: Duration | undefined;
+  readonly commitIntervalMs?: Time | undefined;
   /** The group takes the tasks of a process that is silent for this long. Default: the broker's. */
-  readonly sessionTimeoutMs?: Duration | undefined;
+  readonly sessionTimeoutMs?: Time | undefined;
   /** A stable name of this process, which then keeps its tasks across a quick restart. */
   readonly instanceId?: string | undefined;
 }
@@ -83,7 +83,7 @@ const streamsOptions = {
   commitIntervalMs: withDefault(duration(integerFrom(1, 60_000)), 100),
   sessionTimeoutMs: optional(duration(integerFrom(1, 0x7fffffff))),
   instanceId: optional(matching("a name of 1 to 249 characters", /^.{1,249}$/)),
-} satisfies OptionTable<StreamsOptions>;
+} satisfies OptionTable<StreamsOptions<Duration>>;
 
 export type StreamsConfig = Omit<ConfigOf<typeof streamsOptions>, "retry" | "store"> & {
   readonly retry: ConfigOf<typeof retryTable>;
@@ -91,7 +91,7 @@ export type StreamsConfig = Omit<ConfigOf<typeof streamsOptions>, "retry" | "sto
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readStreamsOptions(options: StreamsOptions): StreamsConfig {
+export function readStreamsOptions(options: StreamsOptions<Duration>): StreamsConfig {
   const given = readOptions(options, streamsOptions);
   const retry = readOptions(given.retry ?? { attempts: 1 }, retryTable);
   return { ...given, retry, store: given.store ?? memoryStore() };

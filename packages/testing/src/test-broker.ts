@@ -6,6 +6,7 @@ import { MillraceError } from "@millrace/protocol";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import type { NodeConfig } from "@millrace/server";
+import type { Duration } from "millrace";
 import { type ConsumerRecord, Millrace, type MillraceOptions, type TopicSettings } from "millrace";
 import { type BrokerFiles, memoryFiles, temporaryFiles } from "./broker-files.js";
 import { BrokerLife } from "./broker-life.js";
@@ -15,7 +16,7 @@ import { readTopic } from "./read-topic.js";
 import { nodeConfig, type TestBrokerOptions } from "./test-broker-options.js";
 
 /** Like the SDK's own, without the address. The logger is silent unless one is given. */
-export type TestClientOptions = Omit<MillraceOptions, "bootstrap">;
+export type TestClientOptions<Time = number> = Omit<MillraceOptions<Time>, "bootstrap">;
 
 /** How a broker is restarted. */
 export interface RestartOptions {
@@ -117,7 +118,7 @@ export class TestBroker implements AsyncDisposable {
    * A client of this broker, closed with it.
    * @throws MillraceError `CLOSED`
    */
-  client(options: TestClientOptions = {}): Millrace {
+  client(options: TestClientOptions<Duration> = {}): Millrace {
     this.#checkOpen();
     const client = new Millrace({ logger: silentLogger, ...options, bootstrap: this.url });
     this.#clients.add(client);

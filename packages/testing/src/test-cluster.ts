@@ -4,6 +4,7 @@
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import { silentLogger } from "@millrace/runtime";
 import { nodeClock } from "@millrace/runtime/node";
+import type { Duration } from "millrace";
 import { type ConsumerRecord, Millrace, type TopicSettings } from "millrace";
 import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
 import { readTopic } from "./read-topic.js";
@@ -83,7 +84,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** A client of the cluster, closed with it. @throws MillraceError `CLOSED` */
-  client(options: TestClientOptions = {}): Millrace {
+  client(options: TestClientOptions<Duration> = {}): Millrace {
     if (this.#closing !== undefined) {
       throw new MillraceError("CLOSED", "the test cluster is closed");
     }

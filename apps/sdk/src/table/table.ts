@@ -2,6 +2,7 @@
 
 import type { ConsumerEvents, ConsumerHealth } from "@millrace/client-consumer";
 import { EventListeners } from "@millrace/client-consumer/internal";
+import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
   abortSignal,
@@ -212,7 +213,7 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
   }
 
   /** Sends the pending writes, stops reading and frees the entries. Idempotent. */
-  async close(options: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions<Duration> = {}): Promise<void> {
     this.#events.close();
     await Promise.all([
       this.#stop(new MillraceError("CLOSED", `the table ${this.name} is closed`)),
@@ -363,8 +364,11 @@ export class Table<KeyIn, KeyOut, ValueIn, ValueOut> implements AsyncDisposable 
     return idOf(record.key as Uint8Array | string);
   }
 
-  #recordOf(key: KeyIn, value: ValueIn | null): TypedProducerRecord<KeyIn, ValueIn | null> {
-    return { key, value } as TypedProducerRecord<KeyIn, ValueIn | null>;
+  #recordOf(
+    key: KeyIn,
+    value: ValueIn | null,
+  ): TypedProducerRecord<KeyIn, ValueIn | null, Duration> {
+    return { key, value } as TypedProducerRecord<KeyIn, ValueIn | null, Duration>;
   }
 
   #invalid(problem: string): MillraceError {

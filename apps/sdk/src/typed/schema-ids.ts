@@ -1,5 +1,6 @@
 // Finds the ids of a topic's schemas, adds them to records, and holds back sends until then.
 
+import type { Duration } from "@millrace/client-core";
 import {
   abortedError,
   onAbort,
@@ -89,7 +90,7 @@ export class SchemaIds {
   }
 
   /** Adds the ids to a record that `serialize` made, and returns it. */
-  stamp(record: ProducerRecord): ProducerRecord {
+  stamp(record: ProducerRecord<Duration>): ProducerRecord<Duration> {
     if (this.#stamps === undefined) {
       throw new MillraceError(
         "INVALID_ARGUMENT",

@@ -6,6 +6,7 @@ import type {
   QueueConsumer,
   QueueConsumerOptions,
 } from "@millrace/client-consumer";
+import type { Duration } from "@millrace/client-core";
 import {
   copyOptions,
   optional,
@@ -41,9 +42,9 @@ import { serialize, type TopicSerdes, type TypedProducerRecord } from "./typed-r
 /** The client that creates a typed topic's producers and consumers. */
 export interface TopicClient {
   readonly schemas: SchemaRegistry;
-  producer(options?: ProducerOptions): Producer;
-  consumer(options: QueueConsumerOptions): QueueConsumer;
-  consumer(options: ConsumerOptions): Consumer;
+  producer(options?: ProducerOptions<Duration>): Producer;
+  consumer(options: QueueConsumerOptions<Duration>): QueueConsumer;
+  consumer(options: ConsumerOptions<Duration>): Consumer;
 }
 
 /** How a topic's keys and values are written, read and checked. */
@@ -52,7 +53,7 @@ export interface TopicTypes<KeyIn, KeyOut, ValueIn, ValueOut> extends RegistryOp
   readonly key?: SerdeLike<KeyIn, KeyOut> | undefined;
   readonly value: SerdeLike<ValueIn, ValueOut>;
   /** The options of the producer behind `send`, such as a short `deliveryTimeoutMs`. */
-  readonly producer?: ProducerOptions | undefined;
+  readonly producer?: ProducerOptions<Duration> | undefined;
 }
 
 /**
@@ -71,7 +72,8 @@ export type TopicCodecs = Omit<TopicTypes<never, unknown, never, unknown>, "prod
 const serialized = new WeakSet<object>();
 
 /** Returns whether `Topic.record` made the record, whose value must not be serialized again. */
-export const isSerialized = (record: object): record is ProducerRecord => serialized.has(record);
+export const isSerialized = (record: object): record is ProducerRecord<Duration> =>
+  serialized.has(record);
 
 const typesRule = rule<object>(
   "the types of keys and values, such as { value: json() }",
@@ -80,7 +82,7 @@ const typesRule = rule<object>(
 const topicTypes = {
   key: optional(serdeLike),
   value: serdeLike,
-  producer: optional(copyOptions as Rule<ProducerOptions>),
+  producer: optional(copyOptions as Rule<ProducerOptions<Duration>>),
   ...registryOptions,
 };
 
@@ -95,7 +97,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   readonly #serdes: TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut>;
   readonly #ids: SchemaIds;
   readonly #codecs: TopicCodecs;
-  readonly #producerOptions: ProducerOptions | undefined;
+  readonly #producerOptions: ProducerOptions<Duration> | undefined;
   #producer: TypedProducer<KeyIn, ValueIn> | undefined;
 
   /** @internal */
@@ -140,7 +142,7 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
   static consumerOn<KeyIn, Key, ValueIn, Value>(
     client: TopicClient,
     topic: Topic<KeyIn, Key, ValueIn, Value>,
-    options: TypedConsumerOptions,
+    options: TypedConsumerOptions<Duration>,
   ): TypedConsumer<Key, Value> | TypedQueueConsumer<Key, Value> {
     const { onInvalid, partitions, rest } = readTypedConsumerOptions(options);
     const { name } = topic;
@@ -170,13 +172,18 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * @throws MillraceError `INVALID_RECORD` when the record does not fit, and what `Producer.send`
    *   throws
    */
-  send(record: TypedProducerRecord<KeyIn, ValueIn>, options?: SendOptions): Promise<RecordMetadata>;
   send(
-    records: readonly TypedProducerRecord<KeyIn, ValueIn>[],
+    record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
+    options?: SendOptions,
+  ): Promise<RecordMetadata>;
+  send(
+    records: readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
     options?: SendOptions,
   ): Promise<SentRecords>;
   send(
-    input: TypedProducerRecord<KeyIn, ValueIn> | readonly TypedProducerRecord<KeyIn, ValueIn>[],
+    input:
+      | TypedProducerRecord<KeyIn, ValueIn, Duration>
+      | readonly TypedProducerRecord<KeyIn, ValueIn, Duration>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     this.#producer ??= this.producer(this.#producerOptions);
@@ -188,23 +195,23 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
    * `tx.send(invoices.record({ value }))`.
    * @throws MillraceError `INVALID_RECORD` when it does not fit
    */
-  record(record: TypedProducerRecord<KeyIn, ValueIn>): ProducerRecord {
+  record(record: TypedProducerRecord<KeyIn, ValueIn, Duration>): ProducerRecord<Duration> {
     const made = this.#ids.stamp(serialize(this.name, this.#serdes, record));
     serialized.add(made);
     return made;
   }
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
-  producer(options: ProducerOptions = {}): TypedProducer<KeyIn, ValueIn> {
+  producer(options: ProducerOptions<Duration> = {}): TypedProducer<KeyIn, ValueIn> {
     return new TypedProducer(this.name, this.#serdes, this.#client.producer(options), this.#ids);
   }
 
   /** Creates a worker of a queue. @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
-  consumer(options: TypedQueueOptions): TypedQueueConsumer<KeyOut, ValueOut>;
+  consumer(options: TypedQueueOptions<Duration>): TypedQueueConsumer<KeyOut, ValueOut>;
   /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
-  consumer(options?: TypedConsumerOptions): TypedConsumer<KeyOut, ValueOut>;
+  consumer(options?: TypedConsumerOptions<Duration>): TypedConsumer<KeyOut, ValueOut>;
   consumer(
-    options: TypedConsumerOptions = {},
+    options: TypedConsumerOptions<Duration> = {},
   ): TypedConsumer<KeyOut, ValueOut> | TypedQueueConsumer<KeyOut, ValueOut> {
     return Topic.consumerOn(this.#client, this, options);
   }

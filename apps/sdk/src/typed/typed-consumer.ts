@@ -17,6 +17,7 @@ import type {
   StartPosition,
   TransactionalRunOptions,
 } from "@millrace/client-consumer";
+import type { Duration } from "@millrace/client-core";
 import {
   copyOptions,
   integerFrom,
@@ -44,7 +45,8 @@ export type OnInvalid =
   | ((record: ConsumerRecord, issues: readonly Issue[]) => unknown);
 
 /** As a consumer's, for the one topic, and what becomes of records that do not fit. */
-export interface TypedConsumerOptions extends Omit<ConsumerOptions, "topics" | "partitions"> {
+export interface TypedConsumerOptions<Time = number>
+  extends Omit<ConsumerOptions<Time>, "topics" | "partitions"> {
   /** Default: all partitions, also those added later. */
   readonly partitions?: readonly number[] | undefined;
   /** Default `"fail"`. */
@@ -61,12 +63,13 @@ export const onInvalidOption = withDefault(
 const partitionsOption = optional(listOf(integerFrom(0, 0x7fffffff)));
 
 /** Takes apart what is for the typed consumer, and the rest, which `Consumer` checks. @internal */
-export function readTypedConsumerOptions(options: TypedConsumerOptions): {
+export function readTypedConsumerOptions(options: TypedConsumerOptions<Duration>): {
   readonly onInvalid: OnInvalid;
   readonly partitions: readonly number[] | undefined;
-  readonly rest: ConsumerOptions;
+  readonly rest: ConsumerOptions<Duration>;
 } {
-  const given: TypedConsumerOptions & Pick<ConsumerOptions, "topics"> = copyOptions(options);
+  const given: TypedConsumerOptions<Duration> & Pick<ConsumerOptions<Duration>, "topics"> =
+    copyOptions(options);
   const { onInvalid, partitions, ...rest } = given;
   if (rest.topics !== undefined) {
     throw refusal("topics: unknown option; a typed topic's consumer reads that topic");
@@ -135,15 +138,15 @@ export class TypedConsumer<Key, Value>
    */
   run(
     handler: (record: TypedRecord<Key, Value>, tx: RecordTransaction) => unknown,
-    options: TransactionalRunOptions,
+    options: TransactionalRunOptions<Duration>,
   ): Promise<void>;
   run(
     handler: (record: TypedRecord<Key, Value>, context: RecordContext) => unknown,
-    options?: RunOptions,
+    options?: RunOptions<Duration>,
   ): Promise<void>;
   run(
     handler: (record: TypedRecord<Key, Value>, context: RecordTransaction) => unknown,
-    options?: RunOptions,
+    options?: RunOptions<Duration>,
   ): Promise<void> {
     if (typeof handler !== "function") {
       // Refused there.
@@ -243,7 +246,7 @@ export class TypedConsumer<Key, Value>
   }
 
   /** As `Consumer.close`. */
-  close(options: CloseOptions = {}): Promise<void> {
+  close(options: CloseOptions<Duration> = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

@@ -1,5 +1,6 @@
 // A producer of one typed topic: checks and encodes, and hands on to a producer.
 
+import type { Duration } from "@millrace/client-core";
 import type {
   CloseOptions,
   Producer,
@@ -37,17 +38,24 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
    * it is sent.
    * @throws MillraceError `INVALID_RECORD` with `details.issues`, and what `Producer.send` throws
    */
-  send(record: TypedProducerRecord<Key, Value>, options?: SendOptions): Promise<RecordMetadata>;
   send(
-    records: readonly TypedProducerRecord<Key, Value>[],
+    record: TypedProducerRecord<Key, Value, Duration>,
+    options?: SendOptions,
+  ): Promise<RecordMetadata>;
+  send(
+    records: readonly TypedProducerRecord<Key, Value, Duration>[],
     options?: SendOptions,
   ): Promise<SentRecords>;
   send(
-    input: TypedProducerRecord<Key, Value> | readonly TypedProducerRecord<Key, Value>[],
+    input:
+      | TypedProducerRecord<Key, Value, Duration>
+      | readonly TypedProducerRecord<Key, Value, Duration>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords>;
   async send(
-    input: TypedProducerRecord<Key, Value> | readonly TypedProducerRecord<Key, Value>[],
+    input:
+      | TypedProducerRecord<Key, Value, Duration>
+      | readonly TypedProducerRecord<Key, Value, Duration>[],
     options?: SendOptions,
   ): Promise<RecordMetadata | SentRecords> {
     // Records are encoded at once, so a later change of a value does not reach them.
@@ -79,7 +87,7 @@ export class TypedProducer<Key, Value> implements AsyncDisposable {
   }
 
   /** As `Producer.close`. */
-  async close(options: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions<Duration> = {}): Promise<void> {
     const { areKnown, lookUps } = this.#ids;
     return this.untyped.close(areKnown ? options : await lookUps.beforeClose(options));
   }

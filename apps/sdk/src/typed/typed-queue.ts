@@ -10,6 +10,7 @@ import type {
   QueueRunOptions,
   RecordContext,
 } from "@millrace/client-consumer";
+import type { Duration } from "@millrace/client-core";
 import type { CloseOptions } from "@millrace/client-producer";
 import { type Decoding, type OnInvalid, readTyped } from "./typed-consumer.js";
 import type { TypedRecord } from "./typed-record.js";
@@ -17,7 +18,8 @@ import type { TypedRecord } from "./typed-record.js";
 /**
  * The options of a queue's worker, for the one topic, and what becomes of records that do not fit.
  */
-export interface TypedQueueOptions extends Omit<QueueConsumerOptions, "topics"> {
+export interface TypedQueueOptions<Time = number>
+  extends Omit<QueueConsumerOptions<Time>, "topics"> {
   /** Default `"fail"`. */
   readonly onInvalid?: OnInvalid | undefined;
 }
@@ -28,7 +30,7 @@ export interface TypedQueueRecord<Key, Value>
     Pick<QueueRecord, "accept" | "attempt" | "reject" | "release"> {}
 
 /** Any `mode` chooses a queue, whose option check then refuses a misspelt one. */
-export const isQueue = (options: object): options is QueueConsumerOptions =>
+export const isQueue = (options: object): options is QueueConsumerOptions<Duration> =>
   "mode" in options && options.mode !== undefined;
 
 /** Takes a queue's records as the topic's types. It has every method of a `QueueConsumer`. */
@@ -64,7 +66,7 @@ export class TypedQueueConsumer<Key, Value>
   /** As `QueueConsumer.run`. A record that does not fit fails, or is accepted, by `onInvalid`. */
   run(
     handler: (record: TypedQueueRecord<Key, Value>, context: RecordContext) => unknown,
-    options?: QueueRunOptions,
+    options?: QueueRunOptions<Duration>,
   ): Promise<void> {
     const work = async (record: QueueRecord, context: RecordContext): Promise<void> => {
       const typed = await this.#read(record);
@@ -110,7 +112,7 @@ export class TypedQueueConsumer<Key, Value>
   }
 
   /** As `QueueConsumer.close`. */
-  close(options: CloseOptions = {}): Promise<void> {
+  close(options: CloseOptions<Duration> = {}): Promise<void> {
     return this.untyped.close(options);
   }
 

@@ -1,6 +1,7 @@
 // Records of a typed topic: what is sent, what is read, and the error for what does not fit.
 
 import type { ConsumerRecord } from "@millrace/client-consumer";
+import type { Duration } from "@millrace/client-core";
 import { copyOptions, readArgument } from "@millrace/client-core";
 import { describeCauses } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "@millrace/client-producer";
@@ -32,7 +33,10 @@ export interface TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut> {
 type WithKey<Key> = null extends Key ? { readonly key?: Key | undefined } : { readonly key: Key };
 
 /** A record to send to a typed topic. The key may be left out where it may be null. */
-export type TypedProducerRecord<Key, Value> = Omit<ProducerRecord, "topic" | "key" | "value"> &
+export type TypedProducerRecord<Key, Value, Time = number> = Omit<
+  ProducerRecord<Time>,
+  "topic" | "key" | "value"
+> &
   WithKey<Key> & { readonly value: Value };
 
 /** A record read from a typed topic. */
@@ -118,8 +122,8 @@ class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
 export function serialize<KeyIn, ValueIn>(
   topic: string,
   serdes: TopicSerdes<KeyIn, unknown, ValueIn, unknown>,
-  record: TypedProducerRecord<KeyIn, ValueIn>,
-): ProducerRecord {
+  record: TypedProducerRecord<KeyIn, ValueIn, Duration>,
+): ProducerRecord<Duration> {
   const { key, value, ...rest } = readArgument(record, "record", copyOptions);
   return {
     ...rest,

@@ -9,9 +9,9 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import type { ClusterPort } from "../cluster-port.js";
 
 /** The options of every call. */
-export interface CallOptions {
+export interface CallOptions<Time = number> {
   /** For the call with all its retries. Default: the admin's `timeoutMs`. */
-  readonly timeoutMs?: Duration | undefined;
+  readonly timeoutMs?: Time | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface Attempt {
 /** Calls `operation` until it succeeds or fails permanently. */
 export function call<T>(
   context: AdminContext,
-  options: CallOptions,
+  options: CallOptions<Duration>,
   operation: (attempt: Attempt) => Promise<T>,
 ): Promise<T> {
   const { client } = context;
@@ -81,7 +81,7 @@ export async function callForEach<Item, Value>(
   context: AdminContext,
   request: {
     readonly items: readonly Item[];
-    readonly options: CallOptions;
+    readonly options: CallOptions<Duration>;
     send(items: readonly Item[], attempt: Attempt): Promise<ReadonlyMap<Item, Outcome<Value>>>;
   },
 ): Promise<ReadonlyMap<Item, Outcome<Value>>> {

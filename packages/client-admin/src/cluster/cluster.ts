@@ -1,5 +1,6 @@
 // The cluster as a whole.
 
+import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
@@ -52,7 +53,7 @@ export interface ClusterDescription {
 
 export function describeCluster(
   context: AdminContext,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<ClusterDescription> {
   return call(context, options, async (attempt) => {
     const answer = await context.client.request("any", "describeCluster", {}, attempt);

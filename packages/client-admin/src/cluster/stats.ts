@@ -1,12 +1,13 @@
 // A node's statistics: current and past traffic, clients, groups and topics.
 
+import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 
 type Answer = ResponseOf<"describeStats">;
 
 /** Selects the statistics to request from a node. */
-export interface NodeStatsOptions extends CallOptions {
+export interface NodeStatsOptions<Time = number> extends CallOptions<Time> {
   /** Which node answers for itself. Default: any. */
   readonly nodeId?: NodeId | undefined;
   /** The newest points of each series, at most this many. Default: none. */
@@ -39,7 +40,7 @@ export interface NodeStats extends Omit<Answer, "series"> {
 
 export function describeStats(
   context: AdminContext,
-  options: NodeStatsOptions,
+  options: NodeStatsOptions<Duration>,
 ): Promise<NodeStats> {
   const { include = [], intervalSeconds = 1, nodeId, points = 0 } = options;
   const request = {

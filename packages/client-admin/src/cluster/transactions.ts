@@ -1,5 +1,6 @@
 // Transactions that are open: readers of committed records wait behind them.
 
+import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   listOf,
@@ -40,7 +41,7 @@ export interface TransactionListing extends TransactionName {
 }
 
 /** Options of `transactions.list()`. */
-export interface ListTransactionsOptions extends CallOptions {
+export interface ListTransactionsOptions<Time = number> extends CallOptions<Time> {
   /**
    * Only those of these producers, each by its id (as a string) or its transactional id. Default:
    * of all.
@@ -51,7 +52,7 @@ export interface ListTransactionsOptions extends CallOptions {
 const listTransactionsOptions = {
   ...callOptions,
   producers: optional(listOf(textOf("the id of a producer"))),
-} satisfies OptionTable<ListTransactionsOptions>;
+} satisfies OptionTable<ListTransactionsOptions<Duration>>;
 
 const epochMax = 32_767;
 const transactionName = objectOf<TransactionName>({
@@ -68,7 +69,9 @@ export class TransactionAdmin {
   }
 
   /** Lists open transactions, oldest first; at most 1,000 per broker. */
-  async list(options: ListTransactionsOptions = {}): Promise<readonly TransactionListing[]> {
+  async list(
+    options: ListTransactionsOptions<Duration> = {},
+  ): Promise<readonly TransactionListing[]> {
     const context = this.#context();
     const { client } = context;
     const { producers = [], ...rest } = readCallOptions(context, options, listTransactionsOptions);
@@ -93,7 +96,7 @@ export class TransactionAdmin {
    * @throws MillraceError `INVALID_TXN_STATE` when it has ended, `INVALID_PRODUCER_ID_MAPPING` when
    *   there is none, ...
    */
-  async abort(transaction: TransactionName, options: CallOptions = {}): Promise<void> {
+  async abort(transaction: TransactionName, options: CallOptions<Duration> = {}): Promise<void> {
     // An item from `list` is accepted too.
     const { producerEpoch, producerId } = transaction ?? {};
     const request = readArgument({ producerEpoch, producerId }, "transaction", transactionName);

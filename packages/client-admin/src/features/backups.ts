@@ -1,5 +1,6 @@
 // Backups in object storage: their state, and a backup on demand.
 
+import type { Duration } from "@millrace/client-core";
 import { optional, trueOrFalse } from "@millrace/client-core";
 import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { callOptions } from "../arguments.js";
@@ -17,7 +18,7 @@ export interface BackupStatus {
 }
 
 /** The options of `backups.create`. `timeoutMs` limits each request, and `signal` the wait. */
-export interface CreateBackupOptions extends CallOptions {
+export interface CreateBackupOptions<Time = number> extends CallOptions<Time> {
   /** Uploads all records again, which replaces damaged objects. Default false. */
   readonly full?: boolean | undefined;
 }
@@ -32,7 +33,7 @@ const statusOf = ({ completeMs, problem, url }: ResponseOf<"describeBackups">): 
   problem,
 });
 
-const describe = (context: AdminContext, options: CallOptions) =>
+const describe = (context: AdminContext, options: CallOptions<Duration>) =>
   call(context, options, async (attempt) => {
     return (await context.client.request("any", "describeBackups", {}, attempt)).body;
   });
@@ -46,7 +47,7 @@ export class BackupAdmin {
   }
 
   /** Returns the state of the backups. */
-  async status(options: CallOptions = {}): Promise<BackupStatus> {
+  async status(options: CallOptions<Duration> = {}): Promise<BackupStatus> {
     const context = this.#context();
     return statusOf(await describe(context, readCallOptions(context, options, callOptions)));
   }
@@ -56,7 +57,7 @@ export class BackupAdmin {
    * @throws MillraceError `INVALID_CONFIG` if backups are off, `KAFKA_STORAGE_ERROR` if the backup
    *   failed or is incomplete
    */
-  async create(options: CreateBackupOptions = {}): Promise<BackupStatus> {
+  async create(options: CreateBackupOptions<Duration> = {}): Promise<BackupStatus> {
     const context = this.#context();
     const { full: isFull = false, ...rest } = readCallOptions(context, options, createOptions);
     const { body } = await call(context, rest, (attempt) =>

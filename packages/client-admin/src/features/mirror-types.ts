@@ -3,7 +3,7 @@
 import type { CallOptions } from "../calls/item-outcomes.js";
 
 /** The settings of a mirror's connection. */
-export interface AlterMirrorOptions extends CallOptions {
+export interface AlterMirrorOptions<Time = number> extends CallOptions<Time> {
   /** The login at the other cluster: a user name and a password, or a Millrace token. */
   readonly auth?:
     | {
@@ -28,7 +28,7 @@ export interface AlterMirrorOptions extends CallOptions {
 }
 
 /** The changes to a mirror. An omitted option stays as it is. */
-export interface ChangeMirrorOptions extends AlterMirrorOptions {
+export interface ChangeMirrorOptions<Time = number> extends AlterMirrorOptions<Time> {
   /** Copies the state and the settings of groups and queues. Default true. */
   readonly groups?: boolean | undefined;
   /** Copies the schemas that the topics use, from a Millrace source. Default true. */
@@ -38,13 +38,15 @@ export interface ChangeMirrorOptions extends AlterMirrorOptions {
 }
 
 /** The options of a call that waits for the brokers. Without `timeoutMs` the wait has no limit. */
-export interface MirrorWaitOptions extends CallOptions {
+export interface MirrorWaitOptions<Time = number> extends CallOptions<Time> {
   /** Receives the mirror's state several times a second while the call waits. */
   readonly onProgress?: ((mirror: MirrorDescription) => void) | undefined;
 }
 
 /** The options of a new mirror. It needs either `from` or `to`. */
-export interface CreateMirrorOptions extends ChangeMirrorOptions, MirrorWaitOptions {
+export interface CreateMirrorOptions<Time = number>
+  extends ChangeMirrorOptions<Time>,
+    MirrorWaitOptions<Time> {
   /** The source: `wss://HOST`, `ws://HOST:PORT`, `kafka://HOST:PORT` or `kafka+tls://HOST:PORT`. */
   readonly from?: string | undefined;
   /** An Apache Kafka cluster that receives this cluster's topics. */
@@ -63,7 +65,9 @@ export interface CreateMirrorOptions extends ChangeMirrorOptions, MirrorWaitOpti
 }
 
 /** The options of a reversal. */
-export interface ReverseMirrorOptions extends AlterMirrorOptions, MirrorWaitOptions {
+export interface ReverseMirrorOptions<Time = number>
+  extends AlterMirrorOptions<Time>,
+    MirrorWaitOptions<Time> {
   /** The cluster whose mirror was promoted. */
   readonly from: string;
 }

@@ -1,5 +1,6 @@
 // Mirrors: read-only copies of another cluster's topics, with the same offsets.
 
+import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   objectOf,
@@ -62,7 +63,7 @@ const alterOptions = {
   ...callOptions,
   auth: optional(
     hiding(
-      objectOf<NonNullable<AlterMirrorOptions["auth"]>>({
+      objectOf<NonNullable<AlterMirrorOptions<Duration>["auth"]>>({
         username: optional(textOf("a user's name")),
         password: optional(secret),
         mechanism: optional(oneOf("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")),
@@ -72,7 +73,7 @@ const alterOptions = {
   ),
   tls: optional(
     hiding(
-      objectOf<NonNullable<AlterMirrorOptions["tls"]>>({
+      objectOf<NonNullable<AlterMirrorOptions<Duration>["tls"]>>({
         ca: optional(secret),
         fingerprint: optional(secret),
         cert: optional(secret),
@@ -87,7 +88,7 @@ const callback = <T>(): Rule<T> => rule<T>("a function", (value) => typeof value
 
 const waitOptions = {
   ...callOptions,
-  onProgress: optional(callback<NonNullable<MirrorWaitOptions["onProgress"]>>()),
+  onProgress: optional(callback<NonNullable<MirrorWaitOptions<Duration>["onProgress"]>>()),
 };
 
 const changeOptions = {
@@ -104,7 +105,7 @@ const createOptions = {
   topics: optional(textOf("a topic or a pattern")),
   last: count,
   once: optional(trueOrFalse),
-  onWarning: optional(callback<NonNullable<CreateMirrorOptions["onWarning"]>>()),
+  onWarning: optional(callback<NonNullable<CreateMirrorOptions<Duration>["onWarning"]>>()),
 };
 const promoteOptions = {
   ...waitOptions,
@@ -113,7 +114,11 @@ const promoteOptions = {
 };
 const reverseOptions = { ...alterOptions, ...waitOptions, from: address };
 
-function connectionOf({ auth, bytesPerSecond, tls }: AlterMirrorOptions): Omit<Change, "action"> {
+function connectionOf({
+  auth,
+  bytesPerSecond,
+  tls,
+}: AlterMirrorOptions<Duration>): Omit<Change, "action"> {
   const { mechanism = null, password = null, token = null, username = null } = auth ?? {};
   const { ca = null, cert = null, fingerprint = null, key = null } = tls ?? {};
   const credentials = { username, password, mechanism, token, ca, fingerprint, cert, key };
@@ -123,7 +128,7 @@ function connectionOf({ auth, bytesPerSecond, tls }: AlterMirrorOptions): Omit<C
   };
 }
 
-function scopeOf({ allSchemas, schemas }: ChangeMirrorOptions): Change["schemas"] {
+function scopeOf({ allSchemas, schemas }: ChangeMirrorOptions<Duration>): Change["schemas"] {
   if (schemas === false && allSchemas === true) {
     throw refusal("a mirror copies either no schemas or all: give one of the two options");
   }
@@ -142,7 +147,7 @@ export class MirrorAdmin {
   }
 
   /** Lists the mirrors by name, with their lag and their problems. */
-  async list(options: CallOptions = {}): Promise<readonly MirrorDescription[]> {
+  async list(options: CallOptions<Duration> = {}): Promise<readonly MirrorDescription[]> {
     const context = this.#context();
     return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { body } = await context.client.request("any", "describeMirrors", {}, attempt);
@@ -155,7 +160,7 @@ export class MirrorAdmin {
    * @throws MillraceError `INVALID_REQUEST` if the other cluster cannot be read,
    *   `POLICY_VIOLATION` for a loop, an existing topic or a copy that cannot finish, `DUPLICATE_RESOURCE`, `RESOURCE_NOT_FOUND`
    */
-  async create(name: string, options: CreateMirrorOptions): Promise<void> {
+  async create(name: string, options: CreateMirrorOptions<Duration>): Promise<void> {
     const given = readCallOptions(this.#context(), options, createOptions);
     const { from, groups = true, last = null, once = false, schemas = true, to } = given;
     if ((from === undefined) === (to === undefined)) {
@@ -186,7 +191,7 @@ export class MirrorAdmin {
   }
 
   /** Changes the bandwidth limit or what follows, or replaces the login and the TLS settings together. */
-  async alter(name: string, options: ChangeMirrorOptions): Promise<void> {
+  async alter(name: string, options: ChangeMirrorOptions<Duration>): Promise<void> {
     const given = readCallOptions(this.#context(), options, changeOptions);
     const [{ groups }, schemas] = [given, scopeOf(given)];
     const mirror = (groups ?? schemas) === undefined ? undefined : await this.#find(name, given);
@@ -198,19 +203,19 @@ export class MirrorAdmin {
   }
 
   /** Stops copying. The topics stay read-only. */
-  async pause(name: string, options: CallOptions = {}): Promise<void> {
+  async pause(name: string, options: CallOptions<Duration> = {}): Promise<void> {
     const given = readCallOptions(this.#context(), options, callOptions);
     await this.#change(name, given, { action: "pause" });
   }
 
   /** Continues a paused or diverged mirror, or cancels a planned promotion that still waits. */
-  async resume(name: string, options: CallOptions = {}): Promise<void> {
+  async resume(name: string, options: CallOptions<Duration> = {}): Promise<void> {
     const given = readCallOptions(this.#context(), options, callOptions);
     await this.#change(name, given, { action: "resume" });
   }
 
   /** Deletes a mirror. Its topics stay, and become writable. */
-  async delete(name: string, options: MirrorWaitOptions = {}): Promise<void> {
+  async delete(name: string, options: MirrorWaitOptions<Duration> = {}): Promise<void> {
     const given = readCallOptions(this.#context(), options, waitOptions);
     await this.#change(name, given, { action: "delete" });
     await this.#waitWhile(name, given, ({ state }) => state === "promoting");
@@ -224,7 +229,7 @@ export class MirrorAdmin {
    */
   async promote(
     name: string,
-    options: MirrorWaitOptions & {
+    options: MirrorWaitOptions<Duration> & {
       readonly now?: boolean | undefined;
       readonly consistent?: boolean | undefined;
     } = {},
@@ -271,7 +276,7 @@ export class MirrorAdmin {
    * records that never arrived there are cut off, and kept in each topic's `lostTopic`.
    * @throws MillraceError `POLICY_VIOLATION` if that cluster has no such promoted mirror
    */
-  async reverse(name: string, options: ReverseMirrorOptions): Promise<MirrorDescription> {
+  async reverse(name: string, options: ReverseMirrorOptions<Duration>): Promise<MirrorDescription> {
     const given = readCallOptions(this.#context(), options, reverseOptions);
     const change = { ...connectionOf(given), action: "reverse", address: given.from } as const;
     await this.#change(name, given, change);
@@ -284,7 +289,7 @@ export class MirrorAdmin {
 
   async #change(
     name: string,
-    options: CallOptions,
+    options: CallOptions<Duration>,
     change: Change,
   ): Promise<ResponseOf<"alterMirror">> {
     const request = {
@@ -314,14 +319,17 @@ export class MirrorAdmin {
     });
   }
 
-  async #find(name: string, { signal }: CallOptions): Promise<MirrorDescription | undefined> {
+  async #find(
+    name: string,
+    { signal }: CallOptions<Duration>,
+  ): Promise<MirrorDescription | undefined> {
     return (await this.list({ signal })).find((mirror) => mirror.name === name);
   }
 
   /** Returns the mirror when it is done, or undefined when it is gone. */
   async #waitWhile(
     name: string,
-    options: MirrorWaitOptions,
+    options: MirrorWaitOptions<Duration>,
     isBusy: (mirror: MirrorDescription) => boolean,
   ): Promise<MirrorDescription | undefined> {
     const { clock } = this.#context().client.runtime;

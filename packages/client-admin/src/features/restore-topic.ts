@@ -1,5 +1,6 @@
 // Brings one topic back from the cluster's backups.
 
+import type { Duration } from "@millrace/client-core";
 import { integerFrom, type OptionTable, optional, rule } from "@millrace/client-core";
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import { randomUuid } from "@millrace/runtime";
@@ -15,7 +16,7 @@ export interface RestoreProgress {
 }
 
 /** The options of `restoreTopic`. `timeoutMs` limits each request, and `signal` the wait. */
-export interface RestoreTopicOptions extends CallOptions {
+export interface RestoreTopicOptions<Time = number> extends CallOptions<Time> {
   /** The name of the new topic. Default: its name in the backup. */
   readonly as?: string | undefined;
   /** The newest backup up to this time, in milliseconds since 1970. Default: of any time. */
@@ -45,12 +46,12 @@ export const restoreOptions = {
   onProgress: optional(
     rule<(progress: RestoreProgress) => void>("a function", (value) => typeof value === "function"),
   ),
-} satisfies OptionTable<RestoreTopicOptions>;
+} satisfies OptionTable<RestoreTopicOptions<Duration>>;
 
 export async function restoreTopic(
   context: AdminContext,
   topic: string,
-  { as: name = topic, atMs, onProgress, ...options }: RestoreTopicOptions,
+  { as: name = topic, atMs, onProgress, ...options }: RestoreTopicOptions<Duration>,
 ): Promise<RestoredTopic> {
   const { client } = context;
   const request = { requestId: randomUuid(client.runtime.random), topic, name, atMs: atMs ?? null };

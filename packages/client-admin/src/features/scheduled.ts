@@ -1,5 +1,6 @@
 // Delayed records that wait for their time. The leaders of the schedule's partitions know them.
 
+import type { Duration } from "@millrace/client-core";
 import {
   errorFromItem,
   integerFrom,
@@ -46,7 +47,7 @@ export interface ScheduledRecords {
 }
 
 /** Options of `scheduled.list()`. */
-export interface ListScheduledOptions extends CallOptions {
+export interface ListScheduledOptions<Time = number> extends CallOptions<Time> {
   /** Default: all topics that the user may read. */
   readonly topic?: string | undefined;
   /** The most records, up to 1,000; 0 only counts. Default 100. */
@@ -72,7 +73,7 @@ const listOptions = {
       return isId(id) && Number.isSafeInteger(deliverAt);
     }),
   ),
-} satisfies OptionTable<ListScheduledOptions>;
+} satisfies OptionTable<ListScheduledOptions<Duration>>;
 
 /** Returns the leader of each partition of the schedule; none before the first delayed record. */
 async function scheduleLeaders({ client }: AdminContext, attempt: Attempt): Promise<NodeId[]> {
@@ -102,7 +103,7 @@ function leading(nodeId: NodeId): { readonly nodeId: NodeId } {
 }
 
 /** Equal times are ordered by the partition of the schedule, then by offset. */
-function cursorIn(partition: number, after: ListScheduledOptions["after"]) {
+function cursorIn(partition: number, after: ListScheduledOptions<Duration>["after"]) {
   const place = after && parseScheduleId(after.id);
   if (after === undefined || place === undefined) {
     return null;
@@ -126,7 +127,7 @@ export class ScheduledAdmin {
    * Lists the delayed records that are due next, and counts all of them.
    * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `TOPIC_AUTHORIZATION_FAILED`, ...
    */
-  async list(options: ListScheduledOptions = {}): Promise<ScheduledRecords> {
+  async list(options: ListScheduledOptions<Duration> = {}): Promise<ScheduledRecords> {
     const context = this.#context();
     const { client } = context;
     const { after, limit, topic, ...rest } = readCallOptions(context, options, listOptions);
@@ -163,7 +164,7 @@ export class ScheduledAdmin {
    * @throws MillraceError `TOPIC_AUTHORIZATION_FAILED` without the permission to write its topic;
    *   `REQUEST_TIMED_OUT` if a response was lost and the record is gone, so that its fate is unknown
    */
-  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
+  async cancel(id: string, options: CallOptions<Duration> = {}): Promise<boolean> {
     const place = parseScheduleId(readArgument(id, "id", scheduleId)) ?? {
       partition: 0,
       offset: 0,

@@ -1,6 +1,7 @@
 // How far a group is, and where it would be moved to: committed offsets beside the ends of the
 // partitions.
 
+import type { Duration } from "@millrace/client-core";
 import type { Offset } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import { listOffsets, type OffsetSpec } from "../topics/partition-offsets.js";
@@ -30,7 +31,7 @@ export interface GroupLag {
 }
 
 /** Options of `Admin.groupLag`. */
-export interface GroupLagOptions extends CallOptions {
+export interface GroupLagOptions<Time = number> extends CallOptions<Time> {
   /**
    * Marks partitions without a leader as `isOffline`. By default the call waits for their leaders.
    */
@@ -41,7 +42,7 @@ export interface GroupLagOptions extends CallOptions {
 export type GroupTarget = OffsetSpec | { readonly offset: Offset } | { readonly by: number };
 
 /** Which part of a group to move. */
-export interface GroupMoveOptions extends CallOptions {
+export interface GroupMoveOptions<Time = number> extends CallOptions<Time> {
   /** Default: all that the group has read. */
   readonly topic?: string | undefined;
   /** Default: all. */
@@ -62,7 +63,7 @@ export interface GroupMove {
 export async function groupLag(
   context: AdminContext,
   groupId: string,
-  options: GroupLagOptions,
+  options: GroupLagOptions<Duration>,
 ): Promise<readonly GroupLag[]> {
   const group = await describeGroup(context, groupId, options);
   const offsets = await listGroupOffsets(context, groupId, options);
@@ -126,7 +127,7 @@ function lagIn(
 export async function planGroupMove(
   context: AdminContext,
   { groupId, to }: { readonly groupId: string; readonly to: GroupTarget },
-  options: GroupMoveOptions,
+  options: GroupMoveOptions<Duration>,
 ): Promise<readonly GroupMove[]> {
   const { partitions, topic: onlyTopic } = options;
   const offsets = await listGroupOffsets(context, groupId, options);
@@ -166,7 +167,7 @@ const FIRST_ATTEMPT_MS = 1_000;
 function rangesWithOffline(
   context: AdminContext,
   { topic }: { readonly topic: string },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly PartitionRange[]> {
   const { metadata } = context.client;
   return call(context, options, async ({ number, signal, timeoutMs }) => {
@@ -185,7 +186,7 @@ function rangesWithOffline(
 async function rangesOf(
   context: AdminContext,
   of: { readonly topic: string; readonly partitions?: readonly number[] | undefined },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly PartitionRange[]> {
   const starts = await listOffsets(
     context,

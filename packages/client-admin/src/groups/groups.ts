@@ -1,6 +1,7 @@
 // Consumer groups: who is in them, how far they are, and moving them elsewhere. Each group is asked
 // at its coordinator.
 
+import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import type { NodeId, Offset, TimestampMs } from "@millrace/protocol";
 import { askCoordinators } from "../calls/coordinators.js";
@@ -71,7 +72,7 @@ export type GroupMemberName =
 /** Asks every broker for those that it coordinates. */
 export async function listGroups(
   context: AdminContext,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly GroupListing[]> {
   const { client } = context;
   const lists = await call(context, options, (attempt) =>
@@ -88,7 +89,7 @@ export async function listGroups(
 export function describeGroup(
   context: AdminContext,
   groupId: string,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<GroupDescription> {
   return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupIds: [groupId] };
@@ -125,7 +126,7 @@ export function describeGroup(
 export async function deleteGroup(
   context: AdminContext,
   groupId: string,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<void> {
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupIds: [groupId] };
@@ -137,7 +138,7 @@ export async function deleteGroup(
 export function listGroupOffsets(
   context: AdminContext,
   groupId: string,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly GroupOffset[]> {
   return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupId, partitions: null, withProgress: false };
@@ -157,7 +158,7 @@ export function listGroupOffsets(
 export async function alterGroupOffsets(
   context: AdminContext,
   request: { readonly groupId: string; readonly offsets: readonly GroupOffsetChange[] },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<void> {
   const { groupId, offsets } = request;
   await atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
@@ -186,7 +187,7 @@ export async function alterGroupOffsets(
 export async function removeGroupMembers(
   context: AdminContext,
   request: { readonly groupId: string; readonly members: readonly GroupMemberName[] },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<void> {
   const { groupId } = request;
   const members = request.members.map(({ instanceId = null, memberId = null }) => ({
@@ -211,7 +212,7 @@ interface WireError {
 /** Looks the coordinator up for each attempt: it may have moved. */
 export function atCoordinator<T>(
   context: AdminContext,
-  { groupId, options }: { readonly groupId: string; readonly options: CallOptions },
+  { groupId, options }: { readonly groupId: string; readonly options: CallOptions<Duration> },
   ask: (nodeId: NodeId, attempt: Attempt) => Promise<T>,
 ): Promise<T> {
   return call(context, options, async (attempt) => {

@@ -1,5 +1,6 @@
 // The state of a queue (share group), partition by partition.
 
+import type { Duration } from "@millrace/client-core";
 import { errorFromItem } from "@millrace/client-core";
 import type { Offset, TimestampMs } from "@millrace/protocol";
 import type { AdminContext, CallOptions } from "../calls/item-outcomes.js";
@@ -30,7 +31,7 @@ export interface QueuePartition {
 export function describeQueue(
   context: AdminContext,
   groupId: string,
-  options: CallOptions & { readonly allowOffline?: boolean | undefined },
+  options: CallOptions<Duration> & { readonly allowOffline?: boolean | undefined },
 ): Promise<readonly QueuePartition[]> {
   return atCoordinator(context, { groupId, options }, async (nodeId, attempt) => {
     const request = { groupId, partitions: null };

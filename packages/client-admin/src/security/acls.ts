@@ -1,5 +1,6 @@
 // Access control lists (ACLs). Users without a rule may do nothing, once rules are enforced.
 
+import type { Duration } from "@millrace/client-core";
 import {
   listOf,
   objectOf,
@@ -60,7 +61,7 @@ export class AclAdmin {
   }
 
   /** Lists all ACLs, sorted by user. */
-  async list(options: CallOptions = {}): Promise<AclListing> {
+  async list(options: CallOptions<Duration> = {}): Promise<AclListing> {
     const context = this.#context();
     return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { body } = await context.client.request("any", "describeAcls", {}, attempt);
@@ -72,7 +73,7 @@ export class AclAdmin {
    * Adds ACLs atomically. Existing ones are kept.
    * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION`
    */
-  add(added: readonly AclRule[], options: CallOptions = {}): Promise<void> {
+  add(added: readonly AclRule[], options: CallOptions<Duration> = {}): Promise<void> {
     const create = readArgument(added, "rules", rules);
     return this.#alter({ create, delete: [], isEnforced: null }, options);
   }
@@ -81,7 +82,7 @@ export class AclAdmin {
    * Removes ACLs atomically. Missing ones are ignored.
    * @throws MillraceError `POLICY_VIOLATION`
    */
-  remove(removed: readonly AclRule[], options: CallOptions = {}): Promise<void> {
+  remove(removed: readonly AclRule[], options: CallOptions<Duration> = {}): Promise<void> {
     const gone = readArgument(removed, "rules", rules);
     return this.#alter({ create: [], delete: gone, isEnforced: null }, options);
   }
@@ -91,13 +92,13 @@ export class AclAdmin {
    * @throws MillraceError `POLICY_VIOLATION` while no user may do everything: the rules could not
    *   be changed any more
    */
-  enforce(isEnforced = true, options: CallOptions = {}): Promise<void> {
+  enforce(isEnforced = true, options: CallOptions<Duration> = {}): Promise<void> {
     const checked = readArgument(isEnforced, "isEnforced", trueOrFalse);
     return this.#alter({ create: [], delete: [], isEnforced: checked }, options);
   }
 
   /** Returns whether a user may perform an operation, and the reason. */
-  async check(asked: AccessQuestion, options: CallOptions = {}): Promise<AccessVerdict> {
+  async check(asked: AccessQuestion, options: CallOptions<Duration> = {}): Promise<AccessVerdict> {
     const context = this.#context();
     const request = readArgument(asked, "question", question);
     return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
@@ -106,7 +107,7 @@ export class AclAdmin {
     });
   }
 
-  async #alter(request: RequestOf<"alterAcls">, options: CallOptions): Promise<void> {
+  async #alter(request: RequestOf<"alterAcls">, options: CallOptions<Duration>): Promise<void> {
     const context = this.#context();
     await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       await context.client.request("any", "alterAcls", request, attempt);

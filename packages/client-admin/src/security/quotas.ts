@@ -1,5 +1,6 @@
 // How much a user, or a client of some name, may ask of each broker.
 
+import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   type OptionTable,
@@ -68,7 +69,7 @@ export class QuotaAdmin {
   }
 
   /** Lists all quotas. */
-  async list(options: CallOptions = {}): Promise<readonly QuotaDescription[]> {
+  async list(options: CallOptions<Duration> = {}): Promise<readonly QuotaDescription[]> {
     const context = this.#context();
     return call(context, readCallOptions(context, options, callOptions), async (attempt) => {
       const { body } = await context.client.request("any", "describeClientQuotas", {}, attempt);
@@ -83,7 +84,11 @@ export class QuotaAdmin {
    * Sets the named quotas on all brokers, and removes those that are null.
    * @throws MillraceError `INVALID_REQUEST`, `POLICY_VIOLATION` with too many quotas
    */
-  async alter(whom: QuotaTarget, limits: QuotaChanges, options: CallOptions = {}): Promise<void> {
+  async alter(
+    whom: QuotaTarget,
+    limits: QuotaChanges,
+    options: CallOptions<Duration> = {},
+  ): Promise<void> {
     // An empty target means all clients, so an unknown name must not pass for a narrower one.
     const warn = (whom?.user ?? whom?.clientId) === undefined ? refuseUnknown : () => undefined;
     const { clientId = null, user = null } = readArgument(whom, "target", target, warn);

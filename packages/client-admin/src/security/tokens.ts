@@ -27,11 +27,11 @@ const LIFETIME_MS_DEFAULT = 3_600_000;
 const LIFETIME_MS_MAX = 366 * 86_400_000;
 
 /** The options of a new token. */
-export interface TokenOptions extends CallOptions {
+export interface TokenOptions<Time = number> extends CallOptions<Time> {
   /** The user that the token acts for. Default: the user that this client has logged in as. */
   readonly owner?: string | undefined;
   /** From a second to a year. Default an hour. */
-  readonly lifetimeMs?: Duration | undefined;
+  readonly lifetimeMs?: Time | undefined;
   /**
    * The most that it may do. It never may do what its owner may not. Default: all that; an empty
    * list: nothing.
@@ -65,7 +65,7 @@ const tokenOptions = {
   owner: optional(textOf("a user's name")),
   lifetimeMs: withDefault(duration(numberFrom(1_000, LIFETIME_MS_MAX)), LIFETIME_MS_DEFAULT),
   rights: optional(listOf(objectOf<TokenRight>(tokenRight))),
-} satisfies OptionTable<TokenOptions>;
+} satisfies OptionTable<TokenOptions<Duration>>;
 
 /** Creates, lists and revokes tokens. */
 export class TokenAdmin {
@@ -81,7 +81,7 @@ export class TokenAdmin {
    *   the user has as many tokens as the cluster has room for (5,000 when no other user has any),
    *   ...
    */
-  async create(options: TokenOptions = {}): Promise<CreatedToken> {
+  async create(options: TokenOptions<Duration> = {}): Promise<CreatedToken> {
     const context = this.#context();
     // A token without `rights` may do everything, so an unknown name must not pass for them.
     const warn = options?.rights === undefined ? refuseUnknown : warnIn(context);
@@ -105,7 +105,7 @@ export class TokenAdmin {
   }
 
   /** Lists the unexpired tokens, oldest first. */
-  async list(options: CallOptions = {}): Promise<readonly TokenListing[]> {
+  async list(options: CallOptions<Duration> = {}): Promise<readonly TokenListing[]> {
     const context = this.#context();
     const given = readCallOptions(context, options, callOptions);
     const { body } = await call(context, given, (attempt) =>
@@ -118,7 +118,7 @@ export class TokenAdmin {
    * Revokes a token, and closes its connections.
    * @throws MillraceError `RESOURCE_NOT_FOUND`
    */
-  async revoke(tokenId: string, options: CallOptions = {}): Promise<void> {
+  async revoke(tokenId: string, options: CallOptions<Duration> = {}): Promise<void> {
     const context = this.#context();
     const request = { tokenId: readArgument(tokenId, "tokenId", textOf("a token's id")) };
     const given = readCallOptions(context, options, callOptions);

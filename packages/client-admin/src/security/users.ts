@@ -1,6 +1,7 @@
 // The cluster's users. A password never leaves this process: the broker gets what it checks one by
 // (RFC 5802).
 
+import type { Duration } from "@millrace/client-core";
 import {
   errorFromItem,
   passwordProblem,
@@ -56,7 +57,7 @@ export class UserAdmin {
   }
 
   /** Lists the users, sorted by name. */
-  async list(options: CallOptions = {}): Promise<readonly UserListing[]> {
+  async list(options: CallOptions<Duration> = {}): Promise<readonly UserListing[]> {
     const context = this.#context();
     const given = readCallOptions(this.#context(), options, callOptions);
     return call(context, given, async (attempt) => {
@@ -71,7 +72,7 @@ export class UserAdmin {
    * @throws MillraceError `DUPLICATE_RESOURCE`, `INVALID_CONFIG_VALUE` for a password that is too
    *   short, `INVALID_REQUEST` for a name that cannot be one
    */
-  create(name: string, password: string, options: CallOptions = {}): Promise<void> {
+  create(name: string, password: string, options: CallOptions<Duration> = {}): Promise<void> {
     return this.#alter({ name, change: "create", password }, options);
   }
 
@@ -81,7 +82,7 @@ export class UserAdmin {
    * @throws MillraceError `RESOURCE_NOT_FOUND`, `INVALID_CONFIG_VALUE` for a password that is too
    *   short
    */
-  setPassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
+  setPassword(name: string, password: string, options: CallOptions<Duration> = {}): Promise<void> {
     return this.#alter({ name, change: "setPassword", password }, options);
   }
 
@@ -89,13 +90,13 @@ export class UserAdmin {
    * Deletes a user, and closes its connections.
    * @throws MillraceError `RESOURCE_NOT_FOUND`
    */
-  delete(name: string, options: CallOptions = {}): Promise<void> {
+  delete(name: string, options: CallOptions<Duration> = {}): Promise<void> {
     return this.#alter({ name, change: "delete" }, options);
   }
 
   async #alter(
     user: { name: string; change: Change["change"]; password?: string },
-    options: CallOptions,
+    options: CallOptions<Duration>,
   ): Promise<void> {
     const context = this.#context();
     const name = readArgument(user.name, "name", userName);

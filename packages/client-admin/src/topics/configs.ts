@@ -1,6 +1,6 @@
 // Reading and changing configurations, incrementally (KIP-339): what is not named stays as it is.
 
-import type { Target } from "@millrace/client-core";
+import type { Duration, Target } from "@millrace/client-core";
 import { MillraceError, type RequestOf } from "@millrace/protocol";
 import {
   type AdminContext,
@@ -63,7 +63,7 @@ export function describeConfigs(
     readonly resources: readonly ConfigResource[];
     readonly keys?: readonly string[] | undefined;
   },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<ReadonlyMap<ConfigResource, Outcome<ConfigDescription>>> {
   const keys = request.keys ?? null;
   return callForEach<ConfigResource, ConfigDescription>(context, {
@@ -83,7 +83,7 @@ export function describeConfigs(
 export async function alterConfigs(
   context: AdminContext,
   request: { readonly changes: readonly ResourceChange[]; readonly validateOnly: boolean },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<ReadonlyMap<ConfigResource, Outcome<{ readonly name: string }>>> {
   const { changes, validateOnly } = request;
   const operations = new Map(

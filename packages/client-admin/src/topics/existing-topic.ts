@@ -1,5 +1,6 @@
 // `createTopic({ ifNotExists })` for a topic that exists: its result, and a warning about differences.
 
+import type { Duration } from "@millrace/client-core";
 import type { TopicId } from "@millrace/protocol";
 import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
 import { type ConfigValue, describeConfigs } from "./configs.js";
@@ -14,7 +15,7 @@ interface WantedTopic {
 export async function existingTopic(
   context: AdminContext,
   wanted: WantedTopic,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<{ name: string; topicId: TopicId; partitions: number; replicationFactor: number }> {
   const { name } = wanted;
   const found = await call(context, options, ({ signal }) =>
@@ -45,7 +46,7 @@ const difference = (what: string, wanted: number | undefined, actual: number): s
 async function configDifferences(
   context: AdminContext,
   { config = {}, name }: WantedTopic,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<string[]> {
   const keys = Object.keys(config);
   if (keys.length === 0) {

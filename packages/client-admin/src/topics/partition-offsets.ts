@@ -1,7 +1,7 @@
 // Offsets of partitions: finding them by time, and deleting what lies before them. Each partition
 // is asked at its leader; leaders that moved are found again.
 
-import type { TopicMetadata } from "@millrace/client-core";
+import type { Duration, TopicMetadata } from "@millrace/client-core";
 import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
@@ -70,7 +70,7 @@ export async function listOffsets(
     readonly at: OffsetSpec;
     readonly partitions?: readonly number[] | undefined;
   },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly PartitionOffset[]> {
   const timestamp = wireTimestamp(request.at);
   return atLeaders<number, PartitionOffset>(context, {
@@ -117,7 +117,7 @@ function offsetOf(found: ResponseOf<"listOffsets">["partitions"][number]): Parti
 export async function deleteRecords(
   context: AdminContext,
   request: { readonly topic: string; readonly deletions: readonly RecordDeletion[] },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly DeletedRecords[]> {
   return atLeaders<RecordDeletion, DeletedRecords>(context, {
     topic: request.topic,
@@ -168,7 +168,7 @@ function wireTimestamp(at: OffsetSpec): number {
 interface LeaderRequest<Item, Value> {
   readonly topic: string;
   readonly items: readonly Item[] | "all";
-  readonly options: CallOptions;
+  readonly options: CallOptions<Duration>;
   partitionOf(item: Item): number;
   fromPartition(partition: number): Item;
   /** One request to one leader; outcomes by partition number. */
@@ -224,7 +224,7 @@ async function atLeaders<Item, Value>(
 async function allPartitions(
   context: AdminContext,
   name: string,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly number[]> {
   const { client } = context;
   const { signal } = options;

@@ -1,5 +1,6 @@
 // Where replicas are, and who leads: what operators change, and how the responses read.
 
+import type { Duration } from "@millrace/client-core";
 import type { NodeId } from "@millrace/protocol";
 import { isMillraceError } from "@millrace/protocol";
 import {
@@ -23,7 +24,7 @@ export interface ElectedLeader extends PartitionName {
   readonly leaderId: NodeId;
 }
 
-export interface ElectLeadersOptions extends CallOptions {
+export interface ElectLeadersOptions<Time = number> extends CallOptions<Time> {
   /** Default: all topics. */
   readonly topics?: readonly string[] | undefined;
   /** Default: all partitions of `topics`; takes one topic. */
@@ -41,7 +42,7 @@ export interface PartitionReassignment {
 export function electLeaders(
   context: AdminContext,
   electionType: "preferred" | "unclean",
-  options: ElectLeadersOptions,
+  options: ElectLeadersOptions<Duration>,
 ): Promise<readonly ItemResult<ElectedLeader>[]> {
   const { topics = null, partitions = null } = options;
   return call(context, options, async (attempt) => {
@@ -67,7 +68,7 @@ export function electLeaders(
 export function alterReplicationFactor(
   context: AdminContext,
   request: { readonly topic: string; readonly replicationFactor: number },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<void> {
   const { topic: name, replicationFactor } = request;
   return reassign(context, { name, replicationFactor, partitions: [] }, options).then(
@@ -83,7 +84,7 @@ export function alterReplicationFactor(
 export function alterPartitionReassignments(
   context: AdminContext,
   request: { readonly topic: string; readonly partitions: readonly PartitionReassignment[] },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly ItemResult<PartitionName>[]> {
   const { topic: name, partitions } = request;
   return reassign(context, { name, replicationFactor: -1, partitions }, options);
@@ -96,7 +97,7 @@ function reassign(
     readonly replicationFactor: number;
     readonly partitions: readonly PartitionReassignment[];
   },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<readonly ItemResult<PartitionName>[]> {
   return call(context, options, async (attempt) => {
     const body = { topics: [topic], timeoutMs: Math.ceil(attempt.timeoutMs) };
@@ -121,7 +122,7 @@ function reassign(
 export function drainBroker(
   context: AdminContext,
   request: { readonly nodeId: NodeId; readonly isDraining: boolean },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<number> {
   return call(context, options, async (attempt) => {
     const body = { ...request, timeoutMs: Math.ceil(attempt.timeoutMs) };
@@ -133,7 +134,7 @@ export function drainBroker(
 export function unregisterBroker(
   context: AdminContext,
   nodeId: NodeId,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<void> {
   return call(context, options, async (attempt) => {
     const body = { nodeId, timeoutMs: Math.ceil(attempt.timeoutMs) };

@@ -1,5 +1,6 @@
 // Topics in full. Only a partition's leader knows its offsets and sizes, so all leaders are asked.
 
+import type { Duration } from "@millrace/client-core";
 import type { NodeId, ResponseOf } from "@millrace/protocol";
 import {
   type AdminContext,
@@ -18,7 +19,7 @@ type Topic = ResponseOf<"describeTopics">["topics"][number];
 export function describeTopics(
   context: AdminContext,
   names: readonly string[] | null,
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<ReadonlyMap<string, Outcome<TopicDescription>>> {
   return call(context, options, async (attempt) => {
     const { body } = await context.client.request(

@@ -1,6 +1,7 @@
 // Creating, deleting, listing, describing and extending topics: what is asked and how the responses
 // read.
 
+import type { Duration } from "@millrace/client-core";
 import type {
   NodeId,
   Offset,
@@ -43,7 +44,7 @@ export interface NewTopic extends TopicSettings {
   readonly name: string;
 }
 
-export interface CreateTopicsOptions extends CallOptions {
+export interface CreateTopicsOptions<Time = number> extends CallOptions<Time> {
   /**
    * A topic of that name is fine, and stays as it is: `partitions`, `replicationFactor` and
    * `config` are for a new one. The result then has `created: false`, and how many partitions the
@@ -154,7 +155,7 @@ export interface TopicDescription {
 export async function createTopics(
   context: AdminContext,
   topics: readonly NewTopic[],
-  options: CreateTopicsOptions,
+  options: CreateTopicsOptions<Duration>,
 ): Promise<ReadonlyMap<NewTopic, Outcome<CreatedTopic>>> {
   for (const { name } of topics) {
     checkTopicName(name);
@@ -180,7 +181,7 @@ export async function createTopics(
 async function sendCreateTopics(
   context: AdminContext,
   topics: readonly NewTopic[],
-  options: CreateTopicsOptions & { readonly attempt: Attempt },
+  options: CreateTopicsOptions<Duration> & { readonly attempt: Attempt },
 ): Promise<ReadonlyMap<NewTopic, Outcome<CreatedTopic>>> {
   const { attempt, validateOnly = false } = options;
   const body: RequestOf<"createTopics"> = {
@@ -248,7 +249,7 @@ function admittingDoubt(outcome: Outcome<CreatedTopic>): Outcome<CreatedTopic> {
 export async function deleteTopics(
   context: AdminContext,
   names: readonly string[],
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<ReadonlyMap<string, Outcome<DeletedTopic>>> {
   const outcomes = await callForEach<string, DeletedTopic>(context, {
     items: names,
@@ -285,7 +286,7 @@ function goneIsDeleted(
 export async function createPartitions(
   context: AdminContext,
   request: { readonly name: string; readonly totalCount: number; readonly validateOnly: boolean },
-  options: CallOptions,
+  options: CallOptions<Duration>,
 ): Promise<ReadonlyMap<string, Outcome<{ readonly name: string }>>> {
   const { name, totalCount, validateOnly } = request;
   const outcomes = await callForEach<string, { readonly name: string }>(context, {
@@ -306,7 +307,7 @@ export async function createPartitions(
 async function refreshMetadata(
   context: AdminContext,
   names: readonly string[],
-  { signal }: CallOptions,
+  { signal }: CallOptions<Duration>,
 ): Promise<void> {
   const { metadata } = context.client;
   metadata.invalidate("topics changed");
@@ -337,7 +338,7 @@ function topicOutcomes<Value>(
 
 export function listTopics(
   context: AdminContext,
-  options: CallOptions & { readonly includeInternal?: boolean | undefined },
+  options: CallOptions<Duration> & { readonly includeInternal?: boolean | undefined },
 ): Promise<readonly TopicListing[]> {
   return call(context, options, async (attempt) => {
     const body = { topics: null, topicIds: [] };

@@ -1,5 +1,6 @@
 // The handler that `run` calls for each record, and its context.
 
+import type { Duration } from "@millrace/client-core";
 import { onAbort, type ProducerRecord, rule } from "@millrace/client-core";
 import { MillraceError } from "@millrace/protocol";
 import {
@@ -40,7 +41,7 @@ export interface RecordTransaction extends RecordContext {
    */
   readonly send: Send;
 }
-export type Send = (record: ProducerRecord) => void;
+export type Send = (record: ProducerRecord<Duration>) => void;
 
 /** Called for each record of a transactional run; what it returns is awaited. */
 export type TransactionHandler = (record: ConsumerRecord, tx: RecordTransaction) => unknown;

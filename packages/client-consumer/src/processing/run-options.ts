@@ -20,19 +20,19 @@ import type { AbortSignalLike } from "@millrace/runtime";
 import { signalOption } from "../reading/delivery.js";
 
 /** The retry policy of `run`. Only records that are ordered after a failing record wait for it. */
-export interface RetryOptions {
+export interface RetryOptions<Time = number> {
   /** Total attempts for a record, across processes. At least 1. */
   readonly attempts: number;
   /**
    * Time before the second attempt, in milliseconds; it doubles with each further one. Default
    * 1,000.
    */
-  readonly backoffMs?: Duration | undefined;
+  readonly backoffMs?: Time | undefined;
   /**
    * The longest time between two attempts, in milliseconds. Stay far below the topic's retention.
    * Default 60,000.
    */
-  readonly backoffMaxMs?: Duration | undefined;
+  readonly backoffMaxMs?: Time | undefined;
   /**
    * Decides whether an error is worth another attempt. Default: all errors, except for a record
    * that cannot be decoded.
@@ -41,7 +41,7 @@ export interface RetryOptions {
 }
 
 /** Options of `run`: concurrency, ordering and failure handling. */
-export interface RunOptions {
+export interface RunOptions<Time = number> {
   /** Handlers running at a time; 1 to 1,000. Default 1. */
   readonly concurrency?: number | undefined;
   /**
@@ -54,7 +54,7 @@ export interface RunOptions {
    * crashing the process also fails: after two crashes in a row, the next process first runs the
    * suspects one at a time.
    */
-  readonly retry?: RetryOptions | undefined;
+  readonly retry?: RetryOptions<Time> | undefined;
   /**
    * The topic for records that failed for the last time. It is created if it does not exist.
    * Default: none, and such a record ends the run. A pattern in `topics` does not hand the records
@@ -67,7 +67,7 @@ export interface RunOptions {
    * Time limit of an attempt, in milliseconds. At the limit the handler's `signal` aborts and the
    * attempt fails. A handler that ignores the signal may overlap with the retry. Default: none.
    */
-  readonly timeoutMs?: Duration | undefined;
+  readonly timeoutMs?: Time | undefined;
   /**
    * Commits the handlers' output (`tx.send`) atomically with their records' offsets, so that each
    * record has its output exactly once. It needs a group. Default false.
@@ -80,7 +80,7 @@ export interface RunOptions {
 }
 
 /** Handlers get a `tx` to send with. */
-export interface TransactionalRunOptions extends RunOptions {
+export interface TransactionalRunOptions<Time = number> extends RunOptions<Time> {
   readonly transactional: true;
 }
 
@@ -94,13 +94,13 @@ export const retryTable = {
     rule<(error: unknown) => boolean>("a function", (value) => typeof value === "function"),
     () => true,
   ),
-} satisfies OptionTable<RetryOptions>;
+} satisfies OptionTable<RetryOptions<Duration>>;
 
 export const runOptions = {
   concurrency: withDefault(integerFrom(1, 1_000), 1),
   orderBy: withDefault(oneOf("key", "partition"), "partition"),
   retry: optional(
-    objectOf<RetryOptions>(retryTable, {
+    objectOf<RetryOptions<Duration>>(retryTable, {
       retries: "write attempts: one more than retries",
       delay: "write backoffMs",
     }),
@@ -112,7 +112,7 @@ export const runOptions = {
   timeoutMs: optional(duration(integerFrom(1, TIME_MAX))),
   transactional: withDefault(trueOrFalse, false),
   signal: signalOption,
-} satisfies OptionTable<RunOptions>;
+} satisfies OptionTable<RunOptions<Duration>>;
 
 /** Options of BullMQ's workers. */
 const workerHabits: OptionHints = {
@@ -147,7 +147,10 @@ export type RunConfig = Omit<ConfigOf<typeof runOptions>, "retry"> & {
 };
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readRunOptions(options: RunOptions, warn?: (message: string) => void): RunConfig {
+export function readRunOptions(
+  options: RunOptions<Duration>,
+  warn?: (message: string) => void,
+): RunConfig {
   const config = readOptions(options, runOptions, runHabits, warn);
   if (config.deadLetterExpired && config.deadLetter === undefined) {
     throw refusal('deadLetterExpired: needs a topic; add deadLetter: "..."');

@@ -2,6 +2,7 @@
 // what failed, and ends when told to, or with the first error that is final, but never before the
 // last handler has returned.
 
+import type { Duration } from "@millrace/client-core";
 import { AbortSource, type Backoff, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
@@ -79,7 +80,7 @@ export class Run implements LoopOwner {
   #hasCutAttempts = false;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(context: RunContext, handler: RecordHandler, options: RunOptions) {
+  constructor(context: RunContext, handler: RecordHandler, options: RunOptions<Duration>) {
     this.#context = context;
     this.#config = readRunOptions(options, warnerOf(context.runtime.logger));
     this.#handler = handlerOption(handler, "handler");

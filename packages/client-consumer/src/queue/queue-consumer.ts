@@ -19,7 +19,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
   readonly #worker: QueueWorker;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: QueueConsumerConstructorOptions) {
+  constructor(options: QueueConsumerConstructorOptions<Duration>) {
     this.#worker = new QueueWorker(options, this);
   }
 
@@ -48,7 +48,7 @@ export class QueueConsumer implements AsyncIterable<QueueRecord>, AsyncDisposabl
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way,
    *   `UNKNOWN_TOPIC_OR_PARTITION` and other fatal errors
    */
-  run(handler: QueueHandler, options: QueueRunOptions = {}): Promise<void> {
+  run(handler: QueueHandler, options: QueueRunOptions<Duration> = {}): Promise<void> {
     return this.#worker.run(handler, options);
   }
 

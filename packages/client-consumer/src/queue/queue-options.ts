@@ -1,5 +1,6 @@
 // The options of a consumer in queue mode: what they mean, and their check.
 
+import type { Duration } from "@millrace/client-core";
 import {
   type ClusterClient,
   type ConfigOf,
@@ -21,9 +22,9 @@ import { isPattern } from "../group-options.js";
 import { habitsOfRun, type RunOptions } from "../processing/run-options.js";
 
 /** Options of a consumer in queue mode. */
-export interface QueueConsumerOptions
+export interface QueueConsumerOptions<Time = number>
   extends Pick<
-    ConsumerOptions,
+    ConsumerOptions<Time>,
     | "isolation"
     | "maxBytes"
     | "maxDecompressedBytes"
@@ -46,12 +47,12 @@ export interface QueueConsumerOptions
 }
 
 /** Options of `run` in queue mode. */
-export type QueueRunOptions = Omit<RunOptions, "orderBy" | "transactional">;
+export type QueueRunOptions<Time = number> = Omit<RunOptions<Time>, "orderBy" | "transactional">;
 
 export type QueueClient = Pick<ClusterClient, "metadata" | "request" | "retry" | "runtime">;
 
 /** The options of `new QueueConsumer`: those of the queue, and the client to use. */
-export type QueueConsumerConstructorOptions = QueueConsumerOptions &
+export type QueueConsumerConstructorOptions<Time = number> = QueueConsumerOptions<Time> &
   ConsumerSurroundings & { readonly client: QueueClient };
 
 const { aroundAttempt, group, isolation, maxBytes, maxDecompressedBytes, onExpired, outlet } =
@@ -75,7 +76,9 @@ const queueOptions = {
   outlet,
   aroundAttempt,
 } satisfies OptionTable<
-  Partial<Omit<QueueConsumerOptions, "from">> & Pick<ConsumerOptions, "from"> & ConsumerSurroundings
+  Partial<Omit<QueueConsumerOptions<Duration>, "from">> &
+    Pick<ConsumerOptions<Duration>, "from"> &
+    ConsumerSurroundings
 >;
 
 const queueHints: OptionHints = {
@@ -96,7 +99,7 @@ export interface QueueConfig extends Omit<ConfigOf<typeof queueOptions>, "group"
 }
 
 /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-export function readQueueOptions(options: QueueConsumerConstructorOptions): QueueConfig {
+export function readQueueOptions(options: QueueConsumerConstructorOptions<Duration>): QueueConfig {
   if (options?.client === undefined) {
     throw refusal(
       'client: expected a ClusterClient; or call consumer({ mode: "queue" }) on a Millrace',

@@ -1,6 +1,7 @@
 // `run` in queue mode: calls the handler for each job, and settles the job by the result. A failed
 // job is released with its backoff, so any worker makes the next attempt.
 
+import type { Duration } from "@millrace/client-core";
 import { AbortSource, type Backoff, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
@@ -48,7 +49,7 @@ export class QueueRun implements JobSink {
   #onIdle: (() => void) | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(context: QueueContext, handler: QueueHandler, options: RunOptions) {
+  constructor(context: QueueContext, handler: QueueHandler, options: RunOptions<Duration>) {
     const { client, config } = context.link;
     const { runtime } = client;
     this.#context = context;

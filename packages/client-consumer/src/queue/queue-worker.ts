@@ -1,6 +1,7 @@
 // The inside of a queue's consumer: connects the membership, the fetcher and the locks with a run
 // or a loop, and closes them in order.
 
+import type { Duration } from "@millrace/client-core";
 import { readOptions } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import { MillraceError } from "@millrace/protocol";
@@ -47,7 +48,7 @@ export class QueueWorker {
   #closing: Promise<void> | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: QueueConsumerConstructorOptions, owner: object) {
+  constructor(options: QueueConsumerConstructorOptions<Duration>, owner: object) {
     const config = readQueueOptions(options);
     const link = new QueueLink(options.client, config);
     const { runtime } = link.client;
@@ -85,7 +86,7 @@ export class QueueWorker {
     });
   }
 
-  async run(handler: QueueHandler, options: RunOptions): Promise<void> {
+  async run(handler: QueueHandler, options: RunOptions<Duration>): Promise<void> {
     const run = new QueueRun(this.context, handler, options);
     if (this.#begin(run)) {
       this.#running = run.execute().finally(() => this.#end());

@@ -1,6 +1,7 @@
 // The rule for names that a record does not have. A near miss of a field throws, and any other name
 // is ignored with one warning.
 
+import type { Duration } from "@millrace/client-core";
 import { nearMissOf, printableName, type Warn } from "@millrace/client-core/internal";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
@@ -38,7 +39,7 @@ export const jobHabits: Readonly<Record<string, string>> = {
 };
 
 /** @throws Misfit for a near miss of a field that is not given */
-export function checkFields(input: ProducerRecord, warn: Warn): void {
+export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
   for (const name in input) {
     switch (name) {
       case "topic":

@@ -1,5 +1,6 @@
 // A record's `deliverAt`, `delayMs` and `ttlMs`: their checks, and what they become.
 
+import type { Duration } from "@millrace/client-core";
 import { kindOf } from "@millrace/client-core";
 import { parseDuration } from "@millrace/client-core/internal";
 import { DELAY_MS_MAX, type Envelope } from "@millrace/protocol/internal";
@@ -30,7 +31,7 @@ function checkLimit(name: string, delayMs: number): void {
 }
 
 /** Returns undefined for a record that is not delayed. @throws Misfit */
-function scheduleOf(record: ProducerRecord, nowMs: number): Schedule | undefined {
+function scheduleOf(record: ProducerRecord<Duration>, nowMs: number): Schedule | undefined {
   const { delayMs, deliverAt } = record;
   if (deliverAt === undefined && delayMs === undefined) {
     return undefined;
@@ -68,7 +69,7 @@ function parsed(name: string, text: string): number {
 }
 
 export function timesOf(
-  record: ProducerRecord,
+  record: ProducerRecord<Duration>,
   nowMs: number,
 ): { readonly schedule: Schedule | undefined; readonly expiresAtMs: number | undefined } {
   const schedule = scheduleOf(record, nowMs);

@@ -2,6 +2,7 @@
 // names several topics makes one call for each: order counts within a topic only, and topics do not
 // wait for each other.
 
+import type { Duration } from "@millrace/client-core";
 import type { Warn } from "@millrace/client-core/internal";
 import type { MillraceError } from "@millrace/protocol";
 import type { ProducerBatch } from "../batches/producer-batch.js";
@@ -139,7 +140,7 @@ class ListCall implements SendCall {
  * Takes the records as they are now. One that does not fit is refused, and the others go their way.
  */
 export function listCalls(
-  records: readonly ProducerRecord[],
+  records: readonly ProducerRecord<Duration>[],
   nowMs: number,
   bulk: BulkSend,
   warn: Warn,

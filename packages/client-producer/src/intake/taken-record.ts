@@ -1,6 +1,7 @@
 // A record as `send` takes it: checked, also when plain JavaScript calls, and out of the caller's
 // reach. Everything behind this file relies on the types.
 
+import type { Duration } from "@millrace/client-core";
 import { isBytes, kindOf } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { type MillraceError, NO_TIMESTAMP, type RecordInput, reasonOf } from "@millrace/protocol";
@@ -22,7 +23,7 @@ export interface TakenRecord extends RecordInput {
   readonly schedule?: Schedule | undefined;
 }
 
-type Header = NonNullable<ProducerRecord["headers"]>[number];
+type Header = NonNullable<ProducerRecord<Duration>["headers"]>[number];
 
 const warnOnConsole = warnerOf();
 
@@ -34,7 +35,7 @@ const CONTENT = "a string, bytes or null";
  * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or cannot be read
  */
 export function takeRecord(
-  input: ProducerRecord,
+  input: ProducerRecord<Duration>,
   nowMs: number,
   warn: Warn = warnOnConsole,
   index?: number,
@@ -70,7 +71,11 @@ export function takeRecord(
   }
 }
 
-function withTimes(record: TakenRecord, input: ProducerRecord, nowMs: number): TakenRecord {
+function withTimes(
+  record: TakenRecord,
+  input: ProducerRecord<Duration>,
+  nowMs: number,
+): TakenRecord {
   const { expiresAtMs, schedule } = timesOf(input, nowMs);
   const expiry = expiresAtMs === undefined ? [] : [{ key: EXPIRY_HEADER, value: `${expiresAtMs}` }];
   return { ...record, headers: [...(record.headers ?? []), ...expiry], schedule };
@@ -80,7 +85,9 @@ function isContent(value: unknown): value is Uint8Array | string | null {
   return typeof value === "string" || value === null || isBytes(value);
 }
 
-function takeHeaders(headers: NonNullable<ProducerRecord["headers"]>): RecordInput["headers"] {
+function takeHeaders(
+  headers: NonNullable<ProducerRecord<Duration>["headers"]>,
+): RecordInput["headers"] {
   if (!Array.isArray(headers)) {
     throw mismatch("headers", "a list of { key, value }", headers);
   }

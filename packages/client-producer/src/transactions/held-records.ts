@@ -1,5 +1,6 @@
 // Buffers the records that a transaction's callback or a handler sends, until it returns.
 
+import type { Duration } from "@millrace/client-core";
 import { type Warn, warnerOf } from "@millrace/client-core/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
 import { type ClientRuntime, type Clock, createTextEncoder } from "@millrace/runtime";
@@ -37,7 +38,7 @@ export class HeldRecords {
   }
 
   /** A function of its own, so that users may take it out of its object. */
-  readonly send = (input: ProducerRecord, options?: unknown): void => {
+  readonly send = (input: ProducerRecord<Duration>, options?: unknown): void => {
     if (this.#isOver) {
       throw argumentError(
         "send was called after its callback had ended: await all work inside the callback",

@@ -28,17 +28,17 @@ export interface Transaction {
    * @throws MillraceError `INVALID_ARGUMENT` when something does not fit, or the callback has
    *   returned; `BUFFER_FULL` beyond 16 MiB
    */
-  send(record: ProducerRecord): void;
+  send(record: ProducerRecord<Duration>): void;
 }
 
 /** Options of `transaction()`. Times are in milliseconds. */
-export interface TransactionOptions {
+export interface TransactionOptions<Time = number> {
   /**
    * Time limit from the first stored record to the commit, after which the broker aborts the
    * transaction. Default 10,000. While no broker responds, the client retries as long as `send`
    * does.
    */
-  readonly timeoutMs?: Duration | undefined;
+  readonly timeoutMs?: Time | undefined;
   /** Aborts the transaction, unless its commit has been requested. */
   readonly signal?: AbortSignalLike | undefined;
 }
@@ -49,7 +49,7 @@ const PATIENCE_MS = 120_000;
 const transactionOptions = {
   timeoutMs: withDefault(duration(integerFrom(1, 900_000)), 10_000),
   signal: optional(abortSignal),
-} satisfies OptionTable<TransactionOptions>;
+} satisfies OptionTable<TransactionOptions<Duration>>;
 
 export class Transactions {
   readonly #client: ClusterPort;
@@ -72,7 +72,7 @@ export class Transactions {
    */
   async run<T>(
     callback: (transaction: Transaction) => T | Promise<T>,
-    options: TransactionOptions = {},
+    options: TransactionOptions<Duration> = {},
   ): Promise<T> {
     const running = this.#run(callback, options);
     this.#running.add(running);
@@ -85,7 +85,7 @@ export class Transactions {
 
   async #run<T>(
     callback: (transaction: Transaction) => T | Promise<T>,
-    options: TransactionOptions,
+    options: TransactionOptions<Duration>,
   ): Promise<T> {
     if (typeof callback !== "function") {
       throw argumentError("transaction: expected a function that gets the transaction, and sends");

@@ -1,6 +1,7 @@
 // The broker validates JSON for the dashboard, whose content security policy forbids the code that
 // the validator generates.
 
+import type { Duration } from "@millrace/client-core";
 import type { SchemaVersion } from "../schema.js";
 import {
   internalsOf,
@@ -14,7 +15,7 @@ export async function jsonProblem(
   registry: SchemaRegistry,
   { subject, version }: Pick<SchemaVersion, "subject" | "version">,
   json: string,
-  options: RegistryCallOptions = {},
+  options: RegistryCallOptions<Duration> = {},
 ): Promise<string | undefined> {
   const path = `/subjects/${encodeURIComponent(subject)}/versions/${version}/validate`;
   try {

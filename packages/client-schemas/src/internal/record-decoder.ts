@@ -1,5 +1,6 @@
 // Decodes the registered keys and values of any topic to JSON, for the CLI and the dashboard.
 
+import type { Duration } from "@millrace/client-core";
 import { isMillraceError, type RecordHeader, reasonOf } from "@millrace/protocol";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
 import { DataError } from "../encoding/data-error.js";
@@ -48,14 +49,14 @@ function subjectOf({ headers, topic }: StoredRecord, part: RecordPart): string {
 export class RecordDecoder {
   readonly #registry: SchemaRegistry;
   readonly #clock: Clock;
-  readonly #options: RegistryCallOptions;
+  readonly #options: RegistryCallOptions<Duration>;
   readonly #subjects = new Set<string>();
   readonly #schemas = new Map<number | string, Loaded>();
   /** The reasons of recent failures, by subject or id. */
   readonly #failures = new Map<number | string, string>();
   #failuresSinceMs = 0;
 
-  constructor(registry: SchemaRegistry, clock: Clock, options: RegistryCallOptions) {
+  constructor(registry: SchemaRegistry, clock: Clock, options: RegistryCallOptions<Duration>) {
     this.#registry = registry;
     this.#clock = clock;
     this.#options = options;

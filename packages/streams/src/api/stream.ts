@@ -1,6 +1,7 @@
 // The typed operators of streams, tables and windows, whose types refer to each other. Each method
 // adds a node to the application's graph.
 
+import type { Duration } from "@millrace/client-core";
 import {
   integerFrom,
   objectWith,
@@ -194,7 +195,7 @@ export class Stream<Key, Value> {
   joinWithin<OtherKey extends Key | null, Other, Out>(
     name: string,
     other: Stream<OtherKey, Other>,
-    options: JoinOptions<Value, Other>,
+    options: JoinOptions<Value, Other, Duration>,
     joiner: (
       left: StreamRecord<NonNullable<Key>, Value>,
       right: StreamRecord<NonNullable<Key>, Other>,
@@ -207,7 +208,7 @@ export class Stream<Key, Value> {
   leftJoinWithin<OtherKey extends Key | null, Other, Out>(
     name: string,
     other: Stream<OtherKey, Other>,
-    options: JoinOptions<Value, Other>,
+    options: JoinOptions<Value, Other, Duration>,
     joiner: (
       left: StreamRecord<NonNullable<Key>, Value>,
       right: StreamRecord<NonNullable<Key>, Other> | undefined,
@@ -299,7 +300,7 @@ export class Stream<Key, Value> {
   #joinStream<Out>(join: {
     readonly name: string;
     readonly other: Stream<Untyped, Untyped>;
-    readonly options: JoinOptions<Untyped, Untyped>;
+    readonly options: JoinOptions<Untyped, Untyped, Duration>;
     readonly joiner: (left: Untyped, right: Untyped) => Out;
     readonly isLeftJoin: boolean;
   }): Stream<NonNullable<Key>, Out> {

@@ -1,6 +1,7 @@
 // An application: its topology, and the process that runs it.
 
 import { EventListeners, isTopicGone } from "@millrace/client-consumer/internal";
+import type { Duration } from "@millrace/client-core";
 import {
   AbortSource,
   abortSignal,
@@ -97,7 +98,7 @@ export class Streams implements AsyncDisposable {
   #error: string | null = null;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
-  constructor(options: StreamsOptions) {
+  constructor(options: StreamsOptions<Duration>) {
     this.#config = readStreamsOptions(options);
     this.#graph = new Graph(this.#config.name);
   }
@@ -251,7 +252,7 @@ export class Streams implements AsyncDisposable {
    * Ends the run and waits for its last commit, up to `timeoutMs` (default: no limit). A later `run`
    * resolves at once. The client stays open. Idempotent.
    */
-  async close(options: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions<Duration> = {}): Promise<void> {
     const { timeoutMs } = readOptions(options, closeOptions);
     this.#closed.abort("the application is closed");
     this.#events?.close();
