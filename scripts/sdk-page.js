@@ -57,7 +57,9 @@ function rowsOf(member) {
   const { comment, type } = member.getSignature ?? member;
   const typeName = String(type)
     .replace(/undefined \| | \| undefined/, "")
-    .replaceAll("<ArrayBufferLike>", "");
+    .replace(/<(ArrayBufferLike|Time)>/g, "")
+    // Methods fill this type parameter with `Duration`.
+    .replace(/^Time$/, "Duration");
   const declaration = `${member.name}${member.flags.isOptional ? "?" : ""}: ${typeName}`;
   return [`| \`${cell(declaration)}\` | ${cell(summaryOf(comment))} |`];
 }
