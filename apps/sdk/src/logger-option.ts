@@ -49,7 +49,8 @@ function consoleLogger(given: ConsoleLike | LineLogger, clock: Pick<Clock, "nowM
   return createConsoleLogger({
     level: "info",
     format: "text",
-    nowMs: () => clock.nowMs(),
+    // NestJS' logger adds the time itself.
+    ...("info" in given && { nowMs: () => clock.nowMs() }),
     write(line, level) {
       if (level !== "info") {
         given[level === "warn" ? "warn" : "error"](line);

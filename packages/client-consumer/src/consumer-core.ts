@@ -21,7 +21,7 @@ import { Group } from "./groups/group.js";
 import { ChosenPartitions } from "./partitions/assignment.js";
 import { type ConsumerHealth, summarize } from "./partitions/consumer-health.js";
 import { damagedRange } from "./partitions/damaged-range.js";
-import { isTopicGone } from "./partitions/missing-topics.js";
+import { isTopicGone, topicDeletedError } from "./partitions/missing-topics.js";
 import { fatalError, mayPass } from "./partitions/partition-failure.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import { Pauses } from "./partitions/pauses.js";
@@ -277,9 +277,10 @@ export class ConsumerCore {
     this.delivery.notify();
   }
 
-  #fail(error: MillraceError): void {
-    const isFirst = this.readiness.end === undefined;
-    if (isFirst && isTopicGone(error) && this.subscription.isAssigned) {
+  #fail(cause: MillraceError): void {
+    const isDeletion = isTopicGone(cause) && this.subscription.isAssigned;
+    const error = isDeletion ? topicDeletedError(String(cause.details["topic"])) : cause;
+    if (isDeletion && this.readiness.end === undefined) {
       this.events.tell("topicDeleted", error);
     }
     this.readiness.fail(error);

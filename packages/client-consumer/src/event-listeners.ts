@@ -8,6 +8,16 @@ import type { ConsumerEvents, Gap } from "./consumer-events.js";
 const STALLED_MS = 2_000;
 const LOOK_INTERVAL_MS = 500;
 
+/** The events of all kinds of readers. */
+const EVENT_NAMES = Object.keys({
+  gap: true,
+  failed: true,
+  expired: true,
+  stalled: true,
+  recovered: true,
+  topicDeleted: true,
+} satisfies Record<keyof ConsumerEvents, true>);
+
 /** The events that follow from a reader's health. */
 interface HealthEvents {
   readonly stalled: { readonly stalledMs: number };
@@ -34,6 +44,12 @@ export class EventListeners<Events extends HealthEvents = ConsumerEvents> {
 
   /** Returns the unsubscribe function. */
   add<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
+    if (!EVENT_NAMES.includes(String(name))) {
+      this.#logger.warn(
+        {},
+        `on: ${String(name)} is no event, so its listener is never called; readers emit ${EVENT_NAMES.join(", ")}`,
+      );
+    }
     const listeners = this.#listeners.get(name) ?? new Set();
     this.#listeners.set(name, listeners);
     listeners.add(listener);

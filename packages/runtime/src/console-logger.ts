@@ -74,13 +74,17 @@ function fieldText(value: unknown): string {
   return escaped(JSON.stringify(value) ?? "undefined");
 }
 
+/** The message stands outside quotes, so its own quotes need no escape. */
+const messageText = (message: string): string =>
+  printable(message, MAX_TEXT_LENGTH).replaceAll('\\"', '"');
+
 function jsonLine(level: LogLevel, message: string, fields: LogFields, time?: string): string {
   const head = time === undefined ? { level, message } : { time, level, message };
   return escaped(JSON.stringify({ ...(plain(fields) as object), ...head }));
 }
 
 function textLine(level: LogLevel, message: string, fields: LogFields, time?: string): string {
-  const parts = [time, level.toUpperCase().padEnd(5), printable(message, MAX_TEXT_LENGTH)];
+  const parts = [time, level.toUpperCase().padEnd(5), messageText(message)];
   for (const [key, value] of Object.entries(plain(fields) as object)) {
     parts.push(`${printable(key)}=${fieldText(value)}`);
   }

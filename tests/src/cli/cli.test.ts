@@ -217,6 +217,9 @@ describe("millrace produce and consume", () => {
     expect(await read("--from", "last:1")).toBe("three\n");
     expect(await read("--from", "timestamp:0", "--max", "2")).toBe("zero\none\n");
     expect(await read("--from", "latest")).toBe("");
+    expect((await run(["consume", "positions", "--until-end"])).stderr).toContain(
+      "add --from earliest",
+    );
     expect(await read("--from", "earliest", "-p", "0", "--json", "-n", "1")).toMatch(
       /^\{"topic":"positions","partition":0,"offset":0,.*"value":"zero"/,
     );

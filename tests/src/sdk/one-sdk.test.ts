@@ -110,6 +110,12 @@ describe("a topic's definition", () => {
 });
 
 describe("every reader", () => {
+  const gone = {
+    code: "UNKNOWN_TOPIC_OR_PARTITION",
+    reason: "the topic t was deleted",
+    details: { topic: "t" },
+  };
+
   it("reports a deleted topic with one error", () =>
     simulated(async ({ client, connect, sleep }) => {
       await client.admin().createTopics([{ name: "t", ...compacted }, { name: "out" }]);
@@ -135,7 +141,6 @@ describe("every reader", () => {
       await sleep(5_000);
       await connect().admin().deleteTopic("t");
       await sleep(30_000);
-      const gone = { code: "UNKNOWN_TOPIC_OR_PARTITION", details: { topic: "t" } };
       expect(errors).toMatchObject(readers.map(() => gone));
       for (const reader of [plain, group, queue, table]) {
         expect(reader.health().partitions).toMatchObject([{ state: "stalled", code: gone.code }]);
@@ -147,6 +152,48 @@ describe("every reader", () => {
         { status: "fulfilled" },
         { reason: { code: "INVALID_CONFIG_VALUE", cause: gone } },
       ]);
+    }));
+
+  it.each([undefined, "g"])("names the deletion that ends a bounded loop, in group %s", (group) =>
+    simulated(async ({ client, connect, sleep }) => {
+      await client.admin().createTopic("t");
+      const consumer = client.consumer({ topics: "t", group, from: "earliest" });
+      const ends = Promise.allSettled([all(consumer.records({ until: { offset: 9 } }))]);
+      await sleep(5_000);
+      await connect().admin().deleteTopic("t");
+      expect(await ends).toMatchObject([{ reason: gone }]);
+    }),
+  );
+
+  it("reports a deleted topic as a stream when a group does", () =>
+    simulated(async ({ client, connect, sleep }) => {
+      await client.admin().createTopics([{ name: "t" }, { name: "out" }]);
+      const app = new Streams({ client, name: "app" });
+      app.stream("t").to("out");
+      const ends = Promise.allSettled([app.run()]);
+      await sleep(11_000);
+      await connect().admin().deleteTopic("t");
+      await sleep(6_000);
+      expect(app.health().state).toBe("stopped");
+      expect(await ends).toMatchObject([{ reason: { cause: gone } }]);
+    }));
+
+  it("warns about a listener for an unknown event", () =>
+    simulated(async ({ client, warnings }) => {
+      await client.admin().createTopic("t", compacted);
+      const readers = [
+        client.consumer({ topics: "t" }),
+        client.consumer({ topics: "t", group: "q", mode: "queue" }),
+        client.table("t"),
+        new Streams({ client, name: "app" }),
+      ] as { on(name: string, listener: () => void): unknown; close(): Promise<void> }[];
+      for (const reader of readers) {
+        reader.on("stalled", () => {});
+        reader.on("error", () => {});
+        await reader.close();
+      }
+      const warning = expect.stringMatching(/^on: error is no event.*stalled/);
+      expect(warnings).toEqual(readers.map(() => warning));
     }));
 
   it("pauses and resumes, as a queue and as a stream", () =>
@@ -225,6 +272,17 @@ describe("settings", () => {
     const lines: string[] = [];
     const logger = { log() {}, error() {}, warn: (line: string) => lines.push(line) };
     await new Millrace({ bootstrap: "ws://127.0.0.1:1", logger, colour: 1 } as never).close();
-    expect(lines).toEqual([expect.stringContaining("colour: unknown option")]);
+    // NestJS adds the time itself.
+    expect(lines).toEqual([expect.stringMatching(/^WARN +colour: unknown option/)]);
+  });
+
+  it("reach the log with advice that can be copied", async () => {
+    const lines: string[] = [];
+    const logger = { log() {}, error() {}, warn: (line: string) => lines.push(line) };
+    await using broker = await createTestBroker();
+    await using client = new Millrace({ bootstrap: broker.url, logger });
+    await client.admin().createTopic("t");
+    await all(client.consumer({ topics: "t" }).records({ until: "end" }));
+    expect(lines).toEqual([expect.stringContaining('add from: "earliest"')]);
   });
 });

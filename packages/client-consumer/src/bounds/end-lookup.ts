@@ -5,7 +5,7 @@ import { MillraceError, type Offset } from "@millrace/protocol";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ConsumerConfig } from "../consumer-config.js";
 import { type GroupTopic, GroupTopics } from "../groups/group-topics.js";
-import { topicDeletedError } from "../partitions/missing-topics.js";
+import { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
 import { PartitionState } from "../partitions/partition-state.js";
 import { StartFinder } from "../partitions/start-finder.js";
 import { type EndPosition, isOffsetList } from "./until.js";
@@ -60,7 +60,12 @@ export class EndLookup {
   async refresh(): Promise<void> {
     const { group, partitions, topics: named } = this.#config;
     const names = [...new Set([...named, ...partitions.map(({ topic }) => topic)])];
-    const topics = await new GroupTopics(this.#client).look(names, group);
+    const topics = await new GroupTopics(this.#client)
+      .look(names, group)
+      .catch((error: unknown) => {
+        const isDeletion = isTopicGone(error) && this.probes !== undefined;
+        throw isDeletion ? topicDeletedError(String(error.details["topic"])) : error;
+      });
     const byName = new Map(topics.map((topic) => [topic.name, topic]));
     this.probes ??= new Map(this.#createProbes(topics).map((probe) => [probe.key, probe]));
     for (const probe of this.probes.values()) {

@@ -82,6 +82,10 @@ export class Worker {
     });
     this.#consumer.on("gap", onGap);
     this.#consumer.on("gap", (gap) => this.#onGap(gap));
+    this.#consumer.on("topicDeleted", ({ details }) => {
+      const change = `topic ${String(details["topic"])} was deleted`;
+      this.#failUnlessStopping(changeRefusal(config.name, [change]));
+    });
     const outputs = new OutputTopics({
       client,
       known: options.deployment.topics,

@@ -134,8 +134,10 @@ export async function readRecords(
   await consumer.ready();
   signal.removeEventListener("abort", leave);
   signal.throwIfAborted();
-  if (from === "latest" && group === undefined && terminal.isTerminal && !options.untilEnd) {
-    const hint = "Waiting for new records; --from earliest shows those that are there.";
+  if (from === "latest" && group === undefined && (terminal.isTerminal || options.untilEnd)) {
+    const hint = options.untilEnd
+      ? "Reading starts at the end, so --until-end shows nothing; add --from earliest."
+      : "Waiting for new records; --from earliest shows those that are there.";
     terminal.note(terminal.noteColors.dim(hint));
   }
   const decoding = options.raw ? undefined : new RecordDecoding(context, client);
