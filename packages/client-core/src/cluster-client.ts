@@ -35,6 +35,9 @@ import type { Answer, RequestOptions, Target } from "./request.js";
 import { isWorthRetrying, type RetryOptions } from "./retry.js";
 import { logRetry } from "./retry-log.js";
 
+/** After this time, a node that was unreachable is dialed at its last known address. */
+const ADDRESS_WAIT_MS = 1_000;
+
 export class ClusterClient {
   readonly runtime: ClientRuntime;
   readonly metadata: MetadataCache;
@@ -258,8 +261,10 @@ export class ClusterClient {
    * wrong.
    */
   async #resolveUrl(nodeId: NodeId): Promise<string> {
-    if (this.#urlOf(nodeId) === undefined || this.#suspects.has(nodeId)) {
+    if (this.#urlOf(nodeId) === undefined) {
       await this.metadata.refresh([]);
+    } else if (this.#suspects.has(nodeId)) {
+      await this.#refreshBriefly();
     }
     const url = this.#urlOf(nodeId);
     if (url === undefined) {
@@ -276,6 +281,19 @@ export class ClusterClient {
         { cause: error, details: { nodeId } },
       );
     }
+  }
+
+  /** The wait is bounded, because the refresh may itself wait for the connection that asks. */
+  #refreshBriefly(): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const timer = this.runtime.clock.setTimer(ADDRESS_WAIT_MS, () => resolve(undefined), {
+        keepsAlive: true,
+      });
+      this.metadata
+        .refresh([])
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
   }
 
   #urlOf(nodeId: NodeId): string | undefined {
