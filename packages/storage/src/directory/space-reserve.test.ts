@@ -168,6 +168,24 @@ describe("the space reserve", () => {
     });
   });
 
+  it.each([
+    ["truncate its log", (log: Log) => log.truncateTo(30), 30],
+    ["start its log again", (log: Log) => log.truncateFullyAndStartAt(99), 99],
+  ])("lets a follower %s on a completely full disk", async (_, cut, endOffset) => {
+    const { simulation, node, runtime } = createSimRuntime();
+    await simulation.run(async () => {
+      const manager = await openManager({ runtime, config });
+      const log = await createLog(manager, segments);
+      await fillWithRecords(log);
+      log.append(batchOf({ values: ["of a lost epoch"] }), { leaderEpoch: 1 });
+      await log.whenFlushed(30);
+      fill(node.disk);
+      await cut(log);
+      expect(log).toMatchObject({ state: "online", logEndOffset: endOffset });
+      await manager.close();
+    });
+  });
+
   it("takes an eighth of a small disk's free space, and no room means no records", async () => {
     const { simulation, node, runtime } = createSimRuntime();
     await simulation.run(async () => {

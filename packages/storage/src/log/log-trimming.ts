@@ -174,16 +174,17 @@ export async function trimFront(log: LogState, startOffset: number): Promise<num
 /**
  * Cuts everything from the batch that contains `offset` on; nothing may be pending. The lowered
  * recovery point is stored first: a log that is shorter than its recovery point would count as
- * damaged.
+ * damaged. A full disk moves leaders, and so causes truncations: their writes may use the reserve.
  */
 export async function trimBack(log: LogState, offset: number): Promise<void> {
-  await leaveJournal(log);
+  const { reserve } = log.services;
+  await reserve.useAll(() => leaveJournal(log));
   const segment = log.segments.at(offset);
   const indexes = await indexPrefix(log, segment, offset);
   const end = Math.max(indexes.endOffset, segment.baseOffset);
   await dropBegunSegment(log);
   forgetBehind(log, end);
-  await log.services.storeOffsets();
+  await reserve.useAll(() => log.services.storeOffsets());
   const { fileSystem, compute } = log.runtime;
   await retireNewestFirst(log, log.segments.cutBehind(segment));
   await segment.replaceIndexes(indexes);
@@ -197,10 +198,10 @@ export async function trimBack(log: LogState, offset: number): Promise<void> {
     await file.sync();
   });
   log.marks.syncedTo(end);
-  await indexes.store({ sync: true });
+  await indexes.storeOrForget();
   await fileSystem.syncDirectory(log.directory);
   log.epochs.truncateFromEnd(end);
-  await log.epochs.store();
+  await reserve.useAll(() => log.epochs.store());
   const place = { fileSystem, compute, directory: log.directory };
   await replayProducers(log, end, await removeSnapshotsBeyond(place, end));
 }
@@ -216,13 +217,14 @@ export async function startAgainAt(
   offset: number,
   producers: ProducerEntries,
 ): Promise<void> {
+  const { reserve } = log.services;
   const { fileSystem, compute } = log.runtime;
-  await leaveJournal(log);
+  await reserve.useAll(() => leaveJournal(log));
   await dropBegunSegment(log);
   const { first } = log.segments;
   // The log start may lie within a batch, or in front of the first segment that is left.
   forgetBehind(log, log.marks.start, Math.min(log.marks.start, first.baseOffset));
-  await log.services.storeOffsets();
+  await reserve.useAll(() => log.services.storeOffsets());
   await retireNewestFirst(log, [first, ...log.segments.cutBehind(first)]);
   // A producer's state at that time does not describe its state at `offset`.
   const place = { fileSystem, compute, directory: log.directory };
@@ -232,9 +234,9 @@ export async function startAgainAt(
     await storeProducerSnapshot(place, offset, log.producers);
   }
   log.epochs.clear();
-  await log.epochs.store();
+  await reserve.useAll(() => log.epochs.store());
   log.marks.startedAgain(offset);
-  await log.services.storeOffsets();
+  await reserve.useAll(() => log.services.storeOffsets());
   log.segments.beginAgain(await Segment.create(segmentPlace(log, offset)));
   await fileSystem.syncDirectory(log.directory);
   log.marks.syncedTo(offset);
