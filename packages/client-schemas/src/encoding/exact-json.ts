@@ -5,7 +5,8 @@ import { isBytes, toBase64 } from "@millrace/client-core";
 const BIGINT_KEY = "\u0000bigint";
 /** A multiple of 3, so that the pieces join without padding. */
 const BASE64_PIECE_BYTES = 3 * 2_048;
-const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** Escapes, quotes and numbers. A pattern for whole strings would need stack for each escape. */
+const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 
 /** Parses JSON; an integer above 2^53 becomes a bigint. @throws SyntaxError */
 export function parseExactJson(text: string): unknown {
@@ -13,8 +14,10 @@ export function parseExactJson(text: string): unknown {
   if (!/\d{16}/.test(text)) {
     return plain;
   }
-  const marked = text.replace(stringsAndNumbers, (token) => {
-    const digits = /^(-?\d{16,20})(?:\.0+)?$/.exec(token)?.[1];
+  let isInString = false;
+  const marked = text.replace(tokens, (token) => {
+    isInString = isInString !== (token === '"');
+    const digits = isInString ? undefined : /^(-?\d{16,20})(?:\.0+)?$/.exec(token)?.[1];
     return digits === undefined || Number.isSafeInteger(Number(digits))
       ? token
       : JSON.stringify({ [BIGINT_KEY]: digits });

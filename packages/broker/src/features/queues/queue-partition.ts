@@ -46,7 +46,7 @@ export interface TakeLimits {
   readonly isExact: boolean;
 }
 
-/** What is left of a fetch's limits. */
+/** The unused part of a fetch's limits. */
 interface PartitionLimits extends TakeLimits {
   /** The response has no records yet. */
   readonly isFirst: boolean;

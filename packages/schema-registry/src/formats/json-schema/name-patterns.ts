@@ -5,7 +5,7 @@ export interface NamePattern {
   /** Every match begins with this text. */
   readonly literal: string;
   readonly isAnchored: boolean;
-  /** What follows the literal: nothing of importance, the end of the name, or more conditions. */
+  /** The part after the literal: nothing of importance, the end of the name, or more conditions. */
   readonly rest: "anything" | "end" | "unknown";
 }
 
