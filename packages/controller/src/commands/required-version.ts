@@ -28,6 +28,7 @@ export const QUEUES_VERSION = 7;
 const BACKUPS = 8;
 const TIERING = 9;
 const ONE_HISTORY = 10;
+export const JOBS_VERSION = 11;
 
 const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
 

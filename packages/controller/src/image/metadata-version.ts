@@ -21,10 +21,11 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * 7: share groups, group configurations, delayed records and the assignor `copartitioned`.
  * 8: backups in object storage. 9: tiered topics.
  * 10: one history through restores and switch-overs, and topics that enforce their schemas.
+ * 11: record ids, schedules, and the pause and rate limit of queues.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 10;
+export const NEWEST_KNOWN = 11;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.

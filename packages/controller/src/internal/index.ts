@@ -28,7 +28,7 @@ export {
 } from "../backups/restore-entries.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
-export { QUEUES_VERSION } from "../commands/required-version.js";
+export { JOBS_VERSION, QUEUES_VERSION } from "../commands/required-version.js";
 export {
   areQueuesAndStreamsEnabled,
   configuredGroups,

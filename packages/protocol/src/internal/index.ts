@@ -27,6 +27,7 @@ export { walkRecordHeaders } from "../record-batch/decode.js";
 export { patchProducerId } from "../record-batch/patch.js";
 export type { VisitedRecord } from "../record-batch/record-check.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
+export { RECORD_ID_BYTES_MAX, RECORD_ID_HEADER } from "../record-id.js";
 export {
   type CopyOrigin,
   copyKey,
