@@ -193,15 +193,17 @@ async function crash({ at, powerLoss, beforeStart }: Crash): Promise<number> {
   return operations;
 }
 
-async function caughtOf(options: { step: number; beforeStart?: Crash["beforeStart"] }) {
-  const operations = await crash({ powerLoss: true, ...options }).catch(() => 400);
-  let caught = 0;
-  for (let at = 30; at < operations; at += options.step) {
-    await crash({ at, powerLoss: true, ...options }).catch(() => {
-      caught++;
-    });
+/** Returns whether a power cut at any operation fails the checks. */
+async function isCaught(beforeStart?: Crash["beforeStart"]): Promise<boolean> {
+  try {
+    const operations = await crash({ powerLoss: true, beforeStart });
+    for (let at = 30; at < operations; at++) {
+      await crash({ at, powerLoss: true, beforeStart });
+    }
+    return false;
+  } catch {
+    return true;
   }
-  return caught;
 }
 
 /** After a kill all that the journal holds is in the logs' own files, too: damage to it may cost nothing. */
@@ -286,17 +288,17 @@ describe("the commit journal", () => {
         await fileSystem.removeFile(`/data/${name}`).catch(() => undefined);
       }
     };
-    expect(await caughtOf({ step: 5, beforeStart })).toBeGreaterThan(0);
+    expect(await isCaught(beforeStart)).toBe(true);
   });
 
   it("must forget what was cut and deleted (negative control)", async () => {
     vi.spyOn(CommitJournal.prototype, "forget").mockResolvedValue();
-    expect(await caughtOf({ step: 5 })).toBeGreaterThan(0);
+    expect(await isCaught()).toBe(true);
   });
 
   it("must not be emptied before the logs are synced (negative control)", async () => {
     vi.spyOn(LogWriter.prototype, "land").mockResolvedValue();
-    expect(await caughtOf({ step: 5 })).toBeGreaterThan(0);
+    expect(await isCaught()).toBe(true);
   });
 });
 
