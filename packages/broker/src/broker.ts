@@ -28,6 +28,7 @@ import { membershipPart } from "./wiring/membership.js";
 import { monitoringPart } from "./wiring/monitoring.js";
 import type { Part, WaitFor } from "./wiring/part.js";
 import { partitionsPart } from "./wiring/partitions.js";
+import { recordIdsPart } from "./wiring/record-ids.js";
 import { shardsPart } from "./wiring/shards.js";
 import { storagePart } from "./wiring/storage.js";
 
@@ -83,6 +84,7 @@ export class Broker {
       storagePart(context),
       membershipPart(context),
       partitionsPart(context),
+      recordIdsPart(context),
       monitoringPart(context),
     ];
     this.failed = logs.failed.then((failure) => this.#fail(failure));

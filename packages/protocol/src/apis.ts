@@ -16,6 +16,7 @@ import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
 import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
+import * as recordIds from "./messages/record-ids.js";
 import * as replicas from "./messages/replicas.js";
 import * as scheduling from "./messages/scheduling.js";
 import * as registry from "./messages/schema-registry.js";
@@ -195,6 +196,8 @@ export const apis = {
     mirrors.blockMirrorSourceResponse,
   ),
   mirrorProgress: forNodes(1044, mirrors.mirrorProgressRequest, mirrors.mirrorProgressResponse),
+  findRecord: forClients(1100, recordIds.findRecordRequest, recordIds.findRecordResponse),
+  findDuplicates: forNodes(1101, recordIds.findDuplicatesRequest, recordIds.findDuplicatesResponse),
   checkPositions: forClients(1080, history.checkPositionsRequest, history.checkPositionsResponse),
   queueHeartbeat: forClients(1050, queues.queueHeartbeatRequest, queues.queueHeartbeatResponse),
   queueFetch: forClients(

@@ -32,6 +32,7 @@ import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
 import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
+import * as recordIds from "./messages/record-ids.js";
 import * as replicas from "./messages/replicas.js";
 import * as scheduling from "./messages/scheduling.js";
 import * as schemaRegistry from "./messages/schema-registry.js";
@@ -102,6 +103,7 @@ function modules(): MessageModule[] {
     stats,
     "schema-registry": schemaRegistry,
     history,
+    "record-ids": recordIds,
     mirrors,
     backups,
     cuts,

@@ -216,6 +216,15 @@ export const wireErrors = {
     1002,
     "The partition's log is corrupt and refuses writes; run millrace log verify.",
   ),
+  RECORD_ID_PENDING: row(
+    1100,
+    "The leader cannot tell yet whether a record id is taken; try again.",
+    retriable,
+  ),
+  TOO_MANY_RECORD_IDS: row(
+    1101,
+    "The broker's index of record ids is full; raise deduplication.ids.max, or shorten the window.",
+  ),
 } as const satisfies Record<string, WireErrorRow>;
 
 /** Errors of a client's own, never on the wire. */

@@ -10,7 +10,10 @@ import {
 describe("parseLogConfig", () => {
   it("takes every default as a value", () => {
     const entries = Object.entries(topicConfigKeys).map(([name, key]) => [name, key.default]);
-    expect(parseLogConfig(Object.fromEntries(entries))).toEqual(parseLogConfig());
+    expect(parseLogConfig(Object.fromEntries(entries))).toEqual({
+      ...parseLogConfig(),
+      deduplicationWindowMs: 3_600_000,
+    });
   });
 
   it("takes every example, and none is the default", () => {

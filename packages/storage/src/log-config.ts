@@ -33,6 +33,8 @@ export interface LogConfig {
   readonly checksKeySchema?: boolean;
   /** Values must carry the id of a registered schema. Default false. */
   readonly checksValueSchema?: boolean;
+  /** How long a record id is remembered. Default: the topic has had no record id. */
+  readonly deduplicationWindowMs?: number;
   readonly cleanupPolicy: CleanupPolicy;
   readonly deleteRetentionMs: number;
   readonly minCompactionLagMs: number;
@@ -101,6 +103,15 @@ export function isCompacted(config: Pick<LogConfig, "cleanupPolicy">): boolean {
   return config.cleanupPolicy !== "delete";
 }
 
+/** The time by which the timestamp of a batch with record ids may lie before its append. */
+export const deduplicationSlackMs = (windowMs: number): number => Math.min(1_000, windowMs / 100);
+
+/** How long a record stays uncompacted. A record's id is known only as long as the record is. */
+export function compactionLagMs(config: LogConfig): number {
+  const { deduplicationWindowMs: windowMs = 0, minCompactionLagMs } = config;
+  return Math.max(minCompactionLagMs, windowMs + deduplicationSlackMs(windowMs));
+}
+
 function cleanupPolicy(value: string): CleanupPolicy {
   if (value.includes(",")) {
     return "compact,delete";
@@ -149,6 +160,9 @@ export function parseLogConfig(entries: Readonly<Record<string, string>> = {}): 
     maxDecompressedBytes: number("max.decompressed.message.bytes"),
     ...(text("confluent.key.schema.validation") === "true" && { checksKeySchema: true }),
     ...(text("confluent.value.schema.validation") === "true" && { checksValueSchema: true }),
+    ...("deduplication.window.ms" in entries && {
+      deduplicationWindowMs: number("deduplication.window.ms"),
+    }),
     cleanupPolicy: cleanupPolicy(text("cleanup.policy")),
     deleteRetentionMs: number("delete.retention.ms"),
     minCompactionLagMs: number("min.compaction.lag.ms"),

@@ -144,6 +144,10 @@ export const topicConfigKeys = {
   "confluent.value.schema.validation": flag(
     "The broker refuses a value that lacks the id of a schema in the subject TOPIC-value. A tombstone passes.",
   ),
+  "deduplication.window.ms": integer(
+    { default: 3_600_000, min: 0, unit: "ms", example: 86_400_000 },
+    "How long after a record the topic drops others with the same record id. 0: it drops none. A topic's first record id sets the key. Once it is set, compaction spares records within the window.",
+  ),
   "delete.retention.ms": integer(
     { default: 86_400_000, min: 0, unit: "ms", example: 3_600_000 },
     "How long a compacted log keeps a tombstone after the first cleaning that finds it.",

@@ -186,6 +186,10 @@ export const brokerConfigKeys = {
     { default: 20 * MIB, min: 1, unit: "bytes", example: 5 * MIB },
     "After this many bytes of metadata records the broker writes a snapshot and deletes the log before it.",
   ),
+  "deduplication.ids.max": number(
+    { default: 10_000_000, min: 0, example: 50_000_000 },
+    "The most record ids that the broker remembers for all partitions that it leads. An id takes about 36 bytes. Beyond the limit, new ids are refused.",
+  ),
   "log.cleaner.backoff.ms": number(
     { default: 15_000, min: 1, unit: "ms", example: 60_000 },
     "How often the broker looks for a compacted log that is due to be cleaned.",

@@ -25,6 +25,7 @@ import * as groups from "./groups/groups.js";
 import * as checkPositions from "./records/check-positions.js";
 import * as deleteRecords from "./records/delete-records.js";
 import * as fetch from "./records/fetch.js";
+import * as findRecord from "./records/find-record.js";
 import * as forwardProduce from "./records/forward-produce.js";
 import * as listOffsets from "./records/list-offsets.js";
 import * as produce from "./records/produce.js";
@@ -59,6 +60,7 @@ const modules = [
   hello,
   initProducerId,
   listOffsets,
+  findRecord,
   metadata,
   nodes,
   produce,

@@ -113,6 +113,10 @@ export const metricsCatalogue = {
   ),
   millrace_scrub_verified_bytes_total: counter("Bytes of sealed segments that were verified."),
   millrace_scrub_damages_total: counter("Corruptions that the verification found."),
+  millrace_record_ids: gauge("Record ids that this broker remembers."),
+  millrace_record_ids_limit: gauge("The value of deduplication.ids.max."),
+  millrace_record_id_index_bytes: gauge("Memory of the indexes of record ids."),
+  millrace_duplicate_records_total: counter("Records that were dropped for their record ids."),
   millrace_cleaner_removed_bytes_total: counter("Bytes that compaction removed."),
   millrace_cleaner_last_pass_timestamp_seconds: gauge(
     "When the log cleaner last ended a pass; 0: not yet.",

@@ -7,13 +7,15 @@ import type { AbortSignalLike } from "@millrace/runtime";
 /**
  * Each channel to a node is a connection of its own: elections wait for nothing, heartbeats and
  * commands never wait behind records, and replicas that are in sync never wait behind those that
- * catch up. Requests for HTTP clients have two more: one for work, and one for long polls.
+ * catch up. Requests for HTTP clients have two more: one for work, and one for long polls. Searches
+ * for record ids never wait behind the batches that wait for them.
  */
 export type NodeChannelName =
   | "raft"
   | "control"
   | "replica"
   | "catch-up"
+  | "record-ids"
   | "clients"
   | "client-waits";
 

@@ -29,6 +29,7 @@ import { Leaderships, type LeaderWork } from "./leaderships.js";
 import { type LogProblem, LogRemovals, logProblem } from "./log-removals.js";
 import { type BatchChecks, Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
+import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
 import type { SubjectLookup } from "./schema-check.js";
 import { Traffic } from "./traffic.js";
 import type { Tiering } from "./whole-log.js";
@@ -40,12 +41,13 @@ export interface PartitionExtensions {
 }
 
 export interface PartitionSetOptions {
-  readonly runtime: Pick<ServerRuntime, "clock" | "compute" | "diagnostics" | "logger" | "stalls">;
+  readonly runtime: IdsRuntime & Pick<ServerRuntime, "diagnostics">;
   readonly logs: LogManager;
   readonly controller: ClusterMetadata;
   /** Absent on a node that is alone. */
   readonly replication?: Replication | undefined;
   readonly extensions?: PartitionExtensions;
+  readonly recordIdsMax: number;
   readonly topicDefaults: Readonly<Record<string, string>>;
 }
 
@@ -85,6 +87,7 @@ export class PartitionSet {
   /** The traffic of all topics, including deleted ones. */
   readonly traffic = new Traffic();
   readonly tiering: Tiering;
+  readonly recordIds: BrokerIds;
   readonly #expiredBatches: ExpiredBatches;
   readonly #options: PartitionSetOptions;
   readonly #logger: Logger;
@@ -109,6 +112,7 @@ export class PartitionSet {
         return extensions?.remoteLogs?.();
       },
     };
+    this.recordIds = new BrokerIds(runtime, controller, options.recordIdsMax);
     this.#logger = options.runtime.logger.child({ component: "partitions" });
     this.#expiredBatches = new ExpiredBatches(options.runtime.clock, this.#logger);
     this.#contents = new CompressedContents(options.runtime);
@@ -435,6 +439,7 @@ export class PartitionSet {
       contents: this.#contents,
       producers: this.#producers,
       schemas: this.#options.extensions ?? {},
+      recordIds: this.recordIds,
       expired: this.#expiredBatches,
       readOnlyReason: (id) => readOnlyReason(controller.image, id),
     };

@@ -32,6 +32,10 @@ import type { ExpiredBatches } from "./expired-batches.js";
 import { LogHolds } from "./log-holds.js";
 import { PartitionRole } from "./partition-role.js";
 import type { ProducerOwners } from "./producer-owners.js";
+import type { BrokerIds } from "./record-ids/broker-ids.js";
+import { type Deduplicated, Deduplicator } from "./record-ids/deduplicator.js";
+import { SentIds } from "./record-ids/id-batch.js";
+import { PartitionIds } from "./record-ids/partition-ids.js";
 import { checksSchemas, SchemaCheck, type SubjectLookup } from "./schema-check.js";
 import type { Sender } from "./sender.js";
 import { Traffic } from "./traffic.js";
@@ -61,6 +65,9 @@ export interface Durability {
 const onDisk: Durability = { replicas: 1, fsynced: true };
 const written: Durability = { replicas: 1, fsynced: false };
 
+/** How a client that asks for deduplication chooses the partition of a record without a key. */
+export type Deduplication = "placed by id" | "placed at random";
+
 export interface AppendRequest {
   /**
    * Exactly one batch. Looked at until the outcome is there; the log takes a copy if `isBorrowed`,
@@ -77,6 +84,8 @@ export interface AppendRequest {
   readonly keyPrefixes?: readonly Uint8Array[] | undefined;
   /** The coordinator knows that the batch's transaction writes here. */
   readonly hasJoined?: boolean;
+  /** Undefined: the batch is stored whole, whatever record ids it has. */
+  readonly deduplication?: Deduplication | undefined;
 }
 
 export interface PartitionOptions {
@@ -97,17 +106,20 @@ export interface BatchChecks {
   readonly contents: CompressedContents;
   readonly producers: Pick<ProducerOwners, "problem" | "keep">;
   readonly schemas?: { readonly subjects?: SubjectLookup };
+  readonly recordIds: BrokerIds;
   readonly expired?: ExpiredBatches;
   /** Returns why a mirror keeps producers out of the topic. */
   readonly readOnlyReason?: (topicId: string) => string | undefined;
 }
 
 /** The outcome of an append, with a warning for the sender of a stored batch. */
-export type Appended = AppendOutcome & { readonly warning?: string };
+export type Appended = Deduplicated;
+
+type Limits = ProducedBatchLimits & { readonly ids: SentIds | undefined };
 
 interface Validated {
   readonly header: BatchHeader;
-  readonly limits: ProducedBatchLimits;
+  readonly limits: Limits;
 }
 
 type Refusal = Extract<AppendOutcome, { ok: false }>;
@@ -125,6 +137,8 @@ export class Partition {
   /** Counted for the whole topic. */
   readonly traffic: Traffic;
   readonly holds = new LogHolds();
+  readonly recordIds: PartitionIds;
+  readonly #deduplicator: Deduplicator;
   /** Undefined on a node that is alone, which takes a cut within one turn of its event loop. */
   readonly #pause: WatermarkPause | undefined;
   readonly #checks: BatchChecks;
@@ -159,6 +173,8 @@ export class Partition {
     this.#pause = replication && new WatermarkPause();
     const leaderEpoch = (): number => this.leaderEpoch;
     this.wholeLog = new WholeLog(log, { tiering, leaderEpoch, notify: () => this.#notify() });
+    this.recordIds = new PartitionIds(this, checks.recordIds);
+    this.#deduplicator = new Deduplicator(log, this.recordIds, checks.recordIds);
     this.#role = new PartitionRole({
       log,
       image,
@@ -265,6 +281,7 @@ export class Partition {
 
   async #whileSuspended(truncate: () => Promise<void>): Promise<void> {
     this.#role.suspend();
+    this.recordIds.reset();
     this.#onSuspension?.(this);
     try {
       await truncate();
@@ -284,6 +301,9 @@ export class Partition {
   }
 
   update(image: PartitionImage): void {
+    if (image.leaderEpoch !== this.leaderEpoch) {
+      this.recordIds.reset();
+    }
     this.#image = image;
     this.wholeLog.refresh();
     const { highWatermark, truncation } = this.#role;
@@ -304,6 +324,9 @@ export class Partition {
   }
 
   updateConfig(config: LogConfig): void {
+    if (config.deduplicationWindowMs !== this.log.config.deduplicationWindowMs) {
+      this.recordIds.reset();
+    }
     this.log.updateConfig(config);
     this.wholeLog.refresh();
     this.#role.update(this.#image);
@@ -314,6 +337,7 @@ export class Partition {
   remove(): void {
     this.#wasRemoved = true;
     this.#role.end();
+    this.recordIds.reset();
     this.#unsubscribe();
     this.#notify();
     this.#watchers.clear();
@@ -339,7 +363,7 @@ export class Partition {
   /**
    * Validates the batch and appends it. A sender's appends take effect in the order of the calls:
    * synchronously, except for a batch that is compressed or needs its schemas checked, and the
-   * appends queued behind one.
+   * appends queued behind one. A batch with record ids may wait too; `inAppendOrder` covers that.
    */
   append(request: AppendRequest): Appended | Promise<Appended> {
     const { batch, sender } = request;
@@ -399,7 +423,64 @@ export class Partition {
   }
 
   /** @param validated the result for a batch that needs no further validation */
-  #appendNow(request: AppendRequest, validated?: Validated): Appended {
+  #appendNow(request: AppendRequest, validated?: Validated): Appended | Promise<Appended> {
+    const obstacle = this.#obstacle(request);
+    if (obstacle !== undefined) {
+      return obstacle;
+    }
+    try {
+      const limits = validated?.limits ?? this.#limits(request);
+      const header = validated?.header ?? validateProducedBatch(request.batch, 0, limits);
+      if (header.sizeBytes !== request.batch.length) {
+        return refuse("INVALID_RECORD", "a request carries exactly one batch per partition");
+      }
+      const problem = this.#checks.producers.problem(header.producerId, request.writer);
+      if (problem !== undefined) {
+        return refuse("UNKNOWN_PRODUCER_ID", problem);
+      }
+      return limits.ids?.hashes === undefined
+        ? this.#store(request, header, limits.oldest?.timestamp)
+        : this.#storeOnce(request, { header, limits }, limits.ids.hashes);
+    } catch (error) {
+      return refusalOf(error);
+    }
+  }
+
+  #storeOnce(
+    request: AppendRequest,
+    { header, limits }: Validated,
+    hashes: ReadonlyMap<number, number>,
+  ): Appended | Promise<Appended> {
+    const outcome = this.#deduplicator.append({
+      bytes: request.batch,
+      header,
+      hashes,
+      isPlacedAtRandom:
+        request.deduplication === "placed at random" && limits.ids?.hasKeyless === true,
+      // Retention counts from the append of such a batch, so old records need no warning.
+      store: (batch, stored) =>
+        this.#obstacle(request) ?? this.#store({ ...request, batch }, stored, undefined),
+    });
+    return outcome instanceof Promise ? outcome.catch(refusalOf) : outcome;
+  }
+
+  #store(request: AppendRequest, header: BatchHeader, oldestMs: number | undefined): Appended {
+    const outcome = this.log.append(request.batch, {
+      leaderEpoch: this.leaderEpoch,
+      headers: [header],
+      isBorrowed: request.isBorrowed,
+    });
+    if (outcome.ok && !outcome.isDuplicate) {
+      this.#checks.producers.keep(header.producerId, request.writer);
+      this.traffic.appended(header.recordCount, request.batch.length, request.nowMs);
+    }
+    const warning = outcome.ok
+      ? this.#checks.expired?.warningFor(this.log, oldestMs, request.nowMs)
+      : undefined;
+    return warning === undefined ? outcome : { ...outcome, warning };
+  }
+
+  #obstacle(request: AppendRequest): Refusal | undefined {
     // Another broker may lead by now: the request waited for a coordinator, or to be unpacked.
     if (!this.isLeading) {
       return refuse("NOT_LEADER_OR_FOLLOWER", "another broker leads the partition by now");
@@ -413,34 +494,7 @@ export class Partition {
       const message = `${this.#image.isr.length} in-sync replicas, min.insync.replicas is ${least}`;
       return refuse("NOT_ENOUGH_REPLICAS", message);
     }
-    try {
-      const limits = validated?.limits ?? this.#limits(request);
-      const header = validated?.header ?? validateProducedBatch(request.batch, 0, limits);
-      if (header.sizeBytes !== request.batch.length) {
-        return refuse("INVALID_RECORD", "a request carries exactly one batch per partition");
-      }
-      const { producers } = this.#checks;
-      const problem = producers.problem(header.producerId, request.writer);
-      if (problem !== undefined) {
-        return refuse("UNKNOWN_PRODUCER_ID", problem);
-      }
-      const outcome = this.log.append(request.batch, {
-        leaderEpoch: this.leaderEpoch,
-        headers: [header],
-        isBorrowed: request.isBorrowed,
-      });
-      if (outcome.ok && !outcome.isDuplicate) {
-        producers.keep(header.producerId, request.writer);
-        const records = outcome.lastOffset - outcome.baseOffset + 1;
-        this.traffic.appended(records, request.batch.length, request.nowMs);
-      }
-      const warning = outcome.ok
-        ? this.#checks.expired?.warningFor(this.log, limits.oldest?.timestamp, request.nowMs)
-        : undefined;
-      return warning === undefined ? outcome : { ...outcome, warning };
-    } catch (error) {
-      return refusalOf(error);
-    }
+    return undefined;
   }
 
   get #hasEnoughReplicas(): boolean {
@@ -448,7 +502,7 @@ export class Partition {
     return this.leader?.hasEnoughReplicas ?? isEnough;
   }
 
-  #limits({ hasJoined, keyPrefixes, nowMs }: AppendRequest): ProducedBatchLimits {
+  #limits({ deduplication, hasJoined, keyPrefixes, nowMs }: AppendRequest): Limits {
     const { config } = this.log;
     const isStamped = config.messageTimestampType === "LogAppendTime";
     return {
@@ -456,6 +510,7 @@ export class Partition {
       maxMessageBytes: config.maxMessageBytes,
       mayBeTransactional: hasJoined,
       keyPrefixes,
+      ids: deduplication && new SentIds(this.#checks.recordIds),
       requireKeys: isCompacted(config),
       oldest: isStamped ? undefined : { timestamp: nowMs },
       logAppendTimeMs: isStamped ? nowMs : undefined,

@@ -38,6 +38,7 @@ export interface RemoteLogs {
   prepare(log: WholeLog, offset: Offset): RemoteState;
   read(log: WholeLog, options: ReadOptions): WholeSlice | Promise<WholeSlice>;
   offsetForTimestamp(log: WholeLog, timestampMs: number): Promise<TimestampOffset | undefined>;
+  searchStart(log: WholeLog, timestampMs: number): Promise<Offset | undefined>;
   maxTimestampOffset(log: WholeLog): Promise<TimestampOffset | undefined>;
   /** Removes the batches from the offset on from the copy, and returns where they began. */
   cutBack(log: WholeLog, offset: Offset): Promise<Offset>;
@@ -155,6 +156,14 @@ export class WholeLog {
     const local = await this.local.offsetForTimestamp(timestampMs);
     const mayBeRemote = this.#hasRemoteFrom(timestampMs);
     return (mayBeRemote && (await this.#remote.offsetForTimestamp(this, timestampMs))) || local;
+  }
+
+  /** As `Log.searchStart`. */
+  async searchStart(timestampMs: number): Promise<Offset> {
+    const local = await this.local.searchStart(timestampMs);
+    return this.#hasRemoteFrom(timestampMs)
+      ? ((await this.#remote.searchStart(this, timestampMs)) ?? local)
+      : local;
   }
 
   async maxTimestampOffset(): Promise<TimestampOffset | undefined> {

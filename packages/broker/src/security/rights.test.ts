@@ -83,6 +83,7 @@ type NodeApi =
   | "mirrorProgress"
   | "uploadPartitions"
   | "takeCut"
+  | "findDuplicates"
   | "followSchedule"
   | "describeLocalStart"
   | "coordinateTxn"
@@ -108,6 +109,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     forgotten: [],
     rack: null,
   }),
+  findRecord: ({ topicId }) => ({ topicId, partition: 0, recordId: "a" }),
   checkPositions: ({ topicId }) => ({
     topicId,
     positions: [{ partition: 0, offset: 0, leaderEpoch: -1, stamp: null }],
@@ -618,7 +620,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(17);
+      expect(forNodes).toHaveLength(18);
     }));
 });
 

@@ -82,6 +82,7 @@ export async function register(options: MonitoredOptions): Promise<Registered> {
     controller,
     replication,
     extensions,
+    recordIdsMax: config["deduplication.ids.max"],
     topicDefaults: config.topicDefaults,
   });
   return { extensions, partitions, registration };
@@ -97,6 +98,7 @@ export function createServices(
     broker: services,
     operations: hooks.operations(),
   }));
+  partitions.recordIds.nodes = nodes;
   const figures = options.figures ?? new BrokerMetrics();
   const responses = new ByteBudget(config["queued.max.response.bytes"]);
   const freshMetadata = new FreshMetadata(runtime.clock, controller);

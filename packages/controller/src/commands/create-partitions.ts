@@ -18,6 +18,7 @@ import {
   partitionCountProblem,
   partitionRecords,
 } from "./create-topics.js";
+import { notePartitionsAdded } from "./record-ids.js";
 
 export interface CreatePartitionsRequest {
   readonly topics: readonly {
@@ -84,6 +85,7 @@ export function createPartitions(
     if (!request.validateOnly) {
       placement.beginTopic(partitions.map(goalOf));
       records.push(
+        ...notePartitionsAdded(image, topic, context.nowMs),
         ...partitionRecords(image, placement, {
           topicId,
           firstPartition: partitions.length,

@@ -3,6 +3,7 @@
 import type { MetadataImage, TopicImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "./command.js";
+import { forgetPartitionsAdded } from "./record-ids.js";
 
 export interface DeleteTopicsRequest {
   readonly names: readonly string[];
@@ -30,7 +31,10 @@ export function deleteTopics(
       return { ...failure("POLICY_VIOLATION", `${name} is an internal topic`), name, topicId };
     }
     removed.add(topicId);
-    records.push({ kind: "removeTopic", body: { topicId } });
+    records.push(
+      { kind: "removeTopic", body: { topicId } },
+      ...forgetPartitionsAdded(image, topicId),
+    );
     return { ...success, name, topicId };
   };
   const byName = request.names.map((name) =>

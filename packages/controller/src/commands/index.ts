@@ -26,6 +26,7 @@ import {
   drainBroker,
   growInternalTopics,
 } from "./reassign-partitions.js";
+import { enableRecordIds } from "./record-ids.js";
 import { registerBroker } from "./register-broker.js";
 import { beginRestore, reportRestore } from "./restore-topic.js";
 import { alterGroupConfig, enableQueuesAndStreams } from "./share-groups.js";
@@ -56,6 +57,7 @@ export const commands = {
   alterConfigs,
   alterGroupConfig,
   enableQueuesAndStreams,
+  enableRecordIds,
   alterUsers,
   createToken,
   revokeToken,

@@ -17,6 +17,7 @@ import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/me
 import { isMirrorRecord } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
 import { storedTokenRights } from "../security/tokens.js";
+import { DEDUPLICATION_KEY } from "./record-ids.js";
 import { TIERING_KEY } from "./tiering.js";
 
 /** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
@@ -115,6 +116,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (body.key === TIERING_KEY && body.value === "true") {
     return { level: TIERING, subject: `tiered storage for topic ${body.resourceName}` };
+  }
+  if (body.key === DEDUPLICATION_KEY) {
+    return { level: JOBS_VERSION, subject: `deduplication in topic ${body.resourceName}` };
   }
   if (SCHEMA_VALIDATION_KEY.test(body.key)) {
     // An earlier release does not know the key, whatever its value is.

@@ -6,6 +6,12 @@
 export { writeInt64 } from "../big-endian.js";
 export { type CborX, createCborX } from "../cbor/cbor-x.js";
 export { provesNotAppended } from "../definite-errors.js";
+export {
+  type Duplicates,
+  decodeDuplicates,
+  encodeDuplicates,
+  type FirstRecord,
+} from "../duplicates.js";
 export { joined } from "../joined.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
@@ -24,10 +30,18 @@ export { LISTED_SCHEDULED_MAX } from "../messages/scheduling.js";
 export { tokenRight } from "../messages/tokens.js";
 export { cutBatch, withPayload } from "../record-batch/compacted-batch.js";
 export { walkRecordHeaders } from "../record-batch/decode.js";
-export { patchProducerId } from "../record-batch/patch.js";
-export type { VisitedRecord } from "../record-batch/record-check.js";
+export { patchMaxTimestamp, patchProducerId } from "../record-batch/patch.js";
+export type { RecordIdCollector, VisitedRecord } from "../record-batch/record-check.js";
+export { readRecordId } from "../record-batch/record-id-reader.js";
 export { withMaxTimestamp } from "../record-batch/validate.js";
-export { RECORD_ID_BYTES_MAX, RECORD_ID_HEADER } from "../record-id.js";
+export {
+  BATCH_RECORD_IDS_MAX,
+  headersOfCopy,
+  RECORD_ID_BYTES_MAX,
+  RECORD_ID_HEADER,
+  recordIdProblem,
+  withoutRecordId,
+} from "../record-id.js";
 export {
   type CopyOrigin,
   copyKey,

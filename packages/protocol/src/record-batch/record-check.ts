@@ -5,6 +5,7 @@ import { ProtocolError, type WireErrorName } from "../errors.js";
 import type { TimestampMs } from "../ids.js";
 import { walkRecordHeaders } from "./decode.js";
 import type { BatchHeader } from "./header.js";
+import { isBehindIdKey, readRecordId } from "./record-id-reader.js";
 import { VarintReader } from "./varint.js";
 
 export interface RecordLimits {
@@ -23,6 +24,13 @@ export interface RecordLimits {
   readonly oldest?: { timestamp: TimestampMs } | undefined;
   /** @internal Sees each well-formed record, and may refuse the batch by throwing. */
   readonly visit?: ((record: VisitedRecord) => void) | undefined;
+  /** @internal */
+  readonly ids?: RecordIdCollector | undefined;
+}
+
+export interface RecordIdCollector {
+  /** Sees each record id, which is lent for the call. It may refuse the batch by throwing. */
+  add(index: number, id: Uint8Array, hasKey: boolean): void;
 }
 
 export interface VisitedRecord {
@@ -99,12 +107,15 @@ export class RecordCheck {
       const keyEnd = reader.position;
       const valueLength = walkField(reader, end, index);
       const valueEnd = reader.position;
-      walkHeaders(reader, end, index);
+      const hasId = walkHeaders(reader, end, index);
       if (reader.isMalformed || reader.position !== end) {
         throw refuse(
           "INVALID_RECORD",
           `has a record (${index}) whose parts do not fill its length`,
         );
+      }
+      if (hasId) {
+        this.#collectId(index, valueEnd, keyLength >= 0);
       }
       visit?.({
         index,
@@ -115,17 +126,24 @@ export class RecordCheck {
     }
     this.#index = stopAt;
     this.#maxTimestamp = maxTimestamp;
-    if (stopAt < recordCount) {
-      return false;
-    }
-    this.#checkEnd();
-    return true;
+    return this.#isAtEnd();
   }
 
-  #checkEnd(): void {
+  #collectId(index: number, headersAt: number, hasKey: boolean): void {
+    const id = readRecordId(this.#reader.bytes, headersAt, this.#reader.position);
+    if (id !== undefined) {
+      this.#limits.ids?.add(index, id, hasKey);
+    }
+  }
+
+  #isAtEnd(): boolean {
+    if (this.#index < this.#header.recordCount) {
+      return false;
+    }
     if (this.#reader.position !== this.#reader.end) {
       throw refuse("INVALID_RECORD", "has bytes behind its last record");
     }
+    return true;
   }
 }
 
@@ -163,15 +181,20 @@ function walkField(reader: VarintReader, end: number, index: number): number {
   return length;
 }
 
-function walkHeaders(reader: VarintReader, end: number, index: number): void {
+/** Returns whether one of the headers is a record id. */
+function walkHeaders(reader: VarintReader, end: number, index: number): boolean {
   const count = reader.readInt();
   if (count < 0 || count * 2 > end - reader.position) {
     throw refuse("INVALID_RECORD", `has a record (${index}) with an impossible header count`);
   }
+  let hasId = false;
   for (let header = 0; header < count; header++) {
-    if (walkField(reader, end, index) < 0) {
+    const keyLength = walkField(reader, end, index);
+    if (keyLength < 0) {
       throw refuse("INVALID_RECORD", `has a record (${index}) with a header without a key`);
     }
+    hasId ||= isBehindIdKey(reader, keyLength);
     walkField(reader, end, index);
   }
+  return hasId;
 }

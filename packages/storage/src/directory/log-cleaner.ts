@@ -17,7 +17,7 @@ import {
 } from "../compaction/compaction-plan.js";
 import { isFileError } from "../files/files.js";
 import type { Log } from "../log/log.js";
-import { isCompacted } from "../log-config.js";
+import { compactionLagMs, isCompacted } from "../log-config.js";
 import { SegmentDamage } from "../read/segment-reader.js";
 import { type LogState, logName } from "../state/log-state.js";
 import type { StorageRuntime } from "../storage-config.js";
@@ -275,13 +275,13 @@ async function planOf(log: Log, options: CompactionOptions): Promise<CompactionP
     logEndOffset: log.logEndOffset,
     stableOffset: options.stableOffsetOf?.(log) ?? log.flushedOffset,
     nextHorizonMs: parts.compaction.nextHorizonMs,
-    rules: config,
+    rules: { ...config, minCompactionLagMs: compactionLagMs(config) },
     nowMs: options.nowMs,
   });
 }
 
 function sealedSegments(parts: LogState): Promise<SealedSegment>[] {
-  const needsAge = parts.config.minCompactionLagMs > 0;
+  const needsAge = compactionLagMs(parts.config) > 0;
   return parts.segments.sealed.map(async (segment) => {
     const { baseOffset, endOffset, sizeBytes, firstTimestamp, maxTimestamp, path } = segment;
     const isUnknown = needsAge && maxTimestamp < 0;

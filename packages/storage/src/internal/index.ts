@@ -2,8 +2,9 @@
  * Names that only Millrace's own packages use. They may change in any release.
  * @packageDocumentation
  */
+export { KeyHash } from "../compaction/key-hash.js";
 export { assertInvariant } from "../files/invariant.js";
-export { canonicalTopicConfigValue } from "../log-config.js";
+export { canonicalTopicConfigValue, deduplicationSlackMs } from "../log-config.js";
 export { visibleSlice } from "../read/visible-slice.js";
 export { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.js";
 export { decodeProducerSnapshot, encodeProducerSnapshot } from "../state/producer-snapshot.js";

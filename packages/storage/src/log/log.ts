@@ -296,6 +296,11 @@ export class Log {
     return this.#reader.offsetForTimestamp(timestampMs);
   }
 
+  /** Returns an offset before which no batch's header has at least this timestamp. */
+  searchStart(timestampMs: number): Promise<number> {
+    return this.#reader.searchStart(timestampMs);
+  }
+
   /** The first written record with the largest timestamp. */
   maxTimestampOffset(): Promise<TimestampOffset | undefined> {
     return this.#reader.maxTimestampOffset();

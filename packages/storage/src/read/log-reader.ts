@@ -10,7 +10,7 @@ import { type Hold, releaseAll } from "../state/hold.js";
 import type { LogState } from "../state/log-state.js";
 import type { LogDamage } from "./log-damage.js";
 import { readSegment, SegmentDamage, type SegmentReadOptions } from "./segment-reader.js";
-import { findMaxTimestamp, findTimestamp } from "./timestamp-search.js";
+import { findMaxTimestamp, findSearchStart, findTimestamp } from "./timestamp-search.js";
 import { visibleSlice } from "./visible-slice.js";
 
 /** How many sequential readers of one log are remembered. */
@@ -255,6 +255,10 @@ export class LogReader {
    */
   offsetForTimestamp(timestampMs: number): Promise<TimestampOffset | undefined> {
     return this.#orQuarantine(() => findTimestamp(this.#log, timestampMs));
+  }
+
+  searchStart(timestampMs: number): Promise<number> {
+    return this.#orQuarantine(() => findSearchStart(this.#log, timestampMs));
   }
 
   /** The first record with the largest timestamp of all that are written (KIP-734). */

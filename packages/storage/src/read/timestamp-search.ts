@@ -11,6 +11,7 @@ import {
 import type { TimestampOffset } from "../log-types.js";
 import { scanBatches } from "../segment/batch-scanner.js";
 import type { Segment } from "../segment/segment.js";
+import type { SegmentIndexes } from "../segment/segment-indexes.js";
 import type { LogState } from "../state/log-state.js";
 import { readSegment, SegmentDamage } from "./segment-reader.js";
 
@@ -43,6 +44,18 @@ export async function findTimestamp(
   return undefined;
 }
 
+/** Returns an offset before which no batch's header has at least this timestamp. */
+export async function findSearchStart(log: LogState, timestampMs: number): Promise<number> {
+  const segment = log.segments.all.find(({ maxTimestamp }) => maxTimestamp >= timestampMs);
+  if (segment === undefined) {
+    return log.marks.written;
+  }
+  return await segment.reading(async () => {
+    const { times } = await indexesOf(log, segment);
+    return times.lookup(timestampMs)?.offset ?? segment.baseOffset;
+  });
+}
+
 /** The first record with the largest timestamp of all that are written. @throws SegmentDamage */
 export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset | undefined> {
   const live = log.segments.all.filter(
@@ -53,7 +66,8 @@ export async function findMaxTimestamp(log: LogState): Promise<TimestampOffset |
   if (found !== undefined || largest < 0) {
     return found;
   }
-  // The record that had it lies before the log start: look at what is left, batch by batch.
+  // The record that had it lies before the log start, or a batch with record ids has the time of
+  // its append: look at what is left, batch by batch.
   return await scanForMaxTimestamp(log, live);
 }
 
@@ -73,16 +87,21 @@ async function scanForMaxTimestamp(
   return largest < 0 ? undefined : await findTimestamp(log, largest);
 }
 
+async function indexesOf(log: LogState, segment: Segment): Promise<SegmentIndexes> {
+  const indexes = await segment.indexes(log.config.indexIntervalBytes);
+  if (segment !== log.segments.active) {
+    log.services.touchIndexes(segment);
+  }
+  return indexes;
+}
+
 async function searchSegment(
   log: LogState,
   segment: Segment,
   timestampMs: number,
 ): Promise<TimestampOffset | undefined> {
   return await segment.reading(async () => {
-    const indexes = await segment.indexes(log.config.indexIntervalBytes);
-    if (segment !== log.segments.active) {
-      log.services.touchIndexes(segment);
-    }
+    const indexes = await indexesOf(log, segment);
     const known = indexes.times.lookup(timestampMs);
     // All batches before the one the entry names have smaller timestamps.
     const from = known === undefined ? 0 : (indexes.offsets.lookup(known.offset)?.position ?? 0);

@@ -51,7 +51,7 @@ export class LogTransactions {
   /** In the order of their first offsets. */
   #open = new Map<ProducerId, OpenTransaction>();
   #aborted = new AbortedRanges();
-  /** Undefined: there has never been a transaction, and all records are visible. */
+  /** Undefined: there has never been a transaction or a producer's empty batch. */
   #visibleEnd: Offset | undefined;
 
   /** Whether readers have to look which batches they see. */
@@ -74,7 +74,7 @@ export class LogTransactions {
     return Number.POSITIVE_INFINITY;
   }
 
-  /** Behind it come markers and what was rolled back, or records that are not committed yet. */
+  /** Behind it come markers, empty batches, and records that are aborted or not committed yet. */
   get visibleEnd(): Offset {
     return this.#visibleEnd ?? Number.POSITIVE_INFINITY;
   }
@@ -90,7 +90,9 @@ export class LogTransactions {
   /** A batch is in the log. Returns how to take it back. */
   apply(batch: TransactionalBatch, writtenMs: TimestampMs): TransactionsUndo | undefined {
     const visibleEnd = this.#visibleEnd;
-    if (visibleEnd === undefined && batch.isTransactional !== true) {
+    // A batch of duplicates is stored empty. At the log's end it must not count as a reader's lag.
+    const isEmptied = batch.recordCount === 0 && batch.producerId >= 0;
+    if (visibleEnd === undefined && batch.isTransactional !== true && !isEmptied) {
       return undefined;
     }
     const { baseOffset, isControl, isTransactional, lastOffset, producerId, recordCount } = batch;
@@ -152,7 +154,7 @@ export class LogTransactions {
     }
   }
 
-  /** Undefined when there has never been a transaction. */
+  /** Undefined unless `areUsed`. */
   snapshot(): TransactionsSnapshot | undefined {
     return this.#visibleEnd === undefined
       ? undefined

@@ -20,6 +20,7 @@ import {
   copiedConfig,
   ledPartitions,
   matchingTopics,
+  ownWindow,
   schemaScope,
   topicsOf,
 } from "./topics.js";
@@ -79,7 +80,7 @@ function describeTopic(
     generation,
     history: historyOf({ clusterId: broker.clusterId, image }, topicId),
     partitionCount: topic.partitions.length,
-    config: copiedConfig(broker, name),
+    config: { ...copiedConfig(broker, name), ...ownWindow(broker, name) },
     isMirror: phase !== "writable" && phase !== "blocked",
     blockedBy: phase === "blocked" ? (mirror?.remoteClusterId ?? null) : null,
     promotion: isPromoted

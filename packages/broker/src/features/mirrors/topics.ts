@@ -1,7 +1,8 @@
 // The topics of a mirror, and the settings that travel with them.
 
-import type { MetadataImage, TopicImage } from "@millrace/controller";
+import { type MetadataImage, type TopicImage, topicConfig } from "@millrace/controller";
 import {
+  DEDUPLICATION_KEY,
   isHidden,
   type Mirror,
   type MirroredTopic,
@@ -49,6 +50,12 @@ export const copiedConfig = (broker: MirrorBroker, topic: string): Record<string
       .filter(({ key }) => copiedKeys.includes(key))
       .map(({ key, value }) => [key, value]),
   );
+
+/** Returns the topic's window if it has its own. The entry shows that the topic has record ids. */
+export function ownWindow({ controller }: MirrorBroker, topic: string): Record<string, string> {
+  const value = topicConfig(controller.image, topic).get(DEDUPLICATION_KEY);
+  return value === undefined ? {} : { [DEDUPLICATION_KEY]: value };
+}
 
 export const isPattern = (pattern: string): boolean => /[*?]/.test(pattern);
 

@@ -8,12 +8,14 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
+import { encodeDuplicates } from "@millrace/protocol/internal";
 import type { FlushWaiter } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import type {
   Acks,
   Appended,
   AppendRequest,
+  Deduplication,
   Durability,
   Partition,
 } from "../../partitions/partition.js";
@@ -50,10 +52,11 @@ class Pending implements FlushWaiter {
     this.target = target;
     this.#partition = partition;
     this.#accepted = accepted;
-    this.#acks = acks;
+    // A duplicate is reported only when the first record is committed.
+    this.#acks = accepted.duplicates?.size ? -1 : acks;
     // The wait begins synchronously with the append: another batch may get the offsets after a
     // rollback.
-    partition.awaitDurability(accepted.lastOffset, acks, this);
+    partition.awaitDurability(accepted.lastOffset, this.#acks, this);
   }
 
   flushed(isSynced: boolean): void {
@@ -68,6 +71,7 @@ class Pending implements FlushWaiter {
   }
 
   acknowledged(durability: Durability): Produced {
+    const { duplicates } = this.#accepted;
     return {
       topicId: this.target.topicId,
       partition: this.target.partition,
@@ -79,6 +83,7 @@ class Pending implements FlushWaiter {
       fsynced: durability.fsynced,
       errorMessage: this.#accepted.warning ?? null,
       currentLeader: null,
+      duplicates: duplicates === undefined ? null : encodeDuplicates(duplicates),
     };
   }
 
@@ -91,6 +96,8 @@ class Pending implements FlushWaiter {
 export interface ProduceCall extends Call {
   /** Returns a promise when a batch shall wait for its partition's log instead of being refused. */
   readonly logReady?: (target: Target) => Promise<unknown> | undefined;
+  /** Default: as the request asks. */
+  readonly deduplication?: Deduplication;
 }
 
 export const produce: NativeOperation<"produce", Services> = {
@@ -187,7 +194,7 @@ function checkLengths(request: RequestOf<"produce">, records: Uint8Array): void 
 function appendAll(
   broker: Services,
   request: RequestOf<"produce">,
-  { access, caller, releaseRecords, logReady, records }: ProduceCall,
+  { access, caller, deduplication, releaseRecords, logReady, records }: ProduceCall,
 ): Started[] {
   const isBorrowed = releaseRecords !== undefined;
   const acks = request.acks as Acks;
@@ -195,6 +202,8 @@ function appendAll(
   const nowMs = broker.runtime.clock.nowMs();
   const { writer } = access;
   const scheduleId = broker.extensions.schedule?.topicId();
+  // A node's batches are deliveries of delayed records, or have no ids.
+  const asked = request.deduplicate === true || caller.isNode ? "placed by id" : undefined;
   let position = 0;
   return request.partitions.map((target) => {
     const batch = records.subarray(position, position + target.recordsLength);
@@ -219,6 +228,7 @@ function appendAll(
         sender,
         writer,
         nowMs,
+        deduplication: isDelayed ? undefined : (deduplication ?? asked),
         keyPrefixes: isDelayed ? undefined : access.keyPrefixes(target.topicId),
       },
       mayBeInternal: caller.isNode || isDelayed,
@@ -360,6 +370,7 @@ function promisedNothing(entry: Pending): Produced {
     ...entry.acknowledged({ replicas: 0, fsynced: false }),
     baseOffset: -1,
     logAppendTime: -1,
+    duplicates: null,
   };
 }
 
@@ -375,5 +386,6 @@ function refuse(target: Target, error: WireErrorName, errorMessage: string | nul
     fsynced: false,
     errorMessage,
     currentLeader: null,
+    duplicates: null,
   };
 }

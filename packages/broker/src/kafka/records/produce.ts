@@ -124,6 +124,7 @@ function append(
   const answer = appendBatches(broker, body, {
     ...call,
     records,
+    deduplication: "placed at random",
     logReady: () => logReady(broker, target),
   });
   return answer instanceof Promise ? answer.then(first) : first(answer);

@@ -16,6 +16,9 @@ const nearest: Partial<Record<WireErrorName, WireErrorName>> = {
   BROKER_OVERLOADED: "REQUEST_TIMED_OUT",
   // Kafka has it, but kafkajs and librdkafka do not try again after it.
   THROTTLING_QUOTA_EXCEEDED: "REQUEST_TIMED_OUT",
+  // Every client tries again after it, and knows that nothing was stored.
+  RECORD_ID_PENDING: "NOT_ENOUGH_REPLICAS",
+  TOO_MANY_RECORD_IDS: "POLICY_VIOLATION",
   STORAGE_FULL: "KAFKA_STORAGE_ERROR",
   PARTITION_QUARANTINED: "KAFKA_STORAGE_ERROR",
   // Here topics are named, and the one of that id was there a moment ago.

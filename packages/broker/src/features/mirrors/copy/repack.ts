@@ -1,6 +1,7 @@
 // Encodes stored records again for Kafka, which refuses batches with gaps or foreign producers.
 
 import { batchHeaders, RecordBatchBuilder, readBatch } from "@millrace/protocol";
+import { headersOfCopy } from "@millrace/protocol/internal";
 import type { CompressionCodec, Compute } from "@millrace/runtime";
 
 const OFFSET_HEADER = "millrace.offset";
@@ -29,7 +30,10 @@ export async function repack(
     codec = header.codec === "none" ? codec : header.codec;
     for (const record of await readBatch(stored, position, limits)) {
       const { key, timestamp, value } = record;
-      const headers = [...record.headers, { key: OFFSET_HEADER, value: String(record.offset) }];
+      const headers = [
+        ...headersOfCopy(record.headers),
+        { key: OFFSET_HEADER, value: String(record.offset) },
+      ];
       const input = { key, value, timestamp, headers };
       const sizeBytes = builder.sizeBytes + RecordBatchBuilder.estimateBytes(input);
       if (builder.recordCount > 0 && sizeBytes > limits.maxBytes) {

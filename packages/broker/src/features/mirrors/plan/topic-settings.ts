@@ -2,6 +2,7 @@
 // sides, but a default does not.
 
 import { topicConfig } from "@millrace/controller";
+import { DEDUPLICATION_KEY } from "@millrace/controller/internal";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
 import type { MirrorBroker } from "../services.js";
@@ -29,7 +30,7 @@ export function configChanges(broker: MirrorBroker, source: SourceTopic): [strin
     isTieredSource(source) &&
     remoteStorageUrl(broker.config) !== undefined &&
     own.get(TIERING_KEY) !== "false";
-  return Object.entries(copiedConfig(broker, source.name))
+  const changes = Object.entries(copiedConfig(broker, source.name))
     .filter(([key]) => followsTiering || !tieringKeys.includes(key))
     .flatMap(([key, effective]): [string, string][] => {
       const unset = own.has(key) ? undefined : keepingAll[key];
@@ -37,4 +38,8 @@ export function configChanges(broker: MirrorBroker, source: SourceTopic): [strin
       const isEqual = unset === undefined && value === canonicalTopicConfigValue(key, effective);
       return isEqual ? [] : [[key, value]];
     });
+  const window = source.config[DEDUPLICATION_KEY];
+  return window === undefined || window === own.get(DEDUPLICATION_KEY)
+    ? changes
+    : [...changes, [DEDUPLICATION_KEY, window]];
 }

@@ -30,15 +30,28 @@ export class TierTimes {
     return undefined;
   }
 
+  /** Returns the start of the first block with at least this timestamp. */
+  async searchStart(log: WholeLog, fromTimestamp: number): Promise<number | undefined> {
+    for await (const block of this.#blocks(log, fromTimestamp)) {
+      return block.startOffset;
+    }
+    return undefined;
+  }
+
   async maxTimestampOffset(log: WholeLog): Promise<TimestampOffset | undefined> {
     const found = await this.offsetForTimestamp(log, log.copy?.tier.maxTimestamp ?? 0);
     if (found !== undefined) {
       return found;
     }
-    // The record with the tier's largest timestamp is deleted, or on disk.
+    // The record with the tier's largest timestamp is deleted, or on disk. A block with record ids
+    // may have the time of its append, which none of its records has.
+    return (await this.#searchMax(log, "blocks")) ?? (await this.#searchMax(log, "records"));
+  }
+
+  async #searchMax(log: WholeLog, by: "blocks" | "records"): Promise<TimestampOffset | undefined> {
     let largest = -1;
     for await (const block of this.#blocks(log, 0)) {
-      if (block.startOffset >= log.startOffset) {
+      if (by === "blocks" && block.startOffset >= log.startOffset) {
         largest = Math.max(largest, block.maxTimestamp);
       } else {
         for await (const { timestamp } of this.#records(log, block, 0)) {

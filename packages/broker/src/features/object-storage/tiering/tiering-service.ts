@@ -92,6 +92,8 @@ export class TieringService {
       read: (log, options) => reader.read(log, options),
       offsetForTimestamp: (log, timestampMs) =>
         within(clock, LOOKUP_MS_MAX, times.offsetForTimestamp(log, timestampMs)),
+      searchStart: (log, timestampMs) =>
+        within(clock, LOOKUP_MS_MAX, times.searchStart(log, timestampMs)),
       maxTimestampOffset: (log) => within(clock, LOOKUP_MS_MAX, times.maxTimestampOffset(log)),
       cutBack: async (log, offset) => {
         const archive = await openArchive();

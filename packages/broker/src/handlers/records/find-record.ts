@@ -1,0 +1,51 @@
+// Finds records by their ids: one for a client, or a batch's for another partition's leader.
+
+import { textBytes } from "@millrace/client-core";
+import { MillraceError } from "@millrace/protocol";
+import { encodeDuplicates } from "@millrace/protocol/internal";
+import type { Needs } from "../../broker-services.js";
+import type { PartitionIds } from "../../partitions/record-ids/partition-ids.js";
+import type { NativeOperation } from "../base/handler.js";
+
+type Services = Needs<"controller" | "partitions">;
+
+function idsOf({ partitions }: Services, topicId: string, partition: number): PartitionIds {
+  const lookup = partitions.find(topicId, partition);
+  if (!lookup.ok) {
+    throw new MillraceError(lookup.error);
+  }
+  return lookup.partition.recordIds;
+}
+
+export const findRecord: NativeOperation<"findRecord", Services> = {
+  // Writers may ask too, because a send tells them the same.
+  authorize: { topic: "describe", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { partition, recordId, topicId }) {
+    const found = await idsOf(broker, topicId, partition).find([textBytes(recordId)]);
+    const { offset = -1, timestamp = -1 } = found.get(0) ?? {};
+    return { body: { offset, timestamp } };
+  },
+};
+
+export const findDuplicates: NativeOperation<"findDuplicates", Services> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle(broker, request) {
+    const { asking, partitionCount, partitions, topicId } = request;
+    // A leader that lacks the new partitions would store an id without asking them.
+    if (broker.controller.image.topicsById.get(topicId)?.partitions.length !== partitionCount) {
+      throw new MillraceError("RECORD_ID_PENDING", "the topic is getting partitions");
+    }
+    // The connection reuses the request's bytes.
+    const recordIds = request.recordIds.map((id) => new Uint8Array(id));
+    const found = await Promise.all(
+      partitions.map(async (partition) => [
+        ...(await idsOf(broker, topicId, partition).findFor(asking, recordIds, request)),
+      ]),
+    );
+    return { body: { duplicates: encodeDuplicates(new Map(found.flat())) } };
+  },
+};

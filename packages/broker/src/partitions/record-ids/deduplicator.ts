@@ -1,0 +1,225 @@
+// Appends batches that have record ids (ADR 33). A batch whose hashes are all new is appended
+// synchronously. Any other batch needs reads, and such batches take turns, so that no id is stored
+// between a search and the append that relies on it.
+
+import { type BatchHeader, MillraceError, readBatchHeader } from "@millrace/protocol";
+import { type Duplicates, type FirstRecord, patchMaxTimestamp } from "@millrace/protocol/internal";
+import type { AppendOutcome, Log } from "@millrace/storage";
+import { deduplicationSlackMs } from "@millrace/storage/internal";
+import type { BrokerIds } from "./broker-ids.js";
+import { type IdRecord, idRecordsOf, repeatsAmong, unpack, withGaps } from "./id-batch.js";
+import type { IdWindow } from "./id-window.js";
+import { findElsewhere, haveIdsMoved, partitionCountOf } from "./other-partitions.js";
+import type { PartitionIds } from "./partition-ids.js";
+
+/** A validated batch with ids. */
+export interface IdBatch {
+  readonly bytes: Uint8Array;
+  readonly header: BatchHeader;
+  /** The hash of each id, by its record's index. */
+  readonly hashes: ReadonlyMap<number, number>;
+  /** The client may send the same id to any partition. */
+  readonly isPlacedAtRandom: boolean;
+  /** Appends to the log, unless the partition refuses writes by now. */
+  store(bytes: Uint8Array, header: BatchHeader): AppendOutcome;
+}
+
+/** The outcome of an append, with the duplicates and a warning for the sender. */
+export type Deduplicated = AppendOutcome & {
+  readonly duplicates?: Duplicates;
+  readonly warning?: string;
+};
+
+const noDuplicates: Duplicates = new Map();
+
+export class Deduplicator {
+  readonly #log: Log;
+  readonly #ids: PartitionIds;
+  readonly #broker: BrokerIds;
+  /** Resolves when the last waiting batch has had its turn; undefined if none waits. */
+  #lastTurn: Promise<void> | undefined;
+
+  constructor(log: Log, ids: PartitionIds, broker: BrokerIds) {
+    this.#log = log;
+    this.#ids = ids;
+    this.#broker = broker;
+  }
+
+  /** @throws MillraceError (also as a rejection) why nothing was appended */
+  append(batch: IdBatch): Deduplicated | Promise<Deduplicated> {
+    const window = this.#ids.loaded;
+    if (this.#lastTurn === undefined && window !== undefined && this.#isNew(batch, window)) {
+      return this.#store(batch, window);
+    }
+    const before = this.#lastTurn;
+    // All waiting batches share the wait for the index, so its time limit does not add up.
+    const opened = this.#ids.enable().then(() => this.#ids.open());
+    const outcome: Promise<Deduplicated> = Promise.allSettled([before, opened]).then(async () =>
+      this.#appendInTurn(batch, await opened, turn),
+    );
+    const leave = (): void => {
+      this.#ids.claim = undefined;
+      if (this.#lastTurn === turn) {
+        this.#lastTurn = undefined;
+      }
+    };
+    const turn: Promise<void> = outcome.then(leave, leave);
+    this.#lastTurn = turn;
+    return outcome;
+  }
+
+  #isNew(batch: IdBatch, window: IdWindow): boolean {
+    const distinct = new Set<number>();
+    for (const hash of batch.hashes.values()) {
+      if (window.mayHave(hash)) {
+        return false;
+      }
+      distinct.add(hash);
+    }
+    return (
+      distinct.size === batch.hashes.size &&
+      !this.#mayBeElsewhere(batch, window) &&
+      this.#log.producers.check(batch.header).kind === "in order"
+    );
+  }
+
+  #mayBeElsewhere({ isPlacedAtRandom }: IdBatch, { windowMs }: IdWindow): boolean {
+    const { topicId } = this.#log;
+    return isPlacedAtRandom
+      ? partitionCountOf(this.#broker, topicId) > 1
+      : haveIdsMoved(this.#broker, topicId, windowMs);
+  }
+
+  #appendInTurn(
+    batch: IdBatch,
+    window: IdWindow | undefined,
+    ended: Promise<void>,
+  ): Deduplicated | Promise<Deduplicated> {
+    const { bytes, hashes, header } = batch;
+    const { kind } = this.#log.producers.check(header);
+    if (window === undefined || kind === "refused") {
+      return { ...batch.store(bytes, header), duplicates: noDuplicates };
+    }
+    if (kind === "duplicate") {
+      return this.#repeatAnswer(batch, window);
+    }
+    if (this.#isNew(batch, window)) {
+      return this.#store(batch, window);
+    }
+    this.#ids.claim = { hashes: new Set(hashes.values()), ended };
+    return this.#storeWithoutDuplicates(batch, window);
+  }
+
+  async #storeWithoutDuplicates(batch: IdBatch, window: IdWindow): Promise<Deduplicated> {
+    const { compute } = this.#broker.runtime;
+    const { partition, topicId } = this.#log;
+    const partitionCount = partitionCountOf(this.#broker, topicId);
+    const unpacked = await unpack(batch.bytes, compute);
+    const records = idRecordsOf(unpacked);
+    const duplicates = await this.#firstsOf(records, batch, window);
+    const repeats = repeatsAmong(records.filter(({ offset }) => !duplicates.has(offset)));
+    const dropped = new Set([...duplicates.keys(), ...repeats.keys()]);
+    const bytes =
+      dropped.size === 0
+        ? batch.bytes
+        : await withGaps(batch.bytes, unpacked, { compute, dropped });
+    if (partitionCountOf(this.#broker, topicId) !== partitionCount) {
+      throw new MillraceError("RECORD_ID_PENDING", "the topic got partitions during the search");
+    }
+    window.assertOpen();
+    const header = readBatchHeader(bytes);
+    const hashes = new Map([...batch.hashes].filter(([index]) => !dropped.has(index)));
+    // A batch without records is needed only for its producer's sequence numbers.
+    const outcome =
+      header.recordCount === 0 && header.producerId < 0
+        ? this.#withoutAppend(duplicates)
+        : this.#store({ ...batch, bytes, header, hashes }, window);
+    if (!outcome.ok) {
+      return outcome;
+    }
+    const { baseOffset, logAppendTime } = outcome;
+    for (const [index, first] of repeats) {
+      const timestamp = logAppendTime < 0 ? first.timestamp : logAppendTime;
+      duplicates.set(index, { partition, offset: baseOffset + first.offset, timestamp });
+    }
+    this.#broker.duplicateCount += duplicates.size;
+    return { ...outcome, duplicates };
+  }
+
+  /** The response waits for `lastOffset`. Other partitions have reported committed records only. */
+  #withoutAppend(duplicates: Duplicates): AppendOutcome {
+    const lastOffset = [...duplicates.values()]
+      .filter(({ partition }) => partition === this.#log.partition)
+      .reduce((max, { offset }) => Math.max(max, offset), -1);
+    const baseOffset = duplicates.get(0)?.offset ?? -1;
+    return { ok: true, baseOffset, lastOffset, logAppendTime: -1, isDuplicate: true };
+  }
+
+  /** Answers a retried batch. The gaps in its stored form show which records were duplicates. */
+  async #repeatAnswer(batch: IdBatch, window: IdWindow): Promise<Deduplicated> {
+    const outcome = batch.store(batch.bytes, batch.header);
+    if (!outcome.ok) {
+      return outcome;
+    }
+    const stored = await window.storedAt(outcome.lastOffset);
+    const gaps = idRecordsOf(await unpack(batch.bytes, this.#broker.runtime.compute)).filter(
+      ({ offset }) => stored?.records.has(outcome.baseOffset + offset) === false,
+    );
+    const firsts = await this.#firstsOf(gaps, batch, window);
+    window.assertOpen();
+    const forgotten = { partition: this.#log.partition, offset: -1, timestamp: -1 };
+    const duplicates = new Map(gaps.map(({ offset }) => [offset, firsts.get(offset) ?? forgotten]));
+    return { ...outcome, duplicates };
+  }
+
+  /** Returns the stored record with each record's id, by the record's index. */
+  async #firstsOf(
+    records: readonly IdRecord[],
+    batch: IdBatch,
+    window: IdWindow,
+  ): Promise<Map<number, FirstRecord>> {
+    const firsts = new Map<number, FirstRecord>();
+    const idsOf = (list: readonly IdRecord[]): Uint8Array[] => list.map(({ id }) => id);
+    const note = (list: readonly IdRecord[], found: Duplicates): void => {
+      for (const [place, first] of found) {
+        firsts.set((list[place] as IdRecord).offset, first);
+      }
+    };
+    note(records, await window.find(idsOf(records), batch.header));
+    const rest = records.filter(({ offset }) => !firsts.has(offset));
+    if (rest.length > 0 && this.#mayBeElsewhere(batch, window)) {
+      const question = { asker: batch.header, recordIds: idsOf(rest) };
+      note(rest, await findElsewhere(this.#broker, this.#log, question));
+    }
+    return firsts;
+  }
+
+  #store({ bytes, hashes, header, store }: IdBatch, window: IdWindow): Deduplicated {
+    const { clock, compute } = this.#broker.runtime;
+    window.assertOpen();
+    this.#broker.demandRoom(hashes.size);
+    const nowMs = clock.nowMs();
+    // The next leader reads the time of the append from the header. The records keep their own.
+    const isOld = header.maxTimestamp < nowMs - deduplicationSlackMs(window.windowMs);
+    if (isOld) {
+      patchMaxTimestamp(bytes, 0, { maxTimestamp: nowMs, compute });
+    }
+    const outcome = store(bytes, isOld ? readBatchHeader(bytes) : header);
+    if (outcome.ok) {
+      for (const [index, hash] of hashes) {
+        window.add(hash, outcome.baseOffset + index, nowMs);
+      }
+    }
+    return { ...outcome, duplicates: noDuplicates, ...this.#retentionWarning(window) };
+  }
+
+  #retentionWarning({ windowMs }: IdWindow): { readonly warning: string } | undefined {
+    const { config, topic } = this.#log;
+    const { cleanupPolicy, retentionMs } = config;
+    return cleanupPolicy !== "compact" && retentionMs >= 0 && retentionMs < windowMs
+      ? {
+          warning: `topic ${topic} forgets a record id with its record: raise retention.ms=${retentionMs} to deduplication.window.ms=${windowMs}`,
+        }
+      : undefined;
+  }
+}

@@ -1,0 +1,125 @@
+// A partition's record ids on its leader: it opens the window when the first id needs it, and
+// answers searches with committed records.
+
+import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
+import type { Duplicates } from "@millrace/protocol/internal";
+import type { FlushWaiter, Log } from "@millrace/storage";
+import { within } from "../../util/within.js";
+import type { WholeLog } from "../whole-log.js";
+import type { BrokerIds } from "./broker-ids.js";
+import { type Asker, IdWindow } from "./id-window.js";
+
+const ALL_REPLICAS = -1;
+/** A request waits this long for the index or the replicas, and is then told to try again. */
+const WAIT_MS = 4_000;
+
+export interface LedPartition {
+  readonly log: Log;
+  readonly wholeLog: WholeLog;
+  readonly isLeading: boolean;
+  readonly isRemoved: boolean;
+  awaitDurability(lastOffset: Offset, acks: -1, waiter: FlushWaiter): void;
+}
+
+/** The ids that a partition is about to store, while it searches the other partitions for them. */
+export interface Claim {
+  readonly hashes: ReadonlySet<number>;
+  /** Settles when the ids are stored or given up. */
+  readonly ended: Promise<unknown>;
+}
+
+export class PartitionIds {
+  claim: Claim | undefined;
+  readonly #partition: LedPartition;
+  readonly #broker: BrokerIds;
+  #window: IdWindow | undefined;
+
+  constructor(partition: LedPartition, broker: BrokerIds) {
+    this.#partition = partition;
+    this.#broker = broker;
+  }
+
+  /** The window, if it has all ids. */
+  get loaded(): IdWindow | undefined {
+    return this.#window?.isLoaded === true ? this.#window : undefined;
+  }
+
+  /** Frees the index, because the leader epoch, the log or the window has changed. */
+  reset(): void {
+    this.#window?.close();
+    this.#window = undefined;
+  }
+
+  /** Notes that a mirror or a restore appends batches. */
+  fallBehind(): void {
+    this.#window?.fallBehind();
+  }
+
+  /** Gives the topic its window before its first id. Fails while a broker runs an older release. */
+  async enable(): Promise<void> {
+    const { log } = this.#partition;
+    if (log.config.deduplicationWindowMs === undefined) {
+      const request = { topicId: log.topicId };
+      const enabled = this.#broker.controller.submit("enableRecordIds", request);
+      await this.#waitFor("the controller, which notes a topic's first record id", enabled);
+    }
+    if (log.config.deduplicationWindowMs === undefined) {
+      throw new MillraceError("RECORD_ID_PENDING", "the topic's window is not known here yet");
+    }
+  }
+
+  /** Returns the window with all ids; undefined if the topic has none. */
+  async open(): Promise<IdWindow | undefined> {
+    const { isLeading, isRemoved, log, wholeLog } = this.#partition;
+    const { deduplicationWindowMs: windowMs = 0 } = log.config;
+    if (!isLeading || isRemoved) {
+      throw new MillraceError("LEADER_NOT_AVAILABLE", "another broker leads the partition by now");
+    }
+    if (windowMs === 0) {
+      return undefined;
+    }
+    this.#window ??= new IdWindow(wholeLog, this.#broker, windowMs);
+    const window = this.#window;
+    // A load that is under way may end before batches that a mirror has appended since.
+    for (let loads = 0; loads < 2 && !window.isLoaded; loads++) {
+      await this.#waitFor("the record ids, which it is reading from the log", window.load());
+    }
+    return window;
+  }
+
+  /** Returns the committed record of each id that has one, by the id's place in the list. */
+  async find(ids: readonly Uint8Array[], asker?: Asker): Promise<Duplicates> {
+    const window = await this.open();
+    const found: Duplicates = (await window?.find(ids, asker)) ?? new Map();
+    if (found.size > 0) {
+      const last = [...found.values()].reduce((max, { offset }) => Math.max(max, offset), 0);
+      const replicated = new Promise((flushed, failed) =>
+        this.#partition.awaitDurability(last, ALL_REPLICAS, { flushed, failed }),
+      );
+      await this.#waitFor("the replicas of the record with that id", replicated);
+    }
+    return found;
+  }
+
+  /** As `find`, for another partition. Of two partitions that claim an id, the lower one wins. */
+  async findFor(asking: number, ids: readonly Uint8Array[], asker: Asker): Promise<Duplicates> {
+    const { claim } = this;
+    if (claim !== undefined && ids.some((id) => claim.hashes.has(this.#broker.hash(id)))) {
+      if (this.#partition.log.partition < asking) {
+        throw new MillraceError("RECORD_ID_PENDING", "it is storing that id right now");
+      }
+      await claim.ended;
+    }
+    return await this.find(ids, asker);
+  }
+
+  async #waitFor(subject: string, work: Promise<unknown>): Promise<void> {
+    try {
+      await within(this.#broker.runtime.clock, WAIT_MS, work);
+    } catch (error) {
+      throw isMillraceError(error) && error.retriable
+        ? new MillraceError("RECORD_ID_PENDING", `the leader waits for ${subject}: ${error.reason}`)
+        : error;
+    }
+  }
+}

@@ -1,0 +1,56 @@
+// The metadata of record ids: which topics have them, and when such a topic last got partitions.
+
+import { topicConfigKeys } from "@millrace/storage";
+import {
+  configResourceKey,
+  type MetadataImage,
+  type TopicImage,
+  topicConfig,
+} from "../image/metadata-image.js";
+import type { MetadataRecord } from "../image/metadata-record.js";
+import { type CommandOutcome, refusal } from "./command.js";
+
+export const DEDUPLICATION_KEY = "deduplication.window.ms";
+/** The resource of the cluster's configuration that has a time for each topic id. */
+const GROWTH_RESOURCE = "partitions-added";
+
+/**
+ * Gives the topic its own window before its first record id. The entry raises `metadata.version`,
+ * and tells every replica, backup and mirror that the topic has ids.
+ */
+export function enableRecordIds(
+  image: MetadataImage,
+  { topicId }: { readonly topicId: string },
+): CommandOutcome<Record<string, never>> {
+  const resourceName = image.topicsById.get(topicId)?.name;
+  if (resourceName === undefined) {
+    return refusal("UNKNOWN_TOPIC_ID", "the topic was deleted");
+  }
+  const key = DEDUPLICATION_KEY;
+  const value = topicConfigKeys[key].default;
+  const records: MetadataRecord[] = topicConfig(image, resourceName).has(key)
+    ? []
+    : [{ kind: "config", body: { resourceType: "topic", resourceName, key, value } }];
+  return { ok: true, records, response: {} };
+}
+
+/** Returns when a topic with record ids last got partitions; undefined if it never did. */
+export function partitionsAddedAtMs(image: MetadataImage, topicId: string): number | undefined {
+  const time = image.configs.get(configResourceKey("cluster", GROWTH_RESOURCE))?.get(topicId);
+  return time === undefined ? undefined : Number(time);
+}
+
+const growthEntry = (key: string, value: string | null): MetadataRecord => ({
+  kind: "config",
+  body: { resourceType: "cluster", resourceName: GROWTH_RESOURCE, key, value },
+});
+
+export const notePartitionsAdded = (
+  image: MetadataImage,
+  { name, topicId }: TopicImage,
+  nowMs: number,
+): MetadataRecord[] =>
+  topicConfig(image, name).has(DEDUPLICATION_KEY) ? [growthEntry(topicId, String(nowMs))] : [];
+
+export const forgetPartitionsAdded = (image: MetadataImage, topicId: string): MetadataRecord[] =>
+  partitionsAddedAtMs(image, topicId) === undefined ? [] : [growthEntry(topicId, null)];

@@ -1,0 +1,50 @@
+// The duplicates of a produced batch. They travel as one byte string, because a response may have
+// more of them than a frame has items. Each entry has this layout (big-endian):
+//
+//    0  index  int32     4  partition  int32     8  offset  int64     16  timestamp  int64
+
+import { readInt32, readInt64, writeInt32, writeInt64 } from "./big-endian.js";
+import type { Offset, TimestampMs } from "./ids.js";
+import { BATCH_RECORD_IDS_MAX } from "./record-id.js";
+
+/** The stored record that has an id. */
+export interface FirstRecord {
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly timestamp: TimestampMs;
+}
+
+/** The first record with each duplicate's id, by the duplicate's index. */
+export type Duplicates = ReadonlyMap<number, FirstRecord>;
+
+const PARTITION_AT = 4;
+const OFFSET_AT = 8;
+const TIMESTAMP_AT = 16;
+const ENTRY_BYTES = 24;
+
+export const DUPLICATES_BYTES_MAX = BATCH_RECORD_IDS_MAX * ENTRY_BYTES;
+
+export function encodeDuplicates(duplicates: Duplicates): Uint8Array {
+  const bytes = new Uint8Array(duplicates.size * ENTRY_BYTES);
+  let at = 0;
+  for (const [index, { offset, partition, timestamp }] of duplicates) {
+    writeInt32(bytes, at, index);
+    writeInt32(bytes, at + PARTITION_AT, partition);
+    writeInt64(bytes, at + OFFSET_AT, offset);
+    writeInt64(bytes, at + TIMESTAMP_AT, timestamp);
+    at += ENTRY_BYTES;
+  }
+  return bytes;
+}
+
+export function decodeDuplicates(bytes: Uint8Array): Duplicates {
+  const duplicates = new Map<number, FirstRecord>();
+  for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
+    duplicates.set(readInt32(bytes, at), {
+      partition: readInt32(bytes, at + PARTITION_AT),
+      offset: readInt64(bytes, at + OFFSET_AT),
+      timestamp: readInt64(bytes, at + TIMESTAMP_AT),
+    });
+  }
+  return duplicates;
+}
