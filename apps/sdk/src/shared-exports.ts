@@ -31,6 +31,7 @@ export {
   type CreateTopicsOptions,
   type DeletedRecords,
   type DeletedTopic,
+  type FoundRecord,
   type GroupDescription,
   type GroupLag,
   type GroupLagOptions,

@@ -36,6 +36,7 @@ import { QuotaAdmin } from "./security/quotas.js";
 import { TokenAdmin } from "./security/tokens.js";
 import { UserAdmin } from "./security/users.js";
 import * as configs from "./topics/configs.js";
+import { type FoundRecord, findRecord } from "./topics/find-record.js";
 import * as partitionOffsets from "./topics/partition-offsets.js";
 import * as replicas from "./topics/replicas.js";
 import { describeTopics } from "./topics/topic-descriptions.js";
@@ -262,6 +263,20 @@ export class Admin implements AsyncDisposable {
       partitions: given.partitions,
     };
     return partitionOffsets.listOffsets(this.#open, request, given);
+  }
+
+  /**
+   * Returns the place of the committed record with this id; undefined if the topic's
+   * `deduplication.window.ms` has none. A delayed record is found after its delivery.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, ...
+   */
+  async findRecord(
+    record: { readonly topic: string; readonly recordId: string },
+    options: CallOptions<Duration> = {},
+  ): Promise<FoundRecord | undefined> {
+    const wanted = readArgument(record, "record", takes.recordById);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
+    return await findRecord(this.#open, wanted, given);
   }
 
   /**

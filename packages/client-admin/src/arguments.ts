@@ -221,4 +221,9 @@ export const groupMembers = listOf<GroupMemberName>((value, name) => {
 
 const beforeOffset: Rule<RecordDeletion["beforeOffset"]> = (value, name) =>
   value === "highWatermark" ? value : offset(value, name);
+export const recordById = objectOf<{ readonly topic: string; readonly recordId: string }>({
+  topic: topicName,
+  recordId: textOf("a record id"),
+});
+
 export const recordDeletions = listOf(objectOf<RecordDeletion>({ partition, beforeOffset }));

@@ -100,6 +100,7 @@ export type {
   ResourceChange,
 } from "./topics/configs.js";
 // Offsets
+export type { FoundRecord } from "./topics/find-record.js";
 export type {
   DeletedRecords,
   OffsetSpec,

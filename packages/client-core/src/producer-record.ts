@@ -12,6 +12,11 @@ export interface ProducerRecord<Time = number> {
   readonly key?: Uint8Array | string | null | undefined;
   /** null is a tombstone: on a compacted topic it deletes the key. */
   readonly value: Uint8Array | string | null;
+  /**
+   * Your own name for the record, up to 256 bytes. The topic stores an id once within its
+   * `deduplication.window.ms`, an hour by default. A record without a key is placed by its id.
+   */
+  readonly recordId?: string | undefined;
   /** Overrides the partitioner. */
   readonly partition?: number | undefined;
   readonly headers?:

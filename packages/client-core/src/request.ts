@@ -30,7 +30,8 @@ export interface RequestOptions {
    */
   readonly onWaiting?: ((recall: () => boolean) => void) | undefined;
   /**
-   * A request that must follow this one. A node that lacks it gets neither: `UNSUPPORTED_VERSION`.
+   * A request that must follow this one, or whose feature this one needs. A node that lacks it gets
+   * neither: `UNSUPPORTED_VERSION`.
    */
   readonly followedBy?: ApiName | undefined;
 }

@@ -1,6 +1,7 @@
 // The result of sending a record.
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
+import type { Duplicates } from "@millrace/protocol/internal";
 
 export type { ProducerRecord } from "@millrace/client-core";
 
@@ -22,6 +23,11 @@ export interface RecordMetadata {
   readonly replicas: number;
   /** Whether each of them had it on disk (`fdatasync`). */
   readonly fsynced: boolean;
+  /**
+   * For a record with a `recordId`: true if the topic had that id, and has not stored this record.
+   * `partition`, `offset` and `timestamp` are then the first record's. Absent with `acks: 0`.
+   */
+  readonly duplicate?: boolean | undefined;
   /** The id of a delayed record, for `admin.scheduled.cancel`. */
   readonly id?: string | undefined;
 }
@@ -32,6 +38,8 @@ export interface BatchAcknowledgement {
   readonly baseOffset: Offset;
   /** -1: the records keep their own timestamps. */
   readonly logAppendTime: TimestampMs;
+  /** Present for a batch with record ids. */
+  readonly duplicates?: Duplicates | undefined;
   readonly replicas: number;
   readonly fsynced: boolean;
 }

@@ -27,7 +27,7 @@ async function warningsOf(use: (client) => unknown): Promise<string[]> {
 }
 
 it.each([
-  [/^jobId: .*idempotent/, (client) => client.producer().send({ ...record, jobId: "a" })],
+  [/^jobId: .*recordId/, (client) => client.producer().send({ ...record, jobId: "a" })],
   [
     /^colour: .*headers/,
     (client) =>

@@ -315,9 +315,13 @@ function refusalOf(
   const lacksFollower = followedBy !== undefined && !connection.supports({ api: followedBy });
   if (lacksFollower || !connection.supports(request)) {
     const lacking = lacksFollower ? followedBy : api;
+    const feature =
+      lacking === "findRecord"
+        ? "record ids: upgrade all brokers"
+        : `${lacking} as this client speaks it`;
     return new MillraceError(
       "UNSUPPORTED_VERSION",
-      `${connection.url} does not support ${lacking} as this client speaks it`,
+      `${connection.url} does not support ${feature}`,
       { details: { api: lacking } },
     );
   }

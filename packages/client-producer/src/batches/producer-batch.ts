@@ -10,6 +10,7 @@ import {
 } from "@millrace/protocol";
 import type { BatchAcknowledgement, RecordMetadata } from "../producer-record.js";
 import type { BatchBuffers } from "./batch-buffers.js";
+import { withDuplicate } from "./duplicate-metadata.js";
 import { SendTimes } from "./send-times.js";
 import type { BatchSequence } from "./sequence.js";
 
@@ -72,6 +73,8 @@ export class ProducerBatch {
   lateCount = 0;
   /** Late and withdrawn records that were taken out. */
   droppedCount = 0;
+  /** Whether a record has an id, which the broker must support. */
+  hasRecordIds = false;
   state: BatchState = "open";
   sequence: BatchSequence | undefined;
   /** Order of leaving, within the partition. */
@@ -202,6 +205,8 @@ export class ProducerBatch {
       const half = index < middle ? first : second;
       half.append(record, this.sendTimes.of(index++));
     }
+    first.hasRecordIds = this.hasRecordIds;
+    second.hasRecordIds = this.hasRecordIds;
     first.lateCount = Math.min(this.lateCount, middle);
     first.droppedCount = this.droppedCount;
     second.lateCount = this.lateCount - first.lateCount;
@@ -361,14 +366,15 @@ export class ProducerBatch {
     const { baseOffset, logAppendTime, replicas, fsynced } = acknowledgement;
     const { topic, partition } = this;
     for (const { delta, timestamp, resolve } of this.#singles) {
-      resolve({
+      const metadata = {
         topic,
         partition,
         offset: baseOffset < 0 ? -1 : baseOffset + delta,
         timestamp: logAppendTime < 0 ? timestamp : logAppendTime,
         replicas,
         fsynced,
-      });
+      };
+      resolve(withDuplicate(metadata, acknowledgement, delta));
     }
     this.report?.(this);
     this.#tellTheRest();

@@ -1,5 +1,5 @@
 // Which partition a record goes to. Keyed records follow Kafka's murmur2, so that the same key
-// lands on the same partition whichever client sends it.
+// lands on the same partition whichever client sends it. A record id stands in for a missing key.
 
 import { MillraceError, partitionForKey } from "@millrace/protocol";
 import { createTextEncoder, type Random } from "@millrace/runtime";
@@ -42,8 +42,9 @@ export class StickyPartitioner implements Partitioner {
   }
 
   partition(record: ProducerRecord, partitionCount: number): number {
-    if (record.key !== undefined && record.key !== null) {
-      return byKey(record.key, partitionCount);
+    const key = record.key ?? record.recordId;
+    if (key !== undefined) {
+      return byKey(key, partitionCount);
     }
     const current = this.#current.get(record.topic);
     if (current !== undefined && current < partitionCount) {
@@ -70,8 +71,9 @@ export class RoundRobinPartitioner implements Partitioner {
   readonly #next = new Map<string, number>();
 
   partition(record: ProducerRecord, partitionCount: number): number {
-    if (record.key !== undefined && record.key !== null) {
-      return byKey(record.key, partitionCount);
+    const key = record.key ?? record.recordId;
+    if (key !== undefined) {
+      return byKey(key, partitionCount);
     }
     const next = (this.#next.get(record.topic) ?? 0) % partitionCount;
     this.#next.set(record.topic, next + 1);

@@ -6,7 +6,10 @@ import { nearMissOf, printableName, type Warn } from "@millrace/client-core/inte
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
-/** A misspelling of these optional fields would otherwise go unnoticed. */
+/**
+ * A misspelling of these optional fields would otherwise go unnoticed.
+ * `recordId` is not among them, because released programs may pass a field such as `record_id`.
+ */
 export const optionalFields = [
   "key",
   "partition",
@@ -22,13 +25,14 @@ const fieldsOfReadRecords: ReadonlySet<string> = new Set(["attempt", "offset", "
 
 const ofWorker = "the worker sets that: run(handler, { retry: { attempts, backoffMs } })";
 const ofRetention = "a record stays for its topic's retention.ms";
-const noDeduplication = "records are not deduplicated by an id; make the handler idempotent";
+const ofRecordId = "an id is a field of the record: send({ topic, value, recordId })";
 const noPriorities = "there are no priorities; use one topic for each";
 
 /** The job options of BullMQ, each with the advice what to do instead. */
 export const jobHabits: Readonly<Record<string, string>> = {
-  jobId: noDeduplication,
-  deduplication: noDeduplication,
+  recordId: ofRecordId,
+  jobId: ofRecordId,
+  deduplication: ofRecordId,
   attempts: ofWorker,
   backoff: ofWorker,
   priority: noPriorities,
@@ -51,6 +55,7 @@ export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
       case "deliverAt":
       case "delayMs":
       case "ttlMs":
+      case "recordId":
         continue;
     }
     const missing = optionalFields.filter((field) => input[field] === undefined);
@@ -62,7 +67,7 @@ export function checkFields(input: ProducerRecord<Duration>, warn: Warn): void {
     if (isData && !fieldsOfReadRecords.has(name)) {
       const advice = Object.hasOwn(jobHabits, name)
         ? jobHabits[name]
-        : `put data into value or headers; there are topic, value, ${optionalFields.join(", ")}`;
+        : `put data into value or headers; there are topic, value, recordId, ${optionalFields.join(", ")}`;
       warn(`${printableName(name)}: unknown field of a record; ${advice}`);
     }
   }

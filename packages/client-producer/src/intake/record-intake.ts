@@ -238,6 +238,7 @@ export class RecordIntake {
       const place = { topic: name, partition, estimatedBytes: bytes, maxMessageBytes };
       const batch = accumulator.append(place, record, sinceMs);
       usedBytes = batch.lastRecordBytes;
+      batch.hasRecordIds ||= record.recordId !== undefined;
       call.appended(batch);
       this.#options.onBuffered();
     } catch (error) {

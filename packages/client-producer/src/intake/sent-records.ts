@@ -2,6 +2,7 @@
 // metadata created on access.
 
 import { MillraceError, reasonOf } from "@millrace/protocol";
+import { withDuplicate } from "../batches/duplicate-metadata.js";
 import type { BulkReceiver, ProducerBatch, RecordRun } from "../batches/producer-batch.js";
 import type { RecordMetadata } from "../producer-record.js";
 
@@ -54,7 +55,7 @@ export class SentRecords implements Iterable<RecordMetadata> {
       return this.#delayed?.get(index);
     }
     const { baseOffset, logAppendTime, replicas, fsynced } = acknowledgement;
-    return {
+    const metadata = {
       topic: batch.topic,
       partition: batch.partition,
       offset: baseOffset < 0 ? -1 : baseOffset + delta,
@@ -62,6 +63,7 @@ export class SentRecords implements Iterable<RecordMetadata> {
       replicas,
       fsynced,
     };
+    return withDuplicate(metadata, acknowledgement, delta);
   }
 
   *[Symbol.iterator](): Iterator<RecordMetadata> {

@@ -10,6 +10,7 @@ import { argumentError } from "../batches/delivery-errors.js";
 import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 import { checkFields } from "./record-fields.js";
+import { withInheritedId, withRecordId } from "./record-id.js";
 import { type Schedule, timesOf } from "./record-times.js";
 
 /**
@@ -19,6 +20,8 @@ import { type Schedule, timesOf } from "./record-times.js";
 export interface TakenRecord extends RecordInput {
   readonly topic: string;
   readonly partition: number | undefined;
+  /** The record's own id, which is also among its headers. */
+  readonly recordId?: string | undefined;
   /** Present for a delayed record. */
   readonly schedule?: Schedule | undefined;
 }
@@ -63,7 +66,12 @@ export function takeRecord(
     }
     checkFields(input, warn);
     const taken = headers === undefined ? undefined : takeHeaders(headers);
-    const record = { topic, key, value, partition, headers: taken, timestamp };
+    const { recordId } = input;
+    const all =
+      recordId === undefined
+        ? taken && withInheritedId(taken, warn)
+        : withRecordId(taken ?? [], recordId);
+    const record = { topic, key, value, partition, headers: all, timestamp, recordId };
     const isTimed = (input.deliverAt ?? input.delayMs ?? input.ttlMs) !== undefined;
     return isTimed ? withTimes(record, input, nowMs) : record;
   } catch (error) {

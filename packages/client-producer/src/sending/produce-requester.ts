@@ -12,6 +12,7 @@ import {
   type ResponseOf,
   rewriteProducer,
 } from "@millrace/protocol";
+import { decodeDuplicates } from "@millrace/protocol/internal";
 import type { ProducerBatch } from "../batches/producer-batch.js";
 import type { ClusterPort } from "../cluster-port.js";
 import type { ProducerConfig } from "../producer-config.js";
@@ -159,14 +160,16 @@ export class ProduceRequester {
     metrics.requestSent(batches);
     const timeoutMs = config.requestTimeoutMs;
     const acks = config.acks === "all" ? -1 : config.acks;
+    const deduplicate = batches.some(({ hasRecordIds }) => hasRecordIds);
     const answer = client.request(
       { nodeId },
       "produce",
-      { acks, timeoutMs, partitions },
+      { acks, timeoutMs, partitions, deduplicate },
       {
         records,
         timeoutMs,
         channel: "default",
+        followedBy: deduplicate ? "findRecord" : undefined,
         onWaiting: (recall) => {
           for (const batch of batches) {
             batch.recall = recall;
@@ -254,7 +257,8 @@ function readAnswer(
       return readError(batch, entry);
     }
     const { baseOffset, logAppendTime, replicas, fsynced } = entry;
-    return { batch, acknowledgement: { baseOffset, logAppendTime, replicas, fsynced } };
+    const duplicates = entry.duplicates ? decodeDuplicates(entry.duplicates) : undefined;
+    return { batch, acknowledgement: { baseOffset, logAppendTime, replicas, fsynced, duplicates } };
   });
 }
 

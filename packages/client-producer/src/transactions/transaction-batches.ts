@@ -13,6 +13,7 @@ export interface PartitionBatches {
   readonly topic: string;
   readonly partition: number;
   readonly builders: readonly RecordBatchBuilder[];
+  hasRecordIds: boolean;
 }
 
 /**
@@ -29,8 +30,9 @@ export function batchesOf(
     const { maxMessageBytes, name: topic, partitions } = topics.get(record.topic) as TopicMetadata;
     const partition = choosePartition(record, partitions.length, partitioner);
     const key = `${topic}-${partition}`;
-    const place = all.get(key) ?? { topic, partition, builders: [] };
+    const place = all.get(key) ?? { topic, partition, builders: [], hasRecordIds: false };
     all.set(key, place);
+    place.hasRecordIds ||= record.recordId !== undefined;
     const { builders } = place;
     const last = builders.at(-1);
     const bytes = RecordBatchBuilder.estimateBytes(record);

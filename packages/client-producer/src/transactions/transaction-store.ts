@@ -59,6 +59,8 @@ interface Identity {
  * connection breaks before anything is written.
  */
 const PRODUCERS_MAX = 100;
+const CONFLICT_PAUSE_MS = 50;
+const CONFLICT_PAUSE_MS_MAX = 2_000;
 
 const isDelayed = ({ schedule }: TakenRecord): boolean => schedule !== undefined;
 
@@ -96,7 +98,7 @@ export class TransactionStore {
   ): Promise<readonly StoredPartition[]> {
     const records = given.some(isDelayed) ? await this.#enclose(given, options) : given;
     const topics = await this.#topicsOf(records, options);
-    for (let left = PRODUCERS_MAX; ; left--) {
+    for (let forgotten = 0, conflicts = 0; ; ) {
       const batches = batchesOf(records, topics, this.#partitioner);
       const producer =
         this.#takeKnown(options) ?? (await this.#newIdentity(options, given[0]?.topic));
@@ -106,7 +108,9 @@ export class TransactionStore {
         for (const { topic } of given.filter(isDelayed)) {
           this.#envelopes.doubt(topic);
         }
-        if (left === 1 || !isForgotten(error)) {
+        if (isMillraceError(error) && error.code === "RECORD_ID_PENDING") {
+          await this.#yieldIds(error, conflicts++, options);
+        } else if (++forgotten === PRODUCERS_MAX || !isForgotten(error)) {
           throw error;
         }
       }
@@ -206,6 +210,19 @@ export class TransactionStore {
     }
   }
 
+  /** Pauses for a random time, in which another transaction with the same record ids can end. */
+  async #yieldIds(error: MillraceError, conflicts: number, options: StoreOptions): Promise<void> {
+    const { clock, random } = this.#client.runtime;
+    const pauseMs =
+      1 + random.below(Math.min(CONFLICT_PAUSE_MS * 2 ** conflicts, CONFLICT_PAUSE_MS_MAX));
+    if (pauseMs >= this.#patience(options).timeoutMs) {
+      const { code, details, reason } = error;
+      throw new MillraceError(code, reason, { cause: error, details, fatal: false });
+    }
+    // No connection may be open, and the caller waits for the outcome.
+    await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve, { keepsAlive: true }));
+  }
+
   /** How long something may be tried again. */
   #patience({ giveUpAtMs, signal }: StoreOptions) {
     const { clock } = this.#client.runtime;
@@ -262,7 +279,7 @@ export class TransactionStore {
 
   /** Returns the batch's base offset. */
   async #sendOne(
-    { partition, topic }: PartitionBatches,
+    { hasRecordIds: deduplicate, partition, topic }: PartitionBatches,
     bytes: Uint8Array,
     { signal, timeoutMs }: StoreOptions,
   ): Promise<number> {
@@ -279,8 +296,13 @@ export class TransactionStore {
     const { body } = await this.#client.request(
       { nodeId: leaderId },
       "produce",
-      { acks: -1, timeoutMs, partitions: [{ topicId, partition, recordsLength: bytes.length }] },
-      { records: [bytes], timeoutMs, signal, followedBy: "endTxn" },
+      {
+        acks: -1,
+        timeoutMs,
+        deduplicate,
+        partitions: [{ topicId, partition, recordsLength: bytes.length }],
+      },
+      { records: [bytes], timeoutMs, signal, followedBy: deduplicate ? "findRecord" : "endTxn" },
     );
     const [entry] = body.partitions;
     if (entry !== undefined && entry.currentLeader !== null) {
@@ -297,6 +319,10 @@ export class TransactionStore {
         // Throws when it was deleted.
         await metadata.refresh([topic]);
         await metadata.topic(topic, { signal });
+      }
+      if (code === "RECORD_ID_PENDING") {
+        // Two transactions may each hold an id that the other waits for, so `store` starts again.
+        throw new MillraceError(code, reasonOf(error), { retriable: false, details });
       }
       // A leader may learn of a new id a moment later than the client that got it.
       throw code === "UNKNOWN_PRODUCER_ID" || code === "UNKNOWN_TOPIC_ID"

@@ -4,6 +4,7 @@
 import { textBytes } from "@millrace/client-core";
 import type { TakenRecord } from "@millrace/client-producer/internal";
 import { MillraceError, RecordBatchBuilder } from "@millrace/protocol";
+import { headersOfCopy } from "@millrace/protocol/internal";
 import { type Changes, OperatorState, type StateJournal } from "../state/operator-state.js";
 import type { StateChanges, StateStore, StorePosition } from "../state/store.js";
 
@@ -77,7 +78,13 @@ export class PendingWork implements StateJournal {
         : (entry?.length ?? 0) - (previous?.length ?? 0);
   }
 
-  send(record: TakenRecord): void {
+  send(output: TakenRecord): void {
+    // Several results may inherit the record id of one input.
+    const headers =
+      output.recordId === undefined
+        ? output.headers && headersOfCopy(output.headers)
+        : output.headers;
+    const record = headers === output.headers ? output : { ...output, headers };
     const bytes = RecordBatchBuilder.estimateBytes(record);
     if (this.#options.checkOutput?.(record, bytes) === false) {
       this.hasUncheckedOutput = true;

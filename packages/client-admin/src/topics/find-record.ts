@@ -1,0 +1,47 @@
+// Finds a record by its id. A key may have placed the record anywhere, so every partition is asked.
+
+import type { Duration } from "@millrace/client-core";
+import { MillraceError, type Offset, type TimestampMs } from "@millrace/protocol";
+import { recordIdProblem } from "@millrace/protocol/internal";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+
+/** The place of the record that has an id. */
+export interface FoundRecord {
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly timestamp: TimestampMs;
+}
+
+export async function findRecord(
+  context: AdminContext,
+  { recordId, topic }: { readonly topic: string; readonly recordId: string },
+  options: CallOptions<Duration>,
+): Promise<FoundRecord | undefined> {
+  const { client } = context;
+  const problem = recordIdProblem(recordId);
+  if (problem !== undefined) {
+    throw new MillraceError("INVALID_ARGUMENT", `recordId: ${problem}`);
+  }
+  return await call(context, options, async (attempt) => {
+    const { signal } = attempt;
+    // The cached metadata may lack partitions that another client added.
+    await client.metadata.refresh([topic], { signal });
+    const { partitions, topicId } = await client.metadata.topic(topic, { signal });
+    const searches = partitions.map(async ({ leaderId: nodeId, partition }) => {
+      if (nodeId < 0) {
+        throw new MillraceError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has no leader`);
+      }
+      const request = { topicId, partition, recordId };
+      const { body } = await client.request({ nodeId }, "findRecord", request, attempt);
+      return { partition, ...body };
+    });
+    // A partition that fails matters only if no other one has the record.
+    for (const search of await Promise.allSettled(searches)) {
+      if (search.status === "fulfilled" && search.value.offset >= 0) {
+        return search.value;
+      }
+    }
+    await Promise.all(searches);
+    return undefined;
+  });
+}
