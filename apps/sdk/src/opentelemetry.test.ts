@@ -325,3 +325,19 @@ describe("what a traced producer refuses", () => {
     expect(status.code).toBe(SpanStatusCode.ERROR);
   });
 });
+
+it("keeps a traced record's id, delay and expiry", async () => {
+  const producer = client.producer();
+  const record = { topic, value: "a", recordId: "a", ttlMs: 3_600_000 };
+  await producer.send(record);
+  expect((await producer.send(record)).duplicate).toBe(true);
+  for (const time of [{ delayMs: 3_600_000 }, { deliverAt: Date.now() + 3_600_000 }]) {
+    expect((await producer.send({ topic, value: "b", ...time })).offset).toBe(-1);
+  }
+  const expiries = [];
+  const consumer = client.consumer({ topics: topic, from: "earliest" });
+  for await (const each of consumer.records({ until: "end" })) {
+    expiries.push(each.header("__expires.at"));
+  }
+  expect(expiries).toEqual([expect.any(String)]);
+});

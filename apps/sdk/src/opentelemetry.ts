@@ -246,9 +246,12 @@ function readable(input: RecordsToSend): ProducerRecord<Duration>[] | undefined 
   try {
     const given = (Array.isArray(input) ? input : [input]) as readonly ProducerRecord<Duration>[];
     // Each member by name: a record may be an object of a class, with getters.
-    const records = given.map(({ topic, key, value, partition, headers, timestamp }) => {
+    const records = given.map((record) => {
+      const { topic, key, value, partition, headers, timestamp } = record;
+      const { recordId, deliverAt, delayMs, ttlMs } = record;
+      const times = { timestamp, deliverAt, delayMs, ttlMs };
       const copy = headers && [...headers];
-      return { topic, key, value, partition, headers: copy, timestamp };
+      return { topic, key, value, partition, headers: copy, recordId, ...times };
     });
     const fits = records.every(
       ({ headers = [], topic }) =>
