@@ -7,6 +7,11 @@ import {
   InputError,
   parseRecordLine,
 } from "@millrace/client-core/internal";
+import { recordIdProblem } from "@millrace/protocol/internal";
+
+export interface DecodedLine extends DecodedRecord {
+  readonly recordId?: string;
+}
 
 /** The parts of a record that are stored as JSON also when they are strings. */
 export type JsonParts = readonly ("key" | "value")[];
@@ -81,8 +86,9 @@ function headerList(headers: unknown): unknown {
  * other JSON becomes its source text; in `asJson` everything but null does.
  * @throws InputError
  */
-export function decodeLine(line: string, asJson: JsonParts): DecodedRecord {
-  const fields = { ...parseRecordLine(line) };
+export function decodeLine(line: string, asJson: JsonParts): DecodedLine {
+  const { recordId, ...rest } = parseRecordLine(line);
+  const fields: Record<string, unknown> = rest;
   for (const [name, text] of memberTexts(line)) {
     const json = fields[name];
     const isBytes = isObject(json) && Object.keys(json).join() === "base64";
@@ -93,5 +99,17 @@ export function decodeLine(line: string, asJson: JsonParts): DecodedRecord {
     }
   }
   const headers = headerList(fields["headers"]);
-  return decodeRecordObject({ ...withBytes(withBytes(fields, "key"), "value"), headers }, line);
+  const record = decodeRecordObject(
+    { ...withBytes(withBytes(fields, "key"), "value"), headers },
+    line,
+  );
+  return recordId === undefined ? record : { ...record, recordId: checkedId(recordId) };
+}
+
+function checkedId(json: unknown): string {
+  const problem = typeof json === "string" ? recordIdProblem(json) : "expected a string";
+  if (problem !== undefined) {
+    throw new InputError("malformed", `"recordId" is invalid: ${problem}.`);
+  }
+  return json as string;
 }

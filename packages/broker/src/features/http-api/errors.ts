@@ -16,6 +16,7 @@ const statuses: Partial<Record<ErrorName, number>> = {
   RECORD_LIST_TOO_LARGE: 413,
   CORRUPT_MESSAGE: 500,
   PARTITION_QUARANTINED: 503,
+  TOO_MANY_RECORD_IDS: 503,
 };
 
 const MAY_BE_STORED = 504;
@@ -37,7 +38,11 @@ export function sendResponse(sent: readonly Sent[]): HttpResponse {
           partition: outcome.partition,
           error: { ...problemOf(outcome.error), definite: provesNotAppended(outcome.error.code) },
         }
-      : { partition: outcome.partition, offset: outcome.offset },
+      : {
+          partition: outcome.partition,
+          offset: outcome.offset,
+          ...(outcome.isDuplicate && { duplicate: true }),
+        },
   );
   if (first === undefined) {
     const warning = sent.map((outcome) => "warning" in outcome && outcome.warning).find(Boolean);

@@ -55,6 +55,10 @@ function schemas(): Json {
     {
       partition: count,
       offset: count,
+      duplicate: {
+        type: "boolean",
+        description: "The topic had the record's id. Partition and offset are the first record's.",
+      },
       error: object(
         {
           ...problem,
@@ -89,7 +93,7 @@ function schemas(): Json {
     Sent: object(
       {
         records: list(outcome),
-        warning: { ...string, description: "Some records are older than the retention." },
+        warning: { ...string, description: "A problem that did not prevent the write." },
       },
       ["records"],
     ),
@@ -127,6 +131,13 @@ const send = (): Json => ({
       "With json, a line's string value keeps its quotes. With schema, the topic's latest schema validates and encodes the JSON.",
     ),
     query("message", string, "The Protobuf message for encoding=schema. Default: the first."),
+    {
+      name: "Idempotency-Key",
+      in: "header",
+      schema: string,
+      description:
+        "The record id, which the topic stores once within its window. A line of NDJSON gets KEY#LINE, unless it has a recordId.",
+    },
   ],
   requestBody: {
     description: "The value, byte for byte. In NDJSON each line is a record with at least a value.",

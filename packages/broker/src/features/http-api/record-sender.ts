@@ -10,28 +10,31 @@ import {
   RecordBatchBuilder,
   type ResponseOf,
 } from "@millrace/protocol";
-import { provesNotAppended } from "@millrace/protocol/internal";
+import { type Duplicates, decodeDuplicates, provesNotAppended } from "@millrace/protocol/internal";
 import { produceAt } from "../../handlers/records/forward-produce.js";
 import type { Call } from "../../requests/operation.js";
 import type { JsonEncoding } from "../registry/json-encoding.js";
 import { invalid } from "./parameters.js";
+import { RequestIds } from "./request-ids.js";
 import { encodedRecords } from "./schema-encoding.js";
-import type { SendRequest } from "./send-request.js";
+import type { SendRequest, SentRecord } from "./send-request.js";
 import type { HttpApiBroker } from "./services.js";
 import { assertPartition, byLeader, noLeader, topicNamed } from "./topic.js";
 
 /** The outcome of one record. */
 export type Sent = { readonly partition: number } & (
-  | { readonly offset: number; readonly warning: string | null }
+  | { readonly offset: number; readonly isDuplicate: boolean; readonly warning: string | null }
   | { readonly error: MillraceError }
 );
 
 interface Batch {
   readonly partition: number;
   readonly builder: RecordBatchBuilder;
+  /** The most bytes that record ids take in the batch. */
+  idBytes: number;
   bytes?: Uint8Array;
   /** The acknowledgement, or the last error. */
-  outcome?: Produced | MillraceError | undefined;
+  outcome?: Stored | MillraceError | undefined;
 }
 
 /** The time that a leader waits for its replicas. */
@@ -56,6 +59,7 @@ export class RecordSender {
    */
   async send(request: SendRequest, call: Call): Promise<Sent[]> {
     const topic = await topicNamed(this.#broker, request.topic);
+    const ids = new RequestIds(this.#broker, request);
     const nowMs = this.#broker.runtime.clock.nowMs();
     const steps = call.caller.steps();
     const choose = this.#partitioner(topic);
@@ -63,16 +67,23 @@ export class RecordSender {
     const places: { readonly batch: Batch; readonly offsetDelta: number }[] = [];
     let totalBytes = 0;
     for await (const record of this.#recordsOf(request, call)) {
-      const partition = choose(record);
+      const { addedBytes, headers, placement } = ids.identify(record);
+      const partition = choose({ partition: record.partition, key: record.key ?? placement });
       const batch = batches.get(partition) ?? {
         partition,
         builder: new RecordBatchBuilder({ initialBytes: 0 }),
+        idBytes: 0,
       };
       batches.set(partition, batch);
       totalBytes -= batch.builder.recordCount === 0 ? 0 : batch.builder.sizeBytes;
-      const offsetDelta = batch.builder.append({ ...record, timestamp: record.timestamp ?? nowMs });
+      const offsetDelta = batch.builder.append({
+        ...record,
+        headers,
+        timestamp: record.timestamp ?? nowMs,
+      });
       places.push({ batch, offsetDelta });
-      totalBytes += batch.builder.sizeBytes;
+      batch.idBytes += addedBytes;
+      totalBytes += batch.builder.sizeBytes - addedBytes;
       // A key or headers from the query are repeated in every record.
       if (totalBytes > this.#broker.maxFrameBytes()) {
         throw new MillraceError(
@@ -85,18 +96,38 @@ export class RecordSender {
     if (places.length === 0) {
       throw invalid('the body has no record: send one JSON object per line, such as {"value":"a"}');
     }
+    await this.#compressToFit(topic, batches.values());
     await this.#deliver(topic, [...batches.values()], call);
-    return places.map(({ batch: { outcome = noOutcome(), partition }, offsetDelta }) =>
-      isMillraceError(outcome)
-        ? { partition, error: outcome }
-        : { partition, offset: outcome.baseOffset + offsetDelta, warning: outcome.errorMessage },
-    );
+    return places.map(({ batch: { outcome = noOutcome(), partition }, offsetDelta }) => {
+      if (isMillraceError(outcome)) {
+        return { partition, error: outcome };
+      }
+      const first = outcome.duplicates?.get(offsetDelta);
+      return {
+        partition: first?.partition ?? partition,
+        offset: first?.offset ?? outcome.baseOffset + offsetDelta,
+        isDuplicate: first !== undefined,
+        warning: ids.warning ?? outcome.warning,
+      };
+    });
+  }
+
+  /** Compresses the batches that exceed the topic's limit only by their ids, which repeat one key. */
+  async #compressToFit({ name }: TopicImage, batches: Iterable<Batch>): Promise<void> {
+    const { partitions, runtime } = this.#broker;
+    for (const batch of batches) {
+      const { builder, idBytes } = batch;
+      const excess = idBytes === 0 ? 0 : builder.sizeBytes - partitions.maxBatchBytes(name);
+      if (excess > 0 && excess <= idBytes) {
+        batch.bytes = await builder.buildCompressed({ compute: runtime.compute, codec: "gzip" });
+      }
+    }
   }
 
   #recordsOf(
     request: SendRequest,
     { access, caller }: Call,
-  ): Iterable<DecodedRecord> | AsyncIterable<DecodedRecord> {
+  ): Iterable<SentRecord> | AsyncIterable<SentRecord> {
     const mayRead = (subject: string): boolean => access.may("read", "subject", subject);
     return request.encoding === "schema"
       ? encodedRecords(this.#encoding, request, { caller, mayRead })
@@ -104,7 +135,7 @@ export class RecordSender {
   }
 
   /** A request's records without a key go to one partition, so that they keep their order. */
-  #partitioner(topic: TopicImage): (record: DecodedRecord) => number {
+  #partitioner(topic: TopicImage): (record: Pick<DecodedRecord, "key" | "partition">) => number {
     const { partitions } = topic;
     let keyless: number | undefined;
     return ({ key, partition }) => {
@@ -153,7 +184,7 @@ export class RecordSender {
       batch.bytes ??= batch.builder.build({ compute });
       return { topicId, partition: batch.partition, bytes: batch.bytes };
     });
-    let outcomes: readonly (Produced | MillraceError)[];
+    let outcomes: readonly (Stored | MillraceError)[];
     try {
       outcomes =
         leader < 0
@@ -175,9 +206,19 @@ export class RecordSender {
 
 type Produced = ResponseOf<"produce">["partitions"][number];
 
-const outcomeOf = (produced: Produced): Produced | MillraceError =>
+interface Stored {
+  readonly baseOffset: number;
+  readonly duplicates: Duplicates | undefined;
+  readonly warning: string | null;
+}
+
+const outcomeOf = (produced: Produced): Stored | MillraceError =>
   produced.errorCode === 0
-    ? produced
+    ? {
+        baseOffset: produced.baseOffset,
+        duplicates: produced.duplicates ? decodeDuplicates(produced.duplicates) : undefined,
+        warning: produced.errorMessage,
+      }
     : new MillraceError(errorName(produced.errorCode), produced.errorMessage ?? undefined);
 
 const noOutcome = (): MillraceError => new MillraceError("PROTOCOL_VIOLATION");

@@ -6,10 +6,10 @@ import type { RecordHeader } from "@millrace/protocol";
 import { createTextDecoder } from "@millrace/runtime";
 import { isGzip } from "../../http/request-bodies.js";
 import type { RouteRequest } from "../../http/route.js";
-import { decodeLine, type JsonParts } from "./decode-line.js";
+import { type DecodedLine, decodeLine, type JsonParts } from "./decode-line.js";
 import { choiceIn, invalid, numberIn, refuseUnknown } from "./parameters.js";
 
-export interface SentRecord extends DecodedRecord {
+export interface SentRecord extends DecodedLine {
   /** The number of its line in NDJSON. */
   readonly line?: number;
 }
@@ -19,6 +19,9 @@ export interface SendRequest {
   readonly encoding: "text" | "json" | "schema";
   /** The Protobuf message for the encoding `schema`. */
   readonly message: string | undefined;
+  readonly idempotencyKey: Uint8Array | undefined;
+  /** Whether the body is NDJSON. */
+  readonly hasLines: boolean;
   /**
    * Parses the body step by step.
    * @throws MillraceError `INVALID_REQUEST`, with the number of a malformed line
@@ -56,10 +59,18 @@ export function decodeSend({ http, params, query }: RouteRequest, body: Uint8Arr
     headers: copiedHeaders(query.get("headers"), http.headers),
   };
   const topic = params["topic"] ?? "";
+  const hasLines = NDJSON.test(type);
+  // Some clients write the key as a quoted string.
+  const keyText = http.headers["idempotency-key"]?.replace(/^"([^"]*)"$/, "$1");
+  const idempotencyKey = keyText ? headerBytes(keyText) : undefined;
   const records: SendRequest["records"] = (asJson) =>
-    NDJSON.test(type) ? linesOf(body, asJson, single) : [single];
-  return { topic, encoding, message, records };
+    hasLines ? linesOf(body, asJson, single) : [single];
+  return { topic, encoding, message, idempotencyKey, hasLines, records };
 }
+
+/** HTTP servers read each byte of a header as one character. */
+const headerBytes = (text: string): Uint8Array =>
+  Uint8Array.from(text, (character) => character.charCodeAt(0));
 
 /** Returns the named HTTP headers as record headers. An absent header is left out. */
 function copiedHeaders(
@@ -73,11 +84,7 @@ function copiedHeaders(
   }
   return Object.entries(sent)
     .filter(([key]) => names.has(key))
-    .map(([key, text]) => ({
-      key,
-      // HTTP servers read each byte of a header as one character.
-      value: Uint8Array.from(text, (character) => character.charCodeAt(0)),
-    }));
+    .map(([key, text]) => ({ key, value: headerBytes(text) }));
 }
 
 /** @param defaults the key, partition and headers from the query */
@@ -104,7 +111,7 @@ function* linesOf(
 }
 
 /** Returns undefined for a blank line. */
-function recordOf(bytes: Uint8Array, number: number, asJson: JsonParts): DecodedRecord | undefined {
+function recordOf(bytes: Uint8Array, number: number, asJson: JsonParts): DecodedLine | undefined {
   let line: string;
   try {
     // This also removes a byte-order mark and a carriage return.

@@ -59,7 +59,7 @@ export async function produceAt(
     partition,
     recordsLength: bytes.length,
   }));
-  const request = { acks: ALL_REPLICAS, timeoutMs, partitions };
+  const request = { acks: ALL_REPLICAS, timeoutMs, partitions, deduplicate: true };
   const records = joined(targets.map(({ bytes }) => bytes));
   if (leader === broker.nodeId) {
     return (await produceHere(broker, request, { ...call, records })).body.partitions;

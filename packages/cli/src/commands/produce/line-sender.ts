@@ -19,11 +19,12 @@ export interface FailedLine {
   readonly isDefinite: boolean;
 }
 
-function sizeOf({ headers, key, value }: ByteRecord): number {
+function sizeOf({ headers, key, recordId, value }: ByteRecord): number {
+  const idBytes = recordId === undefined ? 0 : HEADER_FRAMING_BYTES + Buffer.byteLength(recordId);
   return headers.reduce(
     (bytes, header) =>
       bytes + HEADER_FRAMING_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0),
-    (key?.length ?? 0) + (value?.length ?? 0),
+    (key?.length ?? 0) + (value?.length ?? 0) + idBytes,
   );
 }
 
@@ -36,6 +37,8 @@ export class LineSender {
   #onDecided: (() => void) | undefined;
   handedIn = 0;
   acknowledged = 0;
+  /** The acknowledged records whose ids the topic had. */
+  duplicates = 0;
   /** The line of the last record that was handed to the producer. */
   lastLine = 0;
 
@@ -91,9 +94,10 @@ export class LineSender {
     this.lastLine = line;
     this.#inFlightBytes += bytes;
     this.#producer.send(record).then(
-      ({ partition }) => {
+      ({ duplicate, partition }) => {
         this.perPartition.set(partition, (this.perPartition.get(partition) ?? 0) + 1);
         this.acknowledged += 1;
+        this.duplicates += duplicate ? 1 : 0;
         this.#decided(bytes);
       },
       (error: unknown) => {

@@ -5,6 +5,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import type { ClusterClient, TopicMetadata } from "@millrace/client-core";
 import { quoteInput } from "@millrace/client-core/internal";
 import type { Producer } from "@millrace/client-producer";
+import { RECORD_ID_HEADER } from "@millrace/protocol/internal";
 import type { CompressionCodec } from "@millrace/runtime";
 import { Argument, Command, Option } from "commander";
 import { usageError } from "../../cli-error.js";
@@ -46,6 +47,7 @@ import {
   encodeAll,
   type RecordEncoder,
 } from "./record-encoding.js";
+import { recordIdOption, withRecordIds } from "./record-ids.js";
 import { addTimeOptions, createProducer, type TimeOptions } from "./record-times.js";
 import { type ProduceResult, printSummary } from "./summary.js";
 
@@ -57,6 +59,7 @@ interface ProduceOptions
     Omit<InputOptions, "topic"> {
   readonly acks: Acks;
   readonly compression: CompressionCodec;
+  readonly recordId?: string;
   readonly stream?: boolean;
   readonly interval: number;
   readonly max?: number;
@@ -152,7 +155,9 @@ function chooseSource(
     return (producer) => streamLogLines(context, { producer, record, intervalMs, max });
   }
   const isLines = (options.inputFormat ?? "lines") === "lines";
-  if (file === undefined && terminal.isInteractive && !options.json && isLines) {
+  const { recordId } = options;
+  const isTyped = file === undefined && terminal.isInteractive && !options.json && isLines;
+  if (isTyped && recordId === undefined) {
     return async (producer, _, encoder) => {
       await produceInteractively(context, producer, async (line) => {
         await encoder?.confirm();
@@ -165,11 +170,12 @@ function chooseSource(
   return async (producer, metadata, encoder) => {
     const sender = new LineSender(producer, metadata);
     const input = file?.createReadStream() ?? terminal.streams.stdin;
-    const plain = readInput(
+    const read = readInput(
       untilAborted(input, signal),
       { ...record, shapes: encoder?.shapes },
       note,
     );
+    const plain = recordId === undefined ? read : withRecordIds(read, recordId);
     const records =
       encoder === undefined ? plain : encodeAll(plain, encoder, { note, skipsBlank: isLines });
     await sendAll(context, sender, { records, max: options.max, note });
@@ -187,6 +193,9 @@ async function produce(
     throw usageError("--stream makes up its lines; it takes no --file and no --input-format.");
   }
   checkInputOptions({ ...options, topic });
+  if (options.headers?.some(({ key }) => key === RECORD_ID_HEADER)) {
+    throw usageError(`--headers cannot set ${RECORD_ID_HEADER}.`, "Use --record-id.");
+  }
   for (const { key } of options.headers?.filter(({ value }) => value === null) ?? []) {
     noteOf(context, options)(`the header ${quoteInput(key)} has no value.`);
   }
@@ -237,8 +246,12 @@ async function produceFrom(
   if (result !== undefined) {
     const seconds = (performance.now() - startedMs) / 1000;
     // Named one by one: a sender's are getters, which do not spread.
-    const { acknowledged, failed = 0, perPartition } = result;
-    printSummary(context, { topic, acknowledged, failed, perPartition, seconds }, options);
+    const { acknowledged, duplicates = 0, failed = 0, perPartition } = result;
+    printSummary(
+      context,
+      { topic, acknowledged, duplicates, failed, perPartition, seconds },
+      options,
+    );
   }
 }
 
@@ -280,6 +293,7 @@ export function produceCommand(context: CommandContext): Command {
         .default("all" as Acks, "all"),
     )
     .addOption(compressionOption())
+    .addOption(recordIdOption())
     .option("--stream", "send made-up log lines until Ctrl-C, which ends it with exit code 0")
     .addOption(
       new Option("--interval <duration>", "pause between the lines of --stream")
@@ -294,6 +308,7 @@ export function produceCommand(context: CommandContext): Command {
     "echo '42:paid' | millrace produce orders -k : --compression gzip",
     "millrace produce orders --file orders.csv -i csv --key-column id",
     "millrace consume orders --json | millrace produce copy -i records",
+    "millrace produce orders --file orders.jsonl --record-id 'order-{value.id}'",
     "echo 'remind me' | millrace produce emails --delay 2h",
     "millrace produce greetings      # type lines; exit ends",
     "millrace produce greetings --stream --interval 1s",

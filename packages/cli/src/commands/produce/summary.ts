@@ -8,6 +8,7 @@ import type { TimeOptions } from "./record-times.js";
 export interface ProduceResult {
   readonly topic: string;
   readonly acknowledged: number;
+  readonly duplicates?: number;
   readonly failed?: number;
   readonly perPartition: ReadonlyMap<number, number>;
   readonly seconds: number;
@@ -16,14 +17,21 @@ export interface ProduceResult {
 export function printSummary(
   context: CommandContext,
   result: ProduceResult,
-  options: TimeOptions & { readonly json?: boolean; readonly acks?: number | string },
+  options: TimeOptions & {
+    readonly json?: boolean;
+    readonly recordId?: string;
+    readonly acks?: number | string;
+  },
 ): void {
   const { terminal } = context;
-  const { acknowledged, failed = 0, perPartition, seconds, topic } = result;
+  const { acknowledged, duplicates = 0, failed = 0, perPartition, seconds, topic } = result;
   if (options.json) {
     const partitions = Object.fromEntries(perPartition);
     const rounded = Number(seconds.toFixed(3));
-    terminal.out(jsonLine({ topic, records: acknowledged, failed, seconds: rounded, partitions }));
+    const ofIds = options.recordId !== undefined && { duplicates };
+    terminal.out(
+      jsonLine({ topic, records: acknowledged, failed, ...ofIds, seconds: rounded, partitions }),
+    );
     return;
   }
   if (context.signal.aborted && terminal.showsProgress) {
@@ -33,9 +41,10 @@ export function printSummary(
   const rate = formatCount(acknowledged / Math.max(seconds, 0.001));
   const where = perPartition.size === 0 ? "" : `, in ${counted(perPartition.size, "partition")}`;
   const losses = failed === 0 ? "" : `; ${formatCount(failed)} failed`;
+  const repeats = duplicates === 0 ? "" : `; ${counted(duplicates, "duplicate")} not stored again`;
   const outcome = options.acks === 0 ? "sent without acknowledgement" : "acknowledged";
   terminal.note(
-    `${counted(acknowledged, "record")} ${outcome} in ${formatMs(seconds * 1000)} (${rate}/s)${where}${losses}`,
+    `${counted(acknowledged, "record")} ${outcome} in ${formatMs(seconds * 1000)} (${rate}/s)${where}${repeats}${losses}`,
   );
   if (acknowledged > 0 && (options.delay ?? options.deliverAt) !== undefined) {
     terminal.note(`Delivery is delayed. For the times and ids: millrace scheduled list ${topic}`);

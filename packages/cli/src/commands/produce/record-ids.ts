@@ -1,0 +1,85 @@
+// `produce --record-id`: a template that gives each record its id.
+
+import { isUtf8 } from "node:buffer";
+import { recordIdProblem } from "@millrace/protocol/internal";
+import { InvalidArgumentError, Option } from "commander";
+import { type InputRecord, lineError } from "./input-line.js";
+
+const PLACEHOLDER = /\{([^{}]*)\}/g;
+const KNOWN = /^(line|key|value|(value|header)\..+)$/;
+const CHOICES = "{key}, {value}, {value.FIELD}, {header.NAME} or {line}";
+
+function parseTemplate(template: string): string {
+  for (const [placeholder, name = ""] of template.matchAll(PLACEHOLDER)) {
+    if (!KNOWN.test(name)) {
+      throw new InvalidArgumentError(`Expected ${CHOICES}, not ${placeholder}.`);
+    }
+  }
+  return template;
+}
+
+export const recordIdOption = (): Option =>
+  new Option("--record-id <id>", `store each id once; it may contain ${CHOICES}`)
+    .argParser(parseTemplate)
+    .conflicts("stream");
+
+const textOf = (bytes: Uint8Array | null | undefined): string | undefined =>
+  bytes && isUtf8(bytes) ? Buffer.from(bytes).toString() : undefined;
+
+function fieldOf(json: string, path: readonly string[]): string | undefined {
+  let field: unknown;
+  try {
+    field = JSON.parse(json);
+  } catch {
+    return undefined;
+  }
+  for (const name of path) {
+    field = typeof field === "object" && field !== null ? Reflect.get(field, name) : undefined;
+  }
+  // Parsing rounds larger numbers, which would give different records one id.
+  return typeof field === "string" || Number.isSafeInteger(field) ? String(field) : undefined;
+}
+
+function partOf({ line, record }: InputRecord, name: string): string | undefined {
+  const [part, ...path] = name.split(".");
+  switch (part) {
+    case "line":
+      return String(line);
+    case "key":
+      return textOf(record.key);
+    case "header":
+      return textOf(record.headers.findLast(({ key }) => key === path.join("."))?.value);
+    default:
+      return path.length === 0 ? textOf(record.value) : fieldOf(textOf(record.value) ?? "", path);
+  }
+}
+
+/** @throws CliError that names the first line without a valid id */
+export async function* withRecordIds(
+  inputs: AsyncIterable<InputRecord>,
+  template: string,
+): AsyncGenerator<InputRecord> {
+  const isConstant = template.search(PLACEHOLDER) < 0;
+  let isFirst = true;
+  for await (const input of inputs) {
+    const { line, record } = input;
+    if (isConstant && !isFirst) {
+      const hint = `Put ${CHOICES} into --record-id.`;
+      throw lineError(line, "The record would have the first record's id, and be dropped.", hint);
+    }
+    isFirst = false;
+    const recordId = template.replace(PLACEHOLDER, (placeholder, name: string) => {
+      const part = partOf(input, name);
+      if (part === undefined || part === "") {
+        const hint = "It must be text in UTF-8, or a whole number of at most 15 digits.";
+        throw lineError(line, `The record has no ${placeholder} for its id.`, hint);
+      }
+      return part;
+    });
+    const problem = recordIdProblem(recordId);
+    if (problem !== undefined) {
+      throw lineError(line, `The record id is invalid: ${problem}.`);
+    }
+    yield { line, record: { ...record, recordId } };
+  }
+}
