@@ -73,6 +73,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Backups fail or are overdue; millrace cluster health has the cause"
+      - alert: MillraceRecordIdsNearLimit
+        expr: millrace_record_ids > 0.8 * millrace_record_ids_limit
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} will soon refuse record ids; raise deduplication.ids.max, or shorten the windows"
       - alert: MillraceMirrorFailing
         expr: max by (mirror, cause) (millrace_mirror_problems) > 0
         for: 1m

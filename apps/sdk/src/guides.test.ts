@@ -35,6 +35,7 @@ function examplesIn(path: string): Example[] {
 
 const guides = [
   "producing",
+  "record-ids",
   "consuming",
   "ways-to-consume",
   "retries",
