@@ -11,7 +11,7 @@ export interface Schedule {
   /** The id of the schedule's topic; undefined while there is none. */
   topicId(): TopicId | undefined;
   /** @throws MillraceError why the batch of envelopes is refused as a whole */
-  check(batch: Uint8Array, access: Access): Promise<void>;
+  check(batch: Uint8Array, access: Access, partition: number): Promise<void>;
   /** Returns the schedulers that run on this broker. */
   schedulers(): readonly CutScheduler[];
 }

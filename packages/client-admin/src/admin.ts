@@ -28,6 +28,7 @@ import {
   restoreTopic,
 } from "./features/restore-topic.js";
 import { ScheduledAdmin } from "./features/scheduled.js";
+import { ScheduleAdmin } from "./features/schedules.js";
 import * as progress from "./groups/group-progress.js";
 import * as groups from "./groups/groups.js";
 import { describeQueue, type QueuePartition } from "./groups/queues.js";
@@ -54,6 +55,8 @@ export class Admin implements AsyncDisposable {
   readonly quotas = new QuotaAdmin(() => this.#open);
   readonly transactions = new TransactionAdmin(() => this.#open);
   readonly scheduled = new ScheduledAdmin(() => this.#open);
+  /** Records that repeat by a cron expression or at an interval. */
+  readonly schedules = new ScheduleAdmin(() => this.#open);
   readonly #context: AdminContext;
   readonly #ownsClient: boolean;
   #closed: Promise<void> | undefined;

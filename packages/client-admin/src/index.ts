@@ -52,6 +52,8 @@ export type {
   ScheduledRecord,
   ScheduledRecords,
 } from "./features/scheduled.js";
+export type { DeliveryTime, ScheduledName } from "./features/scheduled-changes.js";
+export type { NewSchedule, ScheduleAdmin, ScheduleListing } from "./features/schedules.js";
 // Consumer groups
 export type {
   GroupLag,

@@ -20,7 +20,11 @@ import {
 } from "./partitions/offset-query.js";
 import type { PartitionState } from "./partitions/partition-state.js";
 import type { StartPosition } from "./partitions/start-lookup.js";
-import type { RecordHandler, TransactionHandler } from "./processing/record-handler.js";
+import type {
+  RecordHandler,
+  RecordTransactionScope,
+  TransactionHandler,
+} from "./processing/record-handler.js";
 import type { RunOptions, TransactionalRunOptions } from "./processing/run-options.js";
 import { BatchIteration, RecordIteration } from "./reading/iterators.js";
 
@@ -74,10 +78,13 @@ export class Consumer implements AsyncIterable<ConsumerRecord>, AsyncDisposable 
    * @throws MillraceError `INVALID_CONFIG_VALUE`, `INVALID_ARGUMENT` while a loop is under way,
    *   what ends a loop
    */
-  run(handler: TransactionHandler, options: TransactionalRunOptions<Duration>): Promise<void>;
+  run(
+    handler: TransactionHandler<RecordTransactionScope>,
+    options: TransactionalRunOptions<Duration>,
+  ): Promise<void>;
   run(handler: RecordHandler, options?: RunOptions<Duration>): Promise<void>;
   async run(
-    handler: RecordHandler | TransactionHandler,
+    handler: RecordHandler | TransactionHandler<RecordTransactionScope>,
     options: RunOptions<Duration> = {},
   ): Promise<void> {
     await this.#core.run(handler as RecordHandler, options);

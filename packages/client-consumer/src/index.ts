@@ -46,6 +46,7 @@ export type {
   RecordContext,
   RecordHandler,
   RecordTransaction,
+  RecordTransactionScope,
   TransactionHandler,
 } from "./processing/record-handler.js";
 export type { ResultsOutlet, TransactionalReader } from "./processing/results-outlet.js";

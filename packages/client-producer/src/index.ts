@@ -22,4 +22,8 @@ export type {
 export type { ProducerMetrics } from "./producer-metrics.js";
 export type { ProducerRecord, RecordMetadata } from "./producer-record.js";
 export type { ProducerHealth, StalledDelivery } from "./sending/delivery-health.js";
-export type { Transaction, TransactionOptions } from "./transactions/transactions.js";
+export type {
+  Transaction,
+  TransactionOptions,
+  TransactionScope,
+} from "./transactions/transactions.js";

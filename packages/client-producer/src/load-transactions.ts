@@ -3,7 +3,11 @@
 import type { Duration } from "@millrace/client-core";
 import type { ClusterPort } from "./cluster-port.js";
 import type { GroupReader, GroupResults } from "./transactions/group-results.js";
-import type { Transaction, TransactionOptions, Transactions } from "./transactions/transactions.js";
+import type {
+  TransactionOptions,
+  TransactionScope,
+  Transactions,
+} from "./transactions/transactions.js";
 
 /** As `Transactions`. */
 export class LateTransactions {
@@ -16,7 +20,7 @@ export class LateTransactions {
   }
 
   async run<T>(
-    callback: (transaction: Transaction) => T | Promise<T>,
+    callback: (transaction: TransactionScope) => T | Promise<T>,
     options?: TransactionOptions<Duration>,
   ): Promise<T> {
     return await (await this.#loaded).run(callback, options);

@@ -191,6 +191,9 @@ export class Producer implements AsyncDisposable {
             }),
         ),
       );
+      if (this.#delayed !== undefined) {
+        await this.#delayed.whenConfirmed();
+      }
     } finally {
       this.#flushes--;
     }

@@ -18,6 +18,7 @@ import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
 import * as recordIds from "./messages/record-ids.js";
 import * as replicas from "./messages/replicas.js";
+import * as schedules from "./messages/schedules.js";
 import * as scheduling from "./messages/scheduling.js";
 import * as registry from "./messages/schema-registry.js";
 import * as stats from "./messages/stats.js";
@@ -227,6 +228,32 @@ export const apis = {
     1057,
     scheduling.cancelScheduledRequest,
     scheduling.cancelScheduledResponse,
+  ),
+  findScheduled: forClients(
+    1110,
+    scheduling.findScheduledRequest,
+    scheduling.findScheduledResponse,
+  ),
+  confirmScheduled: forClients(
+    1111,
+    scheduling.confirmScheduledRequest,
+    scheduling.confirmScheduledResponse,
+  ),
+  changeScheduled: forClients(
+    1112,
+    scheduling.changeScheduledRequest,
+    scheduling.changeScheduledResponse,
+  ),
+  upsertSchedule: forClients(
+    1113,
+    schedules.upsertScheduleRequest,
+    schedules.upsertScheduleResponse,
+  ),
+  listSchedules: forClients(1114, schedules.listSchedulesRequest, schedules.listSchedulesResponse),
+  deleteSchedule: forClients(
+    1115,
+    schedules.deleteScheduleRequest,
+    schedules.deleteScheduleResponse,
   ),
   describeBackups: forClients(
     1070,

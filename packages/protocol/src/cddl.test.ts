@@ -34,6 +34,7 @@ import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
 import * as recordIds from "./messages/record-ids.js";
 import * as replicas from "./messages/replicas.js";
+import * as schedules from "./messages/schedules.js";
 import * as scheduling from "./messages/scheduling.js";
 import * as schemaRegistry from "./messages/schema-registry.js";
 import * as stats from "./messages/stats.js";
@@ -97,6 +98,7 @@ function modules(): MessageModule[] {
     groups,
     queues,
     scheduling,
+    schedules,
     configs,
     cluster,
     replicas,

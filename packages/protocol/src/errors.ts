@@ -225,6 +225,10 @@ export const wireErrors = {
     1101,
     "The broker's index of record ids is full; raise deduplication.ids.max, or shorten the window.",
   ),
+  INVALID_SCHEDULE: row(
+    1110,
+    "The schedule's cron expression, time zone, interval or header is invalid.",
+  ),
 } as const satisfies Record<string, WireErrorRow>;
 
 /** Errors of a client's own, never on the wire. */

@@ -1,12 +1,16 @@
 // The envelope in which a delayed record waits in `__millrace_scheduled`. Its key is described in
 // schedule-id.ts, its headers are the record's own, and its value has this layout (big-endian):
 //
-//    0  version    uint8, 0       21  isDelay    uint8        30  keyLength    int32, -1: null
+//    0  version    uint8          21  isDelay    uint8        30  keyLength    int32, -1: null
 //    1  topicId    16 bytes       22  timeMs     int64        34  valueLength  int32, -1: null
 //   17  partition  int32                                      38  key, value
+//
+// Version 0 ends there. Version 1 goes on with a label in CBOR.
 
 import { readInt32, readInt64, writeInt32, writeInt64 } from "./big-endian.js";
-import { ProtocolError } from "./errors.js";
+import { checkedItem, encodeCbor } from "./cbor/codec.js";
+import { type EnvelopeLabel, envelopeLabel } from "./envelope-label.js";
+import { ProtocolError, reasonOf } from "./errors.js";
 import type { TimestampMs, TopicId } from "./ids.js";
 import { uuidFromBytes, uuidToBytes } from "./uuid.js";
 
@@ -32,12 +36,16 @@ export interface Envelope {
   readonly timeMs: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
+  readonly label?: EnvelopeLabel | undefined;
 }
 
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
   const { key, value } = envelope;
   const valueAt = CONTENT_AT + (key?.length ?? 0);
-  const bytes = new Uint8Array(valueAt + (value?.length ?? 0));
+  const labelAt = valueAt + (value?.length ?? 0);
+  const label = envelope.label && encodeCbor(envelope.label, envelopeLabel);
+  const bytes = new Uint8Array(labelAt + (label?.length ?? 0));
+  bytes[0] = label === undefined ? 0 : 1;
   bytes.set(uuidToBytes(envelope.topicId), TOPIC_ID_AT);
   writeInt32(bytes, PARTITION_AT, envelope.partition);
   bytes[IS_DELAY_AT] = Number(envelope.isDelay);
@@ -46,6 +54,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
   writeInt32(bytes, VALUE_LENGTH_AT, value?.length ?? -1);
   bytes.set(key ?? [], CONTENT_AT);
   bytes.set(value ?? [], valueAt);
+  bytes.set(label ?? [], labelAt);
   return bytes;
 }
 
@@ -58,11 +67,13 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   const valueLength = readInt32(bytes, VALUE_LENGTH_AT);
   const valueAt = CONTENT_AT + Math.max(0, keyLength);
   const timeMs = readInt64(bytes, TIME_AT);
-  const isWhole = bytes.length === valueAt + Math.max(0, valueLength);
-  if (bytes[0] !== 0 || !isWhole || !Number.isSafeInteger(timeMs)) {
+  const labelAt = valueAt + Math.max(0, valueLength);
+  const hasLabel = bytes[0] === 1;
+  const isWhole = hasLabel ? bytes.length > labelAt : bytes[0] === 0 && bytes.length === labelAt;
+  if (!isWhole || !Number.isSafeInteger(timeMs)) {
     throw new ProtocolError(
       "INVALID_RECORD",
-      "the value is no version 0 envelope of a delayed record",
+      "the value is no version 0 or 1 envelope of a delayed record",
     );
   }
   return {
@@ -71,8 +82,20 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
     isDelay: bytes[IS_DELAY_AT] !== 0,
     timeMs,
     key: keyLength < 0 ? null : bytes.subarray(CONTENT_AT, valueAt),
-    value: valueLength < 0 ? null : bytes.subarray(valueAt),
+    value: valueLength < 0 ? null : bytes.subarray(valueAt, labelAt),
+    label: hasLabel ? decodeLabel(bytes.subarray(labelAt)) : undefined,
   };
+}
+
+function decodeLabel(bytes: Uint8Array): EnvelopeLabel {
+  try {
+    return checkedItem(bytes).as(envelopeLabel, "label");
+  } catch (error) {
+    throw new ProtocolError(
+      "INVALID_RECORD",
+      `the label of a delayed record is malformed: ${reasonOf(error)}`,
+    );
+  }
 }
 
 /** Returns the time of delivery of an envelope that the broker appended at `appendedAtMs`. */

@@ -12,7 +12,7 @@ import type {
   PartitionLag,
   PartitionOffset,
   RecordContext,
-  RecordTransaction,
+  RecordTransactionScope,
   RunOptions,
   StartPosition,
   TransactionalRunOptions,
@@ -137,7 +137,7 @@ export class TypedConsumer<Key, Value>
    * `onInvalid`.
    */
   run(
-    handler: (record: TypedRecord<Key, Value>, tx: RecordTransaction) => unknown,
+    handler: (record: TypedRecord<Key, Value>, tx: RecordTransactionScope) => unknown,
     options: TransactionalRunOptions<Duration>,
   ): Promise<void>;
   run(
@@ -145,7 +145,7 @@ export class TypedConsumer<Key, Value>
     options?: RunOptions<Duration>,
   ): Promise<void>;
   run(
-    handler: (record: TypedRecord<Key, Value>, context: RecordTransaction) => unknown,
+    handler: (record: TypedRecord<Key, Value>, context: RecordTransactionScope) => unknown,
     options?: RunOptions<Duration>,
   ): Promise<void> {
     if (typeof handler !== "function") {
@@ -156,7 +156,7 @@ export class TypedConsumer<Key, Value>
       const typed = await readTyped(record, this.#how);
       if (typed !== undefined) {
         // It has a `send` in each run, which throws where there is no transaction.
-        await handler(typed, context as RecordTransaction);
+        await handler(typed, context as RecordTransactionScope);
       }
     };
     return this.untyped.run(work, options);

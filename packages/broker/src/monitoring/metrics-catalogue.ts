@@ -97,6 +97,10 @@ export const metricsCatalogue = {
     "Partitions in which a queue hands out no new record, because too many are running or delayed.",
   ),
   millrace_queue_records_total: counter("Records of queues in partitions led here, by outcome."),
+  millrace_schedules: gauge("Schedules that this broker keeps."),
+  millrace_schedule_runs_total: counter(
+    "Runs of schedules, by outcome: started, or merged into a run that cannot reach its topic.",
+  ),
   millrace_scheduled_records: gauge("Delayed records that wait on this broker, by topic."),
   millrace_scheduled_overdue_seconds: gauge("How late the oldest undelivered delayed record is."),
   millrace_scheduled_records_total: counter("Delayed records that ended here, by outcome."),

@@ -181,6 +181,24 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   prepareSchedule: ({ topicId }) => ({ topicId }),
   listScheduled: ({ topicId }) => ({ partition: 0, topicId, after: null, limit: 1 }),
   cancelScheduled: () => ({ partition: 0, offset: 0, token: null }),
+  findScheduled: ({ topicId }) => ({ topicId, recordId: "x" }),
+  confirmScheduled: ({ topicId }) => ({ partition: 0, topicId, recordIds: ["x"] }),
+  changeScheduled: ({ topicId }) => ({
+    partition: 0,
+    id: null,
+    name: { topicId, recordId: "x" },
+    time: null,
+  }),
+  upsertSchedule: ({ topicId }) => ({
+    id: "x",
+    topicId,
+    recurrence: { everyMs: 1e9 },
+    key: null,
+    value: null,
+    headers: [],
+  }),
+  listSchedules: () => ({ partition: 0, after: "" }),
+  deleteSchedule: () => ({ id: "none" }),
   consumerGroupDescribe: () => ({ groupIds: [GROUP] }),
   deleteGroups: () => ({ groupIds: [GROUP] }),
   createTopics: () => ({
@@ -718,9 +736,12 @@ describe("the declarations of the operations", () => {
         .map(([name]) => name);
     // The request that `schemaRegistry` carries runs an operation with its own permission.
     // `cancelScheduled` checks the topic of the record that it finds; see scheduling.test.ts.
+    // `deleteSchedule` and `listSchedules` do the same for schedules.
     // `readMirrorCut` needs the random id of a cut, and leaves out what the ACLs hide.
     expect(unguarded(nativeOperations).sort()).toEqual([
       "cancelScheduled",
+      "deleteSchedule",
+      "listSchedules",
       "readMirrorCut",
       "schemaRegistry",
     ]);

@@ -2,7 +2,6 @@
 
 import type { Duration } from "@millrace/client-core";
 import {
-  errorFromItem,
   integerFrom,
   type OptionTable,
   optional,
@@ -11,21 +10,28 @@ import {
   textOf,
   withDefault,
 } from "@millrace/client-core";
-import { MillraceError, type NodeId, type TimestampMs } from "@millrace/protocol";
-import {
-  LISTED_SCHEDULED_MAX,
-  parseScheduleId,
-  SCHEDULED_TOPIC,
-  scheduleIdOf,
-} from "@millrace/protocol/internal";
+import type { ResponseOf, TimestampMs } from "@millrace/protocol";
+import { LISTED_SCHEDULED_MAX, parseScheduleId, scheduleIdOf } from "@millrace/protocol/internal";
 import { callOptions } from "../arguments.js";
 import { readCallOptions } from "../calls/call-options.js";
-import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/item-outcomes.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { currentTopicId, leaderOf, leading, scheduleLeaders } from "./schedule-leaders.js";
+import {
+  changeRecord,
+  type DeliveryTime,
+  isId,
+  readRecord,
+  readTime,
+  type ScheduledName,
+  scheduledName,
+} from "./scheduled-changes.js";
 
 /** A delayed record that waits for its time. */
 export interface ScheduledRecord {
-  /** The id that `send` returned. After a switch-over it differs, and both ids name the record. */
+  /** The id that `send` returned. After a switch-over or `reschedule` it differs, and both are valid. */
   readonly id: string;
+  /** The id that its sender gave it, if any. */
+  readonly recordId?: string | undefined;
   readonly topic: string;
   readonly partition: number;
   /** Milliseconds since 1970. */
@@ -56,13 +62,6 @@ export interface ListScheduledOptions<Time = number> extends CallOptions<Time> {
   readonly after?: Pick<ScheduledRecord, "deliverAt" | "id"> | undefined;
 }
 
-const isId = (value: unknown): boolean =>
-  typeof value === "string" && parseScheduleId(value) !== undefined;
-const scheduleId = rule<string>(
-  'the id of a delayed record, such as "2-17-9f86d081884c7d65"',
-  isId,
-);
-
 const listOptions = {
   ...callOptions,
   topic: optional(textOf("a topic's name")),
@@ -74,33 +73,6 @@ const listOptions = {
     }),
   ),
 } satisfies OptionTable<ListScheduledOptions<Duration>>;
-
-/** Returns the leader of each partition of the schedule; none before the first delayed record. */
-async function scheduleLeaders({ client }: AdminContext, attempt: Attempt): Promise<NodeId[]> {
-  const request = { topics: [SCHEDULED_TOPIC], topicIds: [] };
-  const [topic] = (await client.request("any", "metadata", request, attempt)).body.topics;
-  if (topic !== undefined && topic.errorCode !== 0) {
-    const error = errorFromItem({ errorCode: topic.errorCode, errorMessage: null });
-    // The topic is visible to every user once it exists.
-    if (
-      error.code !== "UNKNOWN_TOPIC_OR_PARTITION" &&
-      error.code !== "TOPIC_AUTHORIZATION_FAILED"
-    ) {
-      throw error;
-    }
-  }
-  return topic?.partitions.map(({ leaderId }) => leaderId) ?? [];
-}
-
-function leading(nodeId: NodeId): { readonly nodeId: NodeId } {
-  if (nodeId < 0) {
-    throw new MillraceError(
-      "LEADER_NOT_AVAILABLE",
-      `a partition of ${SCHEDULED_TOPIC} has no leader`,
-    );
-  }
-  return { nodeId };
-}
 
 /** Equal times are ordered by the partition of the schedule, then by offset. */
 function cursorIn(partition: number, after: ListScheduledOptions<Duration>["after"]) {
@@ -115,7 +87,18 @@ function cursorIn(partition: number, after: ListScheduledOptions<Duration>["afte
   };
 }
 
-/** Lists and cancels delayed records. */
+function recordOf(
+  partition: number,
+  { offset, recordId, token, ...record }: ResponseOf<"listScheduled">["records"][number],
+): ScheduledRecord {
+  return {
+    id: scheduleIdOf({ partition, offset, token }),
+    ...(recordId !== "" && { recordId }),
+    ...record,
+  };
+}
+
+/** Finds, cancels and reschedules delayed records. */
 export class ScheduledAdmin {
   readonly #context: () => AdminContext;
 
@@ -132,11 +115,7 @@ export class ScheduledAdmin {
     const { client } = context;
     const { after, limit, topic, ...rest } = readCallOptions(context, options, listOptions);
     const pages = await call(context, rest, async (attempt) => {
-      if (topic !== undefined) {
-        // The topic may have been created again since its id was cached.
-        await client.metadata.refresh([topic], attempt);
-      }
-      const topicId = topic === undefined ? null : (await client.metadata.topic(topic)).topicId;
+      const topicId = topic === undefined ? null : await currentTopicId(context, topic, attempt);
       const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
         const request = { partition, topicId, after: cursorIn(partition, after), limit };
         return (await client.request(leading(nodeId), "listScheduled", request, attempt)).body;
@@ -150,12 +129,31 @@ export class ScheduledAdmin {
       }
     }
     const records = pages.flatMap((page, partition) =>
-      page.records.map(({ offset, token, ...record }) => ({
-        id: scheduleIdOf({ partition, offset, token }),
-        ...record,
-      })),
+      page.records.map((record) => recordOf(partition, record)),
     );
     return { records: records.sort((a, b) => a.deliverAt - b.deliverAt).slice(0, limit), counts };
+  }
+
+  /**
+   * Returns the delayed record that waits under a record id. `findRecord` finds a delivered one.
+   * @throws MillraceError `UNKNOWN_TOPIC_OR_PARTITION`, `TOPIC_AUTHORIZATION_FAILED`, ...
+   */
+  async get(
+    name: ScheduledName,
+    options: CallOptions<Duration> = {},
+  ): Promise<ScheduledRecord | undefined> {
+    const { recordId, topic } = readArgument(name, "record", scheduledName);
+    const context = this.#context();
+    return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
+      const request = { topicId: await currentTopicId(context, topic, attempt), recordId };
+      const leader = await leaderOf(context, recordId, attempt);
+      if (leader === undefined) {
+        return undefined;
+      }
+      const { record } = (await context.client.request(leader, "findScheduled", request, attempt))
+        .body;
+      return record === null ? undefined : recordOf(leader.partition, record);
+    });
   }
 
   /**
@@ -164,43 +162,24 @@ export class ScheduledAdmin {
    * @throws MillraceError `TOPIC_AUTHORIZATION_FAILED` without the permission to write its topic;
    *   `REQUEST_TIMED_OUT` if a response was lost and the record is gone, so that its fate is unknown
    */
-  async cancel(id: string, options: CallOptions<Duration> = {}): Promise<boolean> {
-    const place = parseScheduleId(readArgument(id, "id", scheduleId)) ?? {
-      partition: 0,
-      offset: 0,
-      token: "",
-    };
+  async cancel(id: ScheduledName | string, options: CallOptions<Duration> = {}): Promise<boolean> {
+    const change = { record: readRecord(id), time: null };
     const context = this.#context();
-    let isInDoubt = false;
-    const isCancelled = await call(
-      context,
-      readCallOptions(context, options, callOptions),
-      async (attempt) => {
-        const nodeId = (await scheduleLeaders(context, attempt))[place.partition];
-        if (nodeId === undefined) {
-          return false;
-        }
-        const leader = leading(nodeId);
-        try {
-          return (await context.client.request(leader, "cancelScheduled", place, attempt)).body
-            .isCancelled;
-        } catch (error) {
-          isInDoubt ||= !withoutEffect.has((error as MillraceError).code);
-          throw error;
-        }
-      },
-    );
-    if (isInDoubt && !isCancelled) {
-      const message = `a response was lost: the delayed record ${id} is either cancelled or delivered`;
-      throw new MillraceError("REQUEST_TIMED_OUT", message, { retriable: false });
-    }
-    return isCancelled;
+    return await changeRecord(context, change, readCallOptions(context, options, callOptions));
+  }
+
+  /**
+   * Gives a delayed record another time. Its ids stay valid. Resolves to false if its delivery has
+   * begun, or no such record waits.
+   * @throws MillraceError as `cancel`
+   */
+  async reschedule(
+    id: ScheduledName | string,
+    time: DeliveryTime<Duration>,
+    options: CallOptions<Duration> = {},
+  ): Promise<boolean> {
+    const change = { record: readRecord(id), time: readTime(time) };
+    const context = this.#context();
+    return await changeRecord(context, change, readCallOptions(context, options, callOptions));
   }
 }
-
-/** The errors of an attempt to cancel that certainly changed nothing. */
-const withoutEffect = new Set([
-  "CONNECTION_FAILED",
-  "LEADER_NOT_AVAILABLE",
-  "OFFSET_NOT_AVAILABLE",
-]);

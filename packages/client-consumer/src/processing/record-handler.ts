@@ -41,10 +41,23 @@ export interface RecordTransaction extends RecordContext {
    */
   readonly send: Send;
 }
+
+/** A `RecordTransaction` that also cancels delayed records. */
+export interface RecordTransactionScope extends RecordTransaction {
+  /**
+   * Cancels the delayed record with this id when the transaction commits, unless its delivery has
+   * begun by then. A later `send` in the transaction may use the id again.
+   */
+  readonly cancel: Cancel;
+}
+export type Cancel = (record: { readonly topic: string; readonly recordId: string }) => void;
 export type Send = (record: ProducerRecord<Duration>) => void;
 
 /** Called for each record of a transactional run; what it returns is awaited. */
-export type TransactionHandler = (record: ConsumerRecord, tx: RecordTransaction) => unknown;
+export type TransactionHandler<Scope = RecordTransaction> = (
+  record: ConsumerRecord,
+  tx: Scope,
+) => unknown;
 
 /** Called for each record; what it returns is awaited. */
 export type RecordHandler = (record: ConsumerRecord, context: RecordContext) => unknown;
@@ -65,9 +78,13 @@ export type AroundAttempt = (
 ) => unknown;
 
 const noTransaction = (): never => {
-  throw new MillraceError("INVALID_ARGUMENT", "send is for run(handler, { transactional: true })", {
-    fatal: false,
-  });
+  throw new MillraceError(
+    "INVALID_ARGUMENT",
+    "send and cancel are for run(handler, { transactional: true })",
+    {
+      fatal: false,
+    },
+  );
 };
 
 export const handlerOption = rule<RecordHandler>(
@@ -81,18 +98,25 @@ type SignalOwner = { readonly signal: AbortSignalLike };
 type Task = { readonly record: ConsumerRecord };
 
 /** The context of one attempt. Its signal is made when the handler asks for it. */
-export class Attempt implements RecordTransaction {
+export class Attempt implements RecordTransactionScope {
   readonly attempt: number;
+  readonly cancel: Cancel;
   readonly send: Send;
   readonly #owner: SignalOwner;
   #own: AbortControllerLike | undefined;
   /** Stops listening to the partition; undefined once the attempt is over. */
   #unlink: (() => void) | undefined = () => undefined;
 
-  constructor(owner: SignalOwner, attempt: number, send: Send = noTransaction) {
+  constructor(
+    owner: SignalOwner,
+    attempt: number,
+    send: Send = noTransaction,
+    cancel: Cancel = noTransaction,
+  ) {
     this.#owner = owner;
     this.attempt = attempt;
     this.send = send;
+    this.cancel = cancel;
   }
 
   get signal(): PlatformAbortSignal {

@@ -3,7 +3,7 @@
 
 import type { RequestOf } from "@millrace/protocol";
 import type { Result } from "../partitions/held-results.js";
-import type { Send } from "./record-handler.js";
+import type { Cancel, Send } from "./record-handler.js";
 
 /** The consumer that requests a commit. The outlet throws if its runs cannot be transactional. */
 export interface TransactionalReader {
@@ -19,7 +19,7 @@ export interface ResultsOutlet {
    * Runs `work`, and returns its output unless it threw. @throws what `work` throws; MillraceError
    * why that can never be stored
    */
-  collect(work: (send: Send) => unknown): Promise<Result>;
+  collect(work: (send: Send, cancel?: Cancel) => unknown): Promise<Result>;
   /**
    * Stores all of it with the offsets, or nothing. @throws MillraceError; its detail `definite` is
    * false when the outcome is unknown

@@ -6,7 +6,7 @@ import type { ConsumerConfig } from "../consumer-config.js";
 import { NO_RESULT, type Result } from "../partitions/held-results.js";
 import { type DeadLetter, noOutlet } from "./dead-letters.js";
 import type { GroupJournal } from "./group-journal.js";
-import type { Send } from "./record-handler.js";
+import type { Cancel, Send } from "./record-handler.js";
 import type { ResultsOutlet } from "./results-outlet.js";
 import type { RunTask } from "./run-task.js";
 
@@ -51,7 +51,7 @@ export class RunResults {
   }
 
   /** As `ResultsOutlet`. */
-  collect(work: (send: Send) => unknown): Promise<Result> {
+  collect(work: (send: Send, cancel?: Cancel) => unknown): Promise<Result> {
     return (this.#outlet as ResultsOutlet).collect(work);
   }
 

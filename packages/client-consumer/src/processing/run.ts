@@ -21,6 +21,7 @@ import { attemptBackoff, isFinalFailure, reportFailure } from "./failures.js";
 import type { GroupJournal } from "./group-journal.js";
 import {
   Attempt,
+  type Cancel,
   callHandler,
   handlerOption,
   type RecordHandler,
@@ -290,7 +291,7 @@ export class Run implements LoopOwner {
         await this.#countBefore(task);
       }
       const count = task.attempts + (isCareful ? 0 : 1);
-      const work = (send?: Send) => this.#call(task, count, send);
+      const work = (send?: Send, cancel?: Cancel) => this.#call(task, count, send, cancel);
       this.#finish(task, await (this.#results?.collect(work) ?? work()));
       if (isCareful) {
         // Otherwise it would run, and be counted, once more when the next one ends the process.
@@ -310,9 +311,9 @@ export class Run implements LoopOwner {
     this.#changed();
   }
 
-  async #call(task: RunTask, count: number, send: Send | undefined): Promise<void> {
+  async #call(task: RunTask, count: number, send?: Send, cancel?: Cancel): Promise<void> {
     const { config, journal, runtime } = this.#context;
-    const attempt = new Attempt(task.place, count, send);
+    const attempt = new Attempt(task.place, count, send, cancel);
     try {
       await callHandler(task, attempt, {
         handler: this.#handler,

@@ -1,11 +1,11 @@
 // The calls of `send` with a delayed record. Each waits for its envelope, which then takes the way
 // of any record.
 
-import type { MillraceError } from "@millrace/protocol";
+import { isMillraceError, type MillraceError, reasonOf } from "@millrace/protocol";
 import { scheduleIdOf, tokenOf } from "@millrace/protocol/internal";
-import { argumentError } from "../batches/delivery-errors.js";
+import { argumentError, deliveryError } from "../batches/delivery-errors.js";
 import type { RecordMetadata } from "../producer-record.js";
-import type { Envelopes } from "./envelopes.js";
+import type { Enclosed, Envelopes } from "./envelopes.js";
 import { asRefusal, type RecordIntake } from "./record-intake.js";
 import type { Schedule } from "./record-times.js";
 import { type DelayedCall, refuseAll, SingleCall } from "./send-calls.js";
@@ -15,6 +15,7 @@ export class DelayedSends {
   readonly #intake: RecordIntake;
   readonly #isDurable: boolean;
   readonly #enclosing = new Map<DelayedCall, Promise<void>>();
+  readonly #confirming = new Set<Promise<void>>();
 
   /** `isDurable`: the producer waits for all replicas. */
   constructor(envelopes: Envelopes, intake: RecordIntake, isDurable: boolean) {
@@ -47,6 +48,11 @@ export class DelayedSends {
     await Promise.all(this.#enclosing.values());
   }
 
+  /** Resolves when the calls whose envelopes are stored have settled. */
+  async whenConfirmed(): Promise<void> {
+    await Promise.all(this.#confirming);
+  }
+
   close(error: (topic: string) => MillraceError): void {
     for (const call of this.#enclosing.keys()) {
       refuseAll(call, error(call.topic));
@@ -54,17 +60,55 @@ export class DelayedSends {
     this.#enclosing.clear();
   }
 
+  /** Settles the call of a record with an id, which is a duplicate if an earlier record has that id. */
+  async #confirm(
+    call: DelayedCall,
+    enclosed: Enclosed,
+    { sent, stored }: Record<"sent" | "stored", RecordMetadata>,
+  ): Promise<void> {
+    try {
+      const holder = await this.#envelopes.holderOf(enclosed, call.delayed.recordId as string);
+      const isOwn = holder?.token === tokenOf(enclosed.envelope.key as Uint8Array);
+      if (holder === null || isOwn || (stored.offset >= 0 && holder.offset > stored.offset)) {
+        call.resolve({ ...sent, duplicate: false });
+      } else {
+        const { deliverAt: timestamp, partition } = holder;
+        const id = scheduleIdOf({ ...holder, partition: stored.partition });
+        call.resolve({ ...sent, partition, timestamp, id, duplicate: true });
+      }
+    } catch (cause) {
+      const code = isMillraceError(cause) ? cause.code : "CLOSED";
+      call.reject(
+        deliveryError({
+          code,
+          message: reasonOf(cause),
+          cause,
+          topic: call.topic,
+          definite: false,
+        }),
+      );
+    }
+  }
+
   async #enclose(call: DelayedCall): Promise<void> {
     const { delayed: record, topic } = call;
     const schedule = record.schedule as Schedule;
     try {
-      const { envelope, partition } = await this.#envelopes.enclose(record, schedule);
+      const enclosed = await this.#envelopes.enclose(record, schedule);
+      const { envelope, partition } = enclosed;
       const resolve = (stored: RecordMetadata): void => {
         const { isDelay, timeMs } = schedule;
         const timestamp = isDelay ? stored.timestamp + timeMs : timeMs;
         const token = tokenOf(envelope.key as Uint8Array);
         const id = stored.offset < 0 ? undefined : scheduleIdOf({ ...stored, token });
-        call.resolve({ ...stored, topic, partition, offset: -1, timestamp, id });
+        const sent = { ...stored, topic, partition, offset: -1, timestamp, id };
+        if (record.recordId === undefined) {
+          call.resolve(sent);
+        } else {
+          const confirming = this.#confirm(call, enclosed, { sent, stored });
+          this.#confirming.add(confirming);
+          void confirming.then(() => this.#confirming.delete(confirming));
+        }
       };
       const reject = (error: MillraceError): void => {
         this.#envelopes.doubt(topic);

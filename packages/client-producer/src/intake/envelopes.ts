@@ -4,6 +4,7 @@
 import type { TopicMetadata } from "@millrace/client-core";
 import {
   murmur2,
+  partitionForKey,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
   type RecordInput,
@@ -12,12 +13,14 @@ import {
 import {
   ENVELOPE_KEY_BYTES,
   encodeEnvelope,
+  labelOf,
   SCHEDULED_TOPIC,
   sentKey,
 } from "@millrace/protocol/internal";
 import { type AbortSignalLike, createTextEncoder } from "@millrace/runtime";
 import { deliveryError } from "../batches/delivery-errors.js";
 import type { ClusterPort } from "../cluster-port.js";
+import { Confirmations, type Holder } from "./confirmations.js";
 import { choosePartition, type Partitioner } from "./partitioner.js";
 import type { Schedule } from "./record-times.js";
 import { exceedsMetadata } from "./stale-metadata.js";
@@ -39,6 +42,15 @@ interface Target {
 
 /** Random key, fixed fields and their lengths. */
 const ENVELOPE_BYTES_MAX = 64;
+/** The label with the longest record id, and the room that the broker needs to reschedule. */
+const LABEL_BYTES_MAX = 640;
+
+export interface Enclosed {
+  readonly envelope: TakenRecord;
+  /** The place to which the record will be delivered. */
+  readonly topicId: TopicId;
+  readonly partition: number;
+}
 
 const encoder = createTextEncoder();
 
@@ -51,19 +63,20 @@ export class Envelopes {
   readonly #prepared = new Map<TopicId, boolean>();
   /** Records that share a look-up keep their order. */
   readonly #lookUps = new Map<string, Promise<Target>>();
+  readonly #confirmations: Confirmations;
+  /** Resolves when the cluster takes record ids in envelopes. */
+  #labelsEnabled: Promise<unknown> | undefined;
 
   constructor(options: EnvelopesOptions) {
     this.#options = options;
+    this.#confirmations = new Confirmations(options);
   }
 
   /**
-   * Returns the envelope of a delayed record, and the partition to which it will be delivered.
+   * Returns the envelope of a delayed record.
    * @throws MillraceError why the record cannot be scheduled
    */
-  async enclose(
-    record: TakenRecord,
-    schedule: Schedule,
-  ): Promise<{ readonly envelope: TakenRecord; readonly partition: number }> {
+  async enclose(record: TakenRecord, schedule: Schedule): Promise<Enclosed> {
     const { client, partitioner } = this.#options;
     const key = bytesOf(record.key);
     const value = bytesOf(record.value);
@@ -74,22 +87,39 @@ export class Envelopes {
       await client.metadata.refresh([record.topic]);
       target = await this.#target(record.topic);
     }
-    check(encoded, target);
+    const { recordId } = record;
+    const kind = schedule.isCancellation ? "cancellation" : "record";
+    const label = recordId === undefined ? undefined : labelOf(kind, recordId);
+    if (kind === "record") {
+      check(encoded, target);
+    }
+    if (label !== undefined) {
+      await this.#enableLabels(target.topic.topicId);
+    }
     const { name, partitions, topicId } = target.topic;
     const partition = choosePartition(record, partitions.length, partitioner);
     // No batch of the topic fills, so records without a key would all stick to one partition.
     partitioner.onNewBatch?.(name, partitions.length, partition);
+    const { length } = target.schedule.partitions;
     const envelope = {
       topic: SCHEDULED_TOPIC,
       // One partition of the schedule has all records of a target, which keeps them in order.
+      // A record with an id must be found by that id alone.
       partition:
-        ((murmur2(encoder.encode(name)) >>> 0) + partition) % target.schedule.partitions.length,
+        recordId === undefined
+          ? ((murmur2(encoder.encode(name)) >>> 0) + partition) % length
+          : partitionForKey(encoder.encode(recordId), length),
       key: sentKey(client.runtime.random.fill(new Uint8Array(ENVELOPE_KEY_BYTES))),
-      value: encodeEnvelope({ topicId, partition, ...schedule, key, value }),
+      value: encodeEnvelope({ topicId, partition, ...schedule, key, value, label }),
       headers,
       timestamp: record.timestamp,
     };
-    return { envelope, partition };
+    return { envelope, topicId, partition };
+  }
+
+  /** Returns the record that has the id of a stored envelope. */
+  holderOf({ envelope, topicId }: Enclosed, recordId: string): Promise<Holder> {
+    return this.#confirmations.holderOf({ partition: envelope.partition ?? 0, topicId }, recordId);
   }
 
   /** The broker has refused an envelope, so the next record of its topic is checked again. */
@@ -99,6 +129,20 @@ export class Envelopes {
       // The next look-up reports a lasting failure.
       metadata.refresh([topic]).catch(() => undefined);
     }
+  }
+
+  #enableLabels(topicId: TopicId): Promise<unknown> {
+    const { client, signal, timeoutMs } = this.#options;
+    const options = { signal, followedBy: "confirmScheduled" } as const;
+    const enable = (): Promise<unknown> =>
+      client.request("any", "prepareSchedule", { topicId, hasLabels: true }, options);
+    this.#labelsEnabled ??= client
+      .retry(enable, { signal, timeoutMs, operation: "preparing delayed records with ids" })
+      .catch((error: unknown) => {
+        this.#labelsEnabled = undefined;
+        throw error;
+      });
+    return this.#labelsEnabled;
   }
 
   #target(name: string): Promise<Target> {
@@ -121,7 +165,8 @@ export class Envelopes {
     const { topicId } = topic;
     const requiresKey =
       this.#prepared.get(topicId) ??
-      (await client.request("any", "prepareSchedule", { topicId }, { signal })).body.requiresKey;
+      (await client.request("any", "prepareSchedule", { topicId, hasLabels: false }, { signal }))
+        .body.requiresKey;
     this.#prepared.set(topicId, requiresKey);
     const schedule =
       metadata.cachedTopic(SCHEDULED_TOPIC) ?? (await metadata.topic(SCHEDULED_TOPIC, { signal }));
@@ -136,7 +181,8 @@ function check(record: TakenRecord, { requiresKey, schedule, topic }: Target): v
     throw deliveryError({ code: "INVALID_RECORD", message, ...failure });
   }
   const bytes = RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes(record);
-  const limit = Math.min(topic.maxMessageBytes, schedule.maxMessageBytes - ENVELOPE_BYTES_MAX);
+  const overhead = ENVELOPE_BYTES_MAX + (record.recordId === undefined ? 0 : LABEL_BYTES_MAX);
+  const limit = Math.min(topic.maxMessageBytes, schedule.maxMessageBytes - overhead);
   if (bytes > limit) {
     const message = `the delayed record takes ${bytes} bytes uncompressed, and the limit is ${limit}`;
     throw deliveryError({ code: "RECORD_TOO_LARGE", message, ...failure });

@@ -39,7 +39,7 @@ export const jobHabits: Readonly<Record<string, string>> = {
   lifo: noPriorities,
   removeOnComplete: ofRetention,
   removeOnFail: ofRetention,
-  repeat: "there are no repeated jobs; let the handler send its next run with deliverAt",
+  repeat: "a schedule repeats a record: admin.schedules.upsert({ id, topic, cron, value })",
 };
 
 /** @throws Misfit for a near miss of a field that is not given */

@@ -8,7 +8,10 @@ import type { ProducerRecord } from "../producer-record.js";
 import { Misfit } from "./misfit.js";
 
 /** The time at which a delayed record is due. */
-export type Schedule = Pick<Envelope, "isDelay" | "timeMs">;
+export interface Schedule extends Pick<Envelope, "isDelay" | "timeMs"> {
+  /** The record is not delivered: it cancels the delayed record with its id. */
+  readonly isCancellation?: boolean;
+}
 
 /** In milliseconds this is in 1973, and in seconds it is beyond the year 5000. */
 const MILLISECONDS_FROM = 1e11;

@@ -43,10 +43,12 @@ export class GroupResults {
    * @throws what `work` throws; MillraceError why that can never be stored: no such topic, no such
    *   partition, too large
    */
-  async collect(work: (send: HeldRecords["send"]) => unknown): Promise<HeldRecords> {
+  async collect(
+    work: (send: HeldRecords["send"], cancel: HeldRecords["cancel"]) => unknown,
+  ): Promise<HeldRecords> {
     const held = new HeldRecords(this.#client.runtime);
     try {
-      await work(held.send);
+      await work(held.send, held.cancel);
     } finally {
       held.end();
     }

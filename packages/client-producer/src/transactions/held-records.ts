@@ -39,18 +39,35 @@ export class HeldRecords {
 
   /** A function of its own, so that users may take it out of its object. */
   readonly send = (input: ProducerRecord<Duration>, options?: unknown): void => {
-    if (this.#isOver) {
-      throw argumentError(
-        "send was called after its callback had ended: await all work inside the callback",
-      );
-    }
+    this.#demandOpen("send");
     // `records.forEach(send)` passes an index here.
     for (const name of typeof options === "object" ? Object.keys(options ?? {}) : []) {
       this.#warn(
         `${name}: a transaction's send has no options; write a record's fields in the record, as in send({ topic, value, delayMs })`,
       );
     }
-    const taken = takeRecord(input, this.#clock.nowMs(), this.#warn);
+    this.#hold(takeRecord(input, this.#clock.nowMs(), this.#warn));
+  };
+
+  readonly cancel = (name: { readonly topic: string; readonly recordId: string }): void => {
+    this.#demandOpen("cancel");
+    const { recordId, topic } = Object(name);
+    if (recordId === undefined) {
+      throw argumentError("cancel: expected { topic, recordId } of a delayed record");
+    }
+    const taken = takeRecord({ topic, recordId, value: null }, this.#clock.nowMs(), this.#warn);
+    this.#hold({ ...taken, schedule: { isDelay: true, timeMs: 0, isCancellation: true } });
+  };
+
+  #demandOpen(method: string): void {
+    if (this.#isOver) {
+      throw argumentError(
+        `${method} was called after its callback had ended: await all work inside the callback`,
+      );
+    }
+  }
+
+  #hold(taken: TakenRecord): void {
     const headers = taken.headers?.map(({ key, value }) => ({ key, value: encoded(value) }));
     const record = { ...taken, key: encoded(taken.key), value: encoded(taken.value), headers };
     this.#bytes += RecordBatchBuilder.estimateBytes(record);
@@ -61,7 +78,7 @@ export class HeldRecords {
       });
     }
     this.records.push(record);
-  };
+  }
 
   /** Marks that the callback has returned or thrown. */
   end(): void {

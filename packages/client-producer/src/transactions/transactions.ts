@@ -20,7 +20,7 @@ import { HeldRecords } from "./held-records.js";
 import { nothingCommitted, TransactionStore } from "./transaction-store.js";
 import { Turns } from "./turns.js";
 
-/** The argument of a transaction's callback. */
+/** The part of a transaction that sends. */
 export interface Transaction {
   /**
    * Adds a record. The client sends it after the callback returns, and the transaction's promise
@@ -29,6 +29,15 @@ export interface Transaction {
    *   returned; `BUFFER_FULL` beyond 16 MiB
    */
   send(record: ProducerRecord<Duration>): void;
+}
+
+/** The argument of a transaction's callback. */
+export interface TransactionScope extends Transaction {
+  /**
+   * Cancels the delayed record with this id when the transaction commits, unless its delivery has
+   * begun by then. A later `send` in the transaction may use the id again.
+   */
+  cancel(record: { readonly topic: string; readonly recordId: string }): void;
 }
 
 /** Options of `transaction()`. Times are in milliseconds. */
@@ -71,7 +80,7 @@ export class Transactions {
    *   `TRANSACTION_ABORTABLE`: the brokers did that; run it again.
    */
   async run<T>(
-    callback: (transaction: Transaction) => T | Promise<T>,
+    callback: (transaction: TransactionScope) => T | Promise<T>,
     options: TransactionOptions<Duration> = {},
   ): Promise<T> {
     const running = this.#run(callback, options);
@@ -84,7 +93,7 @@ export class Transactions {
   }
 
   async #run<T>(
-    callback: (transaction: Transaction) => T | Promise<T>,
+    callback: (transaction: TransactionScope) => T | Promise<T>,
     options: TransactionOptions<Duration>,
   ): Promise<T> {
     if (typeof callback !== "function") {
@@ -97,7 +106,7 @@ export class Transactions {
     }
     const held = new HeldRecords(this.#client.runtime);
     try {
-      const result = await callback({ send: held.send });
+      const result = await callback({ send: held.send, cancel: held.cancel });
       held.end();
       const { clock } = this.#client.runtime;
       const giveUpAtMs = clock.monotonicMs() + Math.max(PATIENCE_MS, timeoutMs);

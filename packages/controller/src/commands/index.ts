@@ -29,6 +29,7 @@ import {
 import { enableRecordIds } from "./record-ids.js";
 import { registerBroker } from "./register-broker.js";
 import { beginRestore, reportRestore } from "./restore-topic.js";
+import { enableSchedules } from "./schedules.js";
 import { alterGroupConfig, enableQueuesAndStreams } from "./share-groups.js";
 import { moveLogStart } from "./tiering.js";
 import { createToken, revokeToken } from "./tokens.js";
@@ -56,6 +57,7 @@ export const commands = {
   createPartitions,
   alterConfigs,
   alterGroupConfig,
+  enableSchedules,
   enableQueuesAndStreams,
   enableRecordIds,
   alterUsers,

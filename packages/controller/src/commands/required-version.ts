@@ -18,6 +18,7 @@ import { isMirrorRecord } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
 import { storedTokenRights } from "../security/tokens.js";
 import { DEDUPLICATION_KEY } from "./record-ids.js";
+import { SCHEDULES_RESOURCE } from "./schedules.js";
 import { TIERING_KEY } from "./tiering.js";
 
 /** Releases that know this version also know users, ACLs, quotas, groups and transactions. */
@@ -108,8 +109,15 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   if (kind === "topic" && body.isInternal && body.name === CONSUMER_OFFSETS_TOPIC) {
     return { level: SECURITY_AND_TRANSACTIONS, subject: "a group or a transaction" };
   }
+  return settingRequirementOf(record);
+}
+
+function settingRequirementOf({ kind, body }: MetadataRecord): Requirement | undefined {
   if (kind !== "config" || body.value === null) {
     return undefined;
+  }
+  if (body.resourceType === "cluster" && body.resourceName === SCHEDULES_RESOURCE) {
+    return { level: JOBS_VERSION, subject: "a schedule, rescheduling, or a delayed record's id" };
   }
   if (body.resourceType !== "topic") {
     return { level: SECURITY_AND_TRANSACTIONS, subject: "a user, an ACL or a quota" };

@@ -30,6 +30,7 @@ export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
 export { JOBS_VERSION, QUEUES_VERSION } from "../commands/required-version.js";
+export { areSchedulesEnabled } from "../commands/schedules.js";
 export {
   areQueuesAndStreamsEnabled,
   configuredGroups,

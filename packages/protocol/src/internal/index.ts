@@ -12,6 +12,15 @@ export {
   encodeDuplicates,
   type FirstRecord,
 } from "../duplicates.js";
+export {
+  type EnvelopeLabel,
+  labelOf,
+  RECURRENCE_LENGTH_MAX,
+  type Recurrence,
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_INTERVAL_MS_MIN,
+  SCHEDULE_TIME_HEADER,
+} from "../envelope-label.js";
 export { joined } from "../joined.js";
 export { UPLOADED_PARTITIONS_MAX } from "../messages/backups.js";
 export { offsetRecord, offsetRecordKey } from "../messages/group-records.js";
@@ -48,6 +57,7 @@ export {
   copyOriginOf,
   idTokenOf,
   parseScheduleId,
+  type ScheduleId,
   scheduleIdOf,
   sentKey,
   tokenOf,

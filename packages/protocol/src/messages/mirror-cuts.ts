@@ -1,5 +1,6 @@
 // The cuts that a source takes for its mirrors, and the delayed records that follow with them.
 
+import { envelopeLabel, envelopeName } from "../envelope-label.js";
 import {
   array,
   boolean,
@@ -9,6 +10,7 @@ import {
   nullable,
   oneOf,
   optional,
+  sparse,
   text,
   tuple,
 } from "../schema.js";
@@ -106,6 +108,8 @@ export const readMirrorScheduleRequest = map({
   topicIds,
   offset: integer(0),
   end: scheduleEnd,
+  /** Without it, the source refuses to send a record with a label. */
+  knowsLabels: sparse(boolean, false),
 });
 
 const waitingRecord = map({
@@ -118,6 +122,7 @@ const waitingRecord = map({
   key: nullable(content),
   value: nullable(content),
   headers: array(tuple({ key: text(0x7fffffff), value: nullable(content) }), ENTRIES_MAX),
+  label: sparse(nullable(envelopeLabel), null),
 });
 
 export const readMirrorScheduleResponse = map({
@@ -142,6 +147,8 @@ export const followScheduleRequest = map({
   tokens: optional(tokens, []),
   /** For "listDue": the latest time of delivery. */
   untilMs: optional(safeInteger, 0),
+  /** For "listDue": the delivered runs, which the copies of their schedules must not repeat. */
+  runs: sparse(array(tuple({ topicId, id: envelopeName, dueAt: safeInteger }), ENTRIES_MAX), []),
   /** For "handOver": the cut whose records the promoted mirror delivers. */
   end: optional(nullable(scheduleEnd), null),
 });

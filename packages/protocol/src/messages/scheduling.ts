@@ -1,5 +1,6 @@
 // Delayed records. They travel by `produce`, in envelopes; these requests are about them.
 
+import { envelopeName } from "../envelope-label.js";
 import {
   array,
   boolean,
@@ -20,7 +21,11 @@ export const LISTED_SCHEDULED_MAX = 1_000;
 /**
  * Checks that the caller may write to a topic, and creates `__millrace_scheduled` if it is missing.
  */
-export const prepareScheduleRequest = map({ topicId });
+export const prepareScheduleRequest = map({
+  topicId,
+  /** The caller will send envelopes with labels, which need `metadata.version` 11. */
+  hasLabels: sparse(boolean, false),
+});
 
 export const prepareScheduleResponse = map({
   /** The topic is compacted, so each record needs a key. */
@@ -37,25 +42,27 @@ export const listScheduledRequest = map({
   limit: integer(0, LISTED_SCHEDULED_MAX),
 });
 
+const scheduledRecord = map({
+  /** The envelope's offset. */
+  offset: integer(0),
+  /** The last part of the record's id; empty if its id is only a place. */
+  token: sparse(text(16), ""),
+  topic: topicName,
+  partition: count,
+  deliverAt: safeInteger,
+  /** The first 256 bytes of the key and of the value. */
+  key: nullable(bytes()),
+  value: nullable(bytes()),
+  valueBytes: count,
+  /** Empty if the record has none. */
+  recordId: sparse(envelopeName, ""),
+});
+
 export const listScheduledResponse = map({
   /** The number of waiting records, by topic. */
   topics: array(tuple({ topic: topicName, records: count })),
   /** In the order of delivery. */
-  records: array(
-    map({
-      /** The envelope's offset. */
-      offset: integer(0),
-      /** The last part of the record's id; empty if its id is only a place. */
-      token: sparse(text(16), ""),
-      topic: topicName,
-      partition: count,
-      deliverAt: safeInteger,
-      /** The first 256 bytes of the key and of the value. */
-      key: nullable(bytes()),
-      value: nullable(bytes()),
-      valueBytes: count,
-    }),
-  ),
+  records: array(scheduledRecord),
 });
 
 export const cancelScheduledRequest = map({
@@ -69,4 +76,42 @@ export const cancelScheduledRequest = map({
 export const cancelScheduledResponse = map({
   /** False: no such record waits, because its delivery has begun or it was cancelled before. */
   isCancelled: boolean,
+});
+
+export const findScheduledRequest = map({ topicId, recordId: envelopeName });
+
+export const findScheduledResponse = map({
+  /** null: no record waits under this id. */
+  record: nullable(scheduledRecord),
+});
+
+export const confirmScheduledRequest = map({
+  /** The partition of `__millrace_scheduled` that has acknowledged the envelopes. */
+  partition: count,
+  topicId,
+  recordIds: array(envelopeName, LISTED_SCHEDULED_MAX),
+});
+
+export const confirmScheduledResponse = map({
+  /** For each id, the first envelope of the record that has it; null if the id is free. */
+  holders: array(
+    nullable(
+      tuple({ offset: integer(0), token: text(16), partition: count, deliverAt: safeInteger }),
+    ),
+  ),
+});
+
+export const changeScheduledRequest = map({
+  /** A partition of `__millrace_scheduled` that this node leads. */
+  partition: count,
+  /** The record by the broker's id; null if `name` is given. */
+  id: nullable(tuple({ offset: integer(0), token: text(16) })),
+  name: nullable(tuple({ topicId, recordId: envelopeName })),
+  /** The new time, as in an envelope; null cancels the record. */
+  time: nullable(tuple({ isDelay: boolean, timeMs: integer(0) })),
+});
+
+export const changeScheduledResponse = map({
+  /** False: no such record waits, or its delivery has begun. */
+  isChanged: boolean,
 });

@@ -4,6 +4,7 @@ import { Admin, type MirrorDescription } from "@millrace/client-admin";
 import { ClusterClient, errorFromItem } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { batchHeaders, MillraceError, readBatch } from "@millrace/protocol";
+import { SCHEDULE_TIME_HEADER } from "@millrace/protocol/internal";
 import type { Logger, ObjectStore } from "@millrace/runtime";
 import type { SimNode, Simulation } from "@millrace/simulation";
 import { ClusterHost } from "../cluster/cluster-host.js";
@@ -28,6 +29,8 @@ export interface Stored {
   readonly timestamp: number;
   readonly key: string | null;
   readonly value: string | null;
+  /** For a schedule's run, the time at which it was due. */
+  readonly runAt?: number;
 }
 
 const PATIENCE_MS = 120_000;
@@ -200,8 +203,16 @@ export class Site {
         const wanted = [...(await readBatch(records, position, limits))].filter(
           (record) => record.offset >= offset,
         );
-        for (const { key, offset: at, timestamp, value } of wanted) {
-          stored.push({ partition, offset: at, timestamp, key: textOf(key), value: textOf(value) });
+        for (const { headers, key, offset: at, timestamp, value } of wanted) {
+          const run = headers.find((header) => header.key === SCHEDULE_TIME_HEADER);
+          stored.push({
+            partition,
+            offset: at,
+            timestamp,
+            key: textOf(key),
+            value: textOf(value),
+            ...(run && { runAt: Number(textOf(run.value)) }),
+          });
         }
         offset = header.lastOffset + 1;
       }

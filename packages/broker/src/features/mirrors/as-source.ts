@@ -38,7 +38,8 @@ export function describeSource(
   const [schemasLog] = schemas === undefined ? [] : ledPartitions(broker, schemas);
   const delayed = new Map<string, number>();
   const schedulers = broker.schedulers?.all() ?? [];
-  for (const { topicId, waitingCount } of schedulers.flatMap(({ lanes }) => lanes)) {
+  const lanes = schedulers.flatMap((it) => it.lanes).filter(({ content }) => content !== "notes");
+  for (const { topicId, waitingCount } of lanes) {
     delayed.set(topicId, (delayed.get(topicId) ?? 0) + waitingCount);
   }
   return {

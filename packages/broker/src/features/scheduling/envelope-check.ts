@@ -2,8 +2,8 @@
 // size, key and schema. Their delivery then needs no permission.
 
 import { textBytes } from "@millrace/client-core";
-import { readOnlyReason } from "@millrace/controller/internal";
 import {
+  type DecodedRecord,
   MillraceError,
   RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
@@ -16,10 +16,16 @@ import {
   decodeEnvelope,
   dueTimeOf,
   ENVELOPE_KEY_BYTES,
+  type EnvelopeLabel,
+  RECORD_ID_BYTES_MAX,
+  SCHEDULED_TOPIC,
 } from "@millrace/protocol/internal";
 import { isCompacted, parseLogConfig } from "@millrace/storage";
 import { checksSchemas, SchemaCheck } from "../../partitions/schema-check.js";
 import type { Access } from "../../security/access.js";
+import { demandKey, demandWritable } from "./change-checks.js";
+import { enableLabels } from "./enable-labels.js";
+import { type Entry, isDeliverable, MOVE_BYTES } from "./entry.js";
 import type { SchedulingBroker } from "./services.js";
 
 /** A client checks the limit by its own clock, which may be this far ahead. */
@@ -56,10 +62,7 @@ export async function targetTopic(
   if (topic.isInternal) {
     throw new MillraceError("POLICY_VIOLATION", `only brokers write to ${topic.name}`);
   }
-  const readOnly = readOnlyReason(controller.image, topicId);
-  if (readOnly !== undefined) {
-    throw new MillraceError("POLICY_VIOLATION", readOnly);
-  }
+  demandWritable(controller.image, topicId);
   const config = parseLogConfig(partitions.configEntries(topic.name));
   return {
     name: topic.name,
@@ -70,25 +73,78 @@ export async function targetTopic(
   };
 }
 
-/** @throws MillraceError `TOPIC_AUTHORIZATION_FAILED` if the caller's token excludes the key */
-export function demandKey(access: Access, topicId: TopicId, key: Uint8Array | null): void {
-  const isAllowed = access
-    .keyPrefixes(topicId)
-    ?.some((prefix) => key !== null && prefix.every((byte, at) => key[at] === byte));
-  if (isAllowed === false) {
-    const message = "the key of a delayed record lacks a prefix that this token allows";
-    throw new MillraceError("TOPIC_AUTHORIZATION_FAILED", message);
+const invalid = (problem: string): MillraceError =>
+  new MillraceError("INVALID_RECORD", `a delayed record ${problem}`);
+
+/** @throws MillraceError `INVALID_RECORD` */
+export function checkDueTime(dueAtMs: number, nowMs: number): void {
+  if (dueAtMs < 0 || dueAtMs > nowMs + DELAY_MS_MAX + SKEW_MS) {
+    throw invalid("is due more than a year from now by the broker's clock, or before 1970");
   }
 }
 
-const invalid = (problem: string): MillraceError =>
-  new MillraceError("INVALID_RECORD", `a delayed record ${problem}`);
+/** @throws MillraceError `INVALID_RECORD` */
+export function checkName(name: string, subject: string): void {
+  const { length } = textBytes(name);
+  if (length === 0 || length > RECORD_ID_BYTES_MAX) {
+    const message = `${subject} needs 1 to ${RECORD_ID_BYTES_MAX} bytes, and has ${length}`;
+    throw new MillraceError("INVALID_RECORD", message);
+  }
+}
+
+/** The caller confirms `topic.schemas` afterwards. @throws MillraceError why the topic refuses it */
+export function checkRecord(
+  { headers, key, value }: Pick<Entry, "headers" | "key" | "value">,
+  topic: TargetTopic,
+  index: number,
+): void {
+  if (key === null && topic.requiresKey) {
+    throw invalid(`needs a key, because ${topic.name} is compacted`);
+  }
+  const bytes = RecordBatchBuilder.estimateBytes({ key, value, headers, timestamp: 0 });
+  if (RECORD_BATCH_HEADER_BYTES + bytes > topic.maxMessageBytes) {
+    const message = `a delayed record exceeds max.message.bytes or segment.bytes of ${topic.name}, ${topic.maxMessageBytes}`;
+    throw new MillraceError("MESSAGE_TOO_LARGE", message);
+  }
+  topic.schemas?.visit({
+    index,
+    key,
+    value,
+    headers: headers.map((header) => ({ ...header, key: textBytes(header.key) })),
+  });
+}
+
+interface Labelled {
+  readonly label: EnvelopeLabel;
+  readonly record: DecodedRecord;
+  readonly schedulePartition: number;
+}
+
+function checkLabel(
+  { partitions, schedulers }: SchedulingBroker,
+  { label, record, schedulePartition }: Labelled,
+): void {
+  const { kind, name, origin, recurrence } = label;
+  if ((kind !== "record" && kind !== "cancellation") || origin !== null || recurrence !== null) {
+    throw invalid("has a label that only brokers write");
+  }
+  checkName(name, "a record id");
+  const partition = schedulers.partitionOf(name);
+  if (partition !== schedulePartition) {
+    throw invalid(`belongs in partition ${partition} of the schedule by its id`);
+  }
+  const bytes = RECORD_BATCH_HEADER_BYTES + RecordBatchBuilder.estimateBytes(record);
+  if (bytes + MOVE_BYTES > partitions.maxBatchBytes(SCHEDULED_TOPIC)) {
+    throw new MillraceError("MESSAGE_TOO_LARGE", "a delayed record with an id exceeds 1 MiB");
+  }
+}
 
 /** @throws MillraceError why the batch of envelopes is refused as a whole */
 export async function checkEnvelopes(
   broker: SchedulingBroker,
   batch: Uint8Array,
   access: Access,
+  schedulePartition: number,
 ): Promise<void> {
   const { clock, compute } = broker.runtime;
   validateProducedBatch(batch, 0, {
@@ -99,6 +155,7 @@ export async function checkEnvelopes(
   const options = { compute, maxDecompressedBytes: DECOMPRESSED_BYTES_MAX };
   const nowMs = clock.nowMs();
   const topics = new Map<TopicId, TargetTopic>();
+  let hasLabels = false;
   for (const record of await readBatch(batch, 0, options)) {
     if (record.key?.length !== ENVELOPE_KEY_BYTES || record.value === null) {
       throw invalid(`needs an envelope with a key of ${ENVELOPE_KEY_BYTES} random bytes`);
@@ -111,26 +168,16 @@ export async function checkEnvelopes(
     if (partition < 0 || partition >= topic.partitionCount) {
       throw invalid(`names partition ${partition}, which ${topic.name} lacks`);
     }
-    if (key === null && topic.requiresKey) {
-      throw invalid(`needs a key, because ${topic.name} is compacted`);
+    checkDueTime(dueTimeOf(envelope, nowMs), nowMs);
+    if (envelope.label !== undefined) {
+      checkLabel(broker, { label: envelope.label, record, schedulePartition });
+      hasLabels = true;
     }
-    const dueAtMs = dueTimeOf(envelope, nowMs);
-    if (dueAtMs < 0 || dueAtMs > nowMs + DELAY_MS_MAX + SKEW_MS) {
-      throw invalid("is due more than a year from now by the broker's clock, or before 1970");
+    if (isDeliverable(envelope)) {
+      checkRecord({ key, value, headers: record.headers }, topic, record.offset);
     }
-    const { headers } = record;
-    const bytes = RecordBatchBuilder.estimateBytes({ key, value, headers, timestamp: nowMs });
-    if (RECORD_BATCH_HEADER_BYTES + bytes > topic.maxMessageBytes) {
-      const message = `a delayed record exceeds max.message.bytes or segment.bytes of ${topic.name}, ${topic.maxMessageBytes}`;
-      throw new MillraceError("MESSAGE_TOO_LARGE", message);
-    }
-    topic.schemas?.visit({
-      index: record.offset,
-      key,
-      value,
-      headers: headers.map((header) => ({ ...header, key: textBytes(header.key) })),
-    });
   }
+  await (hasLabels && enableLabels(broker));
   for (const { schemas } of topics.values()) {
     await schemas?.confirm(broker.extensions.subjects);
   }

@@ -4,7 +4,6 @@
 
 import { mirroredTopics, readBarrier, readOnlyReason } from "@millrace/controller/internal";
 import {
-  type DecodedRecord,
   isMillraceError,
   MillraceError,
   type Offset,
@@ -12,7 +11,7 @@ import {
   RecordBatchBuilder,
   type RecordInput,
 } from "@millrace/protocol";
-import { decodeEnvelope, idTokenOf, scheduleIdOf } from "@millrace/protocol/internal";
+import { type EnvelopeLabel, idTokenOf, scheduleIdOf } from "@millrace/protocol/internal";
 import { isCompacted } from "@millrace/storage";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { InternalProducer } from "../../partitions/internal-producer.js";
@@ -20,8 +19,9 @@ import type { InternalTopicServices } from "../../partitions/internal-topic.js";
 import type { ProducerIds } from "../../partitions/producer-ids.js";
 import { checksSchemas } from "../../partitions/schema-check.js";
 import { within } from "../../util/within.js";
+import { type Entry, enclose, isDeliverable, newKey, openEnvelope, receiptOf } from "./entry.js";
 import { RefusedRecords, refusalOf, type TargetRules } from "./refused-records.js";
-import type { Delivery, ScheduleLog, Target } from "./schedule-log.js";
+import { type Delivery, type ScheduleLog, type Target, tombstoneOf } from "./schedule-log.js";
 import type { WaitingRecords } from "./waiting-records.js";
 
 export interface SchedulerServices extends InternalTopicServices {
@@ -29,7 +29,11 @@ export interface SchedulerServices extends InternalTopicServices {
 }
 
 /** The outcomes of delayed records, as the broker's metrics count them. */
-export type ScheduleCounts = Record<"delivered" | "cancelled" | "dropped", number>;
+export interface ScheduleCounts
+  extends Record<"delivered" | "cancelled" | "dropped" | "duplicate", number> {
+  /** The outcomes of schedules that were due. */
+  readonly runs: Record<"started" | "merged", number>;
+}
 
 export interface LaneContext {
   readonly services: SchedulerServices;
@@ -38,6 +42,10 @@ export interface LaneContext {
   readonly counts: ScheduleCounts;
   /** Starts the lanes whose refused records are due again. */
   wake(): void;
+  /** A labelled record has reached its topic, and its tombstone follows. */
+  onDelivered(offset: Offset): void;
+  /** A labelled entry has left the index. */
+  onRemoved(offset: Offset): void;
 }
 
 const BATCH_RECORDS_MAX = 2_000;
@@ -53,19 +61,20 @@ const refusals: ReadonlySet<string> = new Set([
 /** A broker of this `metadata.version` recognizes a repeated batch before it applies any rule. */
 const RECOGNIZES_FIRST_VERSION = 10;
 
-/** Returns the record in an envelope, with copies of its bytes: a view would keep a whole batch. */
-export function openEnvelope(envelope: DecodedRecord) {
-  const { key, value } = decodeEnvelope(new Uint8Array(envelope.value as Uint8Array));
-  const headers = envelope.headers.map((each) => ({
-    key: each.key,
-    value: each.value && new Uint8Array(each.value),
-  }));
-  return { envelopeKey: new Uint8Array(envelope.key as Uint8Array), key, value, headers };
+/** The partitions of the lanes that only count a topic's entries, and deliver nothing. */
+const SCHEDULES = -1;
+const NOTES = -2;
+
+/** Returns the target of an envelope's lane. */
+export function laneTargetOf(target: Target, label: EnvelopeLabel | undefined): Target {
+  return isDeliverable({ label })
+    ? target
+    : { topicId: target.topicId, partition: label?.kind === "schedule" ? SCHEDULES : NOTES };
 }
 
 interface Attempt {
   readonly topic: string;
-  readonly records: ReadonlyMap<Offset, ReturnType<typeof openEnvelope>>;
+  readonly records: ReadonlyMap<Offset, Entry>;
   /** The batch was announced earlier, and may have been sent. */
   readonly isRepeated: boolean;
 }
@@ -77,6 +86,8 @@ export class Lane implements Target {
   waitingCount = 0;
   /** The newest announced batch. It is unfinished while its records are in the index. */
   last: Delivery | undefined;
+  /** Whether its last attempt has failed. */
+  isFailing = false;
   readonly refused: RefusedRecords;
   readonly #context: LaneContext;
   /** The offsets of due records, in the order of delivery; those before `#dueFrom` are taken. */
@@ -84,12 +95,22 @@ export class Lane implements Target {
   #dueFrom = 0;
   /** The records of a refused batch. Each is delivered alone, which finds the culprit. */
   readonly #alone = new Set<Offset>();
+  /** The records whose tombstones are being written. */
+  readonly #held = new Set<Offset>();
 
   constructor({ partition, topicId }: Target, context: LaneContext) {
     this.topicId = topicId;
     this.partition = partition;
     this.refused = new RefusedRecords(context.services.runtime, context.wake);
     this.#context = context;
+  }
+
+  /** The kind of its entries. Notes are receipts and cancellations. */
+  get content(): "records" | "schedules" | "notes" {
+    if (this.partition >= 0) {
+      return "records";
+    }
+    return this.partition === SCHEDULES ? "schedules" : "notes";
   }
 
   get hasWork(): boolean {
@@ -143,11 +164,30 @@ export class Lane implements Target {
     return this.last?.offsets.includes(offset) === true;
   }
 
+  /** Whether the record is due, and its topic is unavailable or refuses it. */
+  isStuck(offset: Offset): boolean {
+    return this.isFailing || this.refused.has(offset);
+  }
+
+  /** Keeps a record from delivery until its removal. Returns false if it is too late for that. */
+  hold(offset: Offset): boolean {
+    if (this.#held.has(offset) || this.isDelivering(offset)) {
+      return false;
+    }
+    this.#held.add(offset);
+    return true;
+  }
+
   /** Takes a record out of the index. */
   remove(offset: Offset): void {
     this.refused.delete(offset);
     this.#alone.delete(offset);
-    this.waitingCount -= this.#context.waiting.remove(offset) === undefined ? 0 : 1;
+    this.#held.delete(offset);
+    const record = this.#context.waiting.remove(offset);
+    this.waitingCount -= record === undefined ? 0 : 1;
+    if (record?.isLabelled === true) {
+      this.#context.onRemoved(offset);
+    }
   }
 
   /**
@@ -168,7 +208,8 @@ export class Lane implements Target {
         return;
       }
     }
-    await log.finish(records);
+    this.isFailing = false;
+    await this.#finish([...records.values()], topic);
     for (const offset of offsets) {
       this.remove(offset);
     }
@@ -181,6 +222,23 @@ export class Lane implements Target {
       await log.announce(this, null);
       this.last = undefined;
     }
+  }
+
+  /** Stores the tombstones, together with a receipt for each record id. */
+  #finish(entries: readonly Entry[], topic: string | undefined): Promise<void> {
+    const { log, onDelivered, services } = this.#context;
+    const { clock, random } = services.runtime;
+    const config = topic === undefined ? undefined : services.partitions.config(topic);
+    const records = entries.map(tombstoneOf);
+    const nowMs = clock.nowMs();
+    for (const entry of entries) {
+      const receipt = config && receiptOf(entry, nowMs, config);
+      if (receipt !== undefined) {
+        records.push(enclose(receipt, newKey(random)));
+        onDelivered(entry.offset);
+      }
+    }
+    return log.write(records);
   }
 
   /** Resolves to false if the topic has refused the batch. Its records then wait again. */
@@ -299,7 +357,9 @@ export class Lane implements Target {
       throw error;
     });
     // A record may have been cancelled during the check.
-    const offsets = accepted.filter((offset) => this.#context.waiting.get(offset) !== undefined);
+    const offsets = accepted.filter(
+      (offset) => this.#context.waiting.get(offset) !== undefined && !this.#held.has(offset),
+    );
     const baseSequence = last ? (last.baseSequence + last.offsets.length) % SEQUENCE_MODULUS : 0;
     return offsets.length === 0
       ? undefined

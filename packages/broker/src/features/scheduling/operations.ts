@@ -1,41 +1,54 @@
-// Preparing, listing and cancelling delayed records. The records themselves arrive by `produce`.
+// Preparing, finding and changing delayed records. The records themselves arrive by `produce`.
 
 import { QUEUES_VERSION } from "@millrace/controller/internal";
-import type { DecodedRecord } from "@millrace/protocol";
-import { decodeEnvelope, idTokenOf } from "@millrace/protocol/internal";
+import { MillraceError, type ResponseOf } from "@millrace/protocol";
+import { dueTimeOf } from "@millrace/protocol/internal";
 import type { NativeOperation } from "../../handlers/base/handler.js";
 import { enableQueuesAndStreams } from "../../nodes/enable-queues-and-streams.js";
-import { within } from "../../util/within.js";
-import { demandKey, targetTopic } from "./envelope-check.js";
+import { asWriter } from "./change-checks.js";
+import { enableLabels } from "./enable-labels.js";
+import { type Entry, openEnvelope, originOf, shownTokenOf } from "./entry.js";
+import { checkDueTime, targetTopic } from "./envelope-check.js";
+import type { Lane } from "./lane.js";
 import { readChanges } from "./schedule-changes.js";
-import type { Target } from "./schedule-log.js";
-import type { SchedulingBroker } from "./services.js";
+import { inTime, type SchedulingBroker } from "./services.js";
+
+export { deleteSchedule, listSchedules, upsertSchedule } from "./schedule-operations.js";
 
 const PREVIEW_BYTES = 256;
-const CANCEL_TIMEOUT_MS = 20_000;
 
 export const prepareSchedule: NativeOperation<"prepareSchedule", SchedulingBroker> = {
   authorize: { topic: "write", whole: (request) => [request] },
   audit: "none",
   quota: "time",
-  async handle(broker, { topicId }, { access }) {
+  async handle(broker, { hasLabels, topicId }, { access }) {
     const { requiresKey } = await targetTopic(broker, topicId, access);
     await broker.schedulers.prepare();
     // A controller of an earlier release may have created the schedule without raising the version.
     if (broker.controller.quorum.metadataVersion < QUEUES_VERSION) {
       await enableQueuesAndStreams(broker);
     }
+    await (hasLabels && enableLabels(broker));
     return { body: { requiresKey } };
   },
 };
 
-function previewOf(record: DecodedRecord) {
-  const { key, partition, topicId, value } = decodeEnvelope(record.value as Uint8Array);
-  const head = (bytes: Uint8Array | null) =>
-    bytes && new Uint8Array(bytes.subarray(0, PREVIEW_BYTES));
-  const token = idTokenOf(record.key as Uint8Array);
-  const valueBytes = value?.length ?? 0;
-  return { token, topicId, partition, key: head(key), value: head(value), valueBytes };
+function previewOf(
+  { controller }: SchedulingBroker,
+  entry: Entry,
+): ResponseOf<"listScheduled">["records"][number] {
+  const { dueAtMs, key, label, offset, partition, topicId, value } = entry;
+  return {
+    offset,
+    token: shownTokenOf(entry),
+    recordId: label?.kind === "record" ? label.name : "",
+    topic: controller.image.topicsById.get(topicId)?.name ?? "",
+    partition,
+    deliverAt: dueAtMs,
+    key: key?.slice(0, PREVIEW_BYTES) ?? null,
+    value: value?.slice(0, PREVIEW_BYTES) ?? null,
+    valueBytes: value?.length ?? 0,
+  };
 }
 
 export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> = {
@@ -45,9 +58,11 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
   handle: (broker, request, { access, caller }) =>
     caller.inTurn(async () => {
       const scheduler = await broker.schedulers.of(request.partition);
+      await inTime(broker, scheduler.labelled.whenSettled());
       const nameOf = (topicId: string): string =>
         broker.controller.image.topicsById.get(topicId)?.name ?? "";
-      const isWanted = ({ topicId }: Target): boolean =>
+      const isWanted = ({ content, topicId }: Lane): boolean =>
+        content === "records" &&
         (request.topicId ?? topicId) === topicId &&
         nameOf(topicId) !== "" &&
         access.topicProblem(topicId) === undefined;
@@ -57,16 +72,13 @@ export const listScheduled: NativeOperation<"listScheduled", SchedulingBroker> =
       }
       const { after: from, limit } = request;
       const after = from === null ? undefined : { dueAtMs: from.deliverAt, offset: from.offset };
-      const listed = await scheduler.list({ isWanted, limit, after }, previewOf);
+      const listed = await scheduler.list({ isWanted, limit, after }, (envelope) =>
+        previewOf(broker, openEnvelope(envelope)),
+      );
       return {
         body: {
           topics: Array.from(counts, ([topic, records]) => ({ topic, records })),
-          records: listed.map(({ content: { topicId, ...content }, dueAtMs, offset }) => ({
-            ...content,
-            offset,
-            topic: nameOf(topicId),
-            deliverAt: dueAtMs,
-          })),
+          records: listed.map(({ content }) => content),
         },
       };
     }),
@@ -78,16 +90,62 @@ export const cancelScheduled: NativeOperation<"cancelScheduled", SchedulingBroke
   audit: "none",
   quota: "time",
   async handle(broker, { partition, ...id }, { access }) {
-    const scheduler = await broker.schedulers.of(partition);
-    const cancelled = scheduler.cancel(id, ({ topicId }, key) => {
-      const forbidden = access.topicProblem(topicId, "write");
-      if (forbidden !== undefined) {
-        throw forbidden;
+    const { records } = await broker.schedulers.of(partition);
+    return { body: { isCancelled: await inTime(broker, records.cancel(id, asWriter(access))) } };
+  },
+};
+
+export const findScheduled: NativeOperation<"findScheduled", SchedulingBroker> = {
+  authorize: { topic: "read", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, name) {
+    const { records } = await broker.schedulers.ofName(name.recordId);
+    const entry = await inTime(broker, records.get(name));
+    return { body: { record: entry === undefined ? null : previewOf(broker, entry) } };
+  },
+};
+
+export const confirmScheduled: NativeOperation<"confirmScheduled", SchedulingBroker> = {
+  authorize: { topic: "write", whole: ({ topicId }) => [{ topicId }] },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { partition, recordIds, topicId }) {
+    const { records } = await broker.schedulers.of(partition);
+    const names = recordIds.map((recordId) => ({ topicId, recordId }));
+    const holders = (await inTime(broker, records.holdersOf(names))).map((entry) => {
+      if (entry === undefined) {
+        return null;
       }
-      demandKey(access, topicId, key);
+      const { offset, token } = originOf(entry);
+      const deliverAt = entry.label?.kind === "receipt" ? entry.label.wasDueAt : entry.dueAtMs;
+      return { offset, token, partition: entry.partition, deliverAt };
     });
-    const isCancelled = await within(broker.runtime.clock, CANCEL_TIMEOUT_MS, cancelled);
-    return { body: { isCancelled } };
+    return { body: { holders } };
+  },
+};
+
+export const changeScheduled: NativeOperation<"changeScheduled", SchedulingBroker> = {
+  // With the broker's id, the record names the topic.
+  authorize: { topic: "write", whole: ({ name }) => (name ? [{ topicId: name.topicId }] : []) },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { id, name, partition, time }, { access }) {
+    const record = id ?? name;
+    if (record === null) {
+      throw new MillraceError("INVALID_REQUEST", "the request needs either id or name");
+    }
+    const { records } = await broker.schedulers.of(partition);
+    if (time === null) {
+      return {
+        body: { isChanged: await inTime(broker, records.cancel(record, asWriter(access))) },
+      };
+    }
+    const nowMs = Math.floor(broker.runtime.clock.nowMs());
+    const dueAtMs = Math.max(nowMs, dueTimeOf(time, nowMs));
+    checkDueTime(dueAtMs, nowMs);
+    const rescheduled = records.reschedule(record, dueAtMs, asWriter(access));
+    return { body: { isChanged: await inTime(broker, rescheduled) } };
   },
 };
 
@@ -95,13 +153,19 @@ export const readMirrorSchedule: NativeOperation<"readMirrorSchedule", Schedulin
   authorize: { topic: "read", whole: ({ topicIds }) => topicIds.map((topicId) => ({ topicId })) },
   audit: "none",
   quota: "time",
-  handle: (broker, { end, offset: from, partition, topicIds }, { caller }) =>
+  handle: (broker, { end, knowsLabels, offset: from, partition, topicIds }, { caller }) =>
     caller.inTurn(async () => {
       const { partition: schedule } = await broker.schedulers.of(partition);
       const endOffset = Math.min(end.endOffset, schedule.highWatermark);
       const range = { compute: broker.runtime.compute, from, end: { ...end, endOffset } };
       const wanted = new Set(topicIds);
-      return { body: await readChanges(schedule, range, (topicId) => wanted.has(topicId)) };
+      const changes = await readChanges(schedule, range, (topicId) => wanted.has(topicId));
+      if (!knowsLabels && changes.records.some(({ label }) => label !== null)) {
+        const message =
+          "the source has schedules or delayed records with ids: upgrade the mirror's brokers";
+        throw new MillraceError("POLICY_VIOLATION", message);
+      }
+      return { body: changes };
     }),
 };
 

@@ -4,12 +4,13 @@
 import type { Offset, RecordInput } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import type { Log } from "@millrace/storage";
+import { type EntryHead, enclose, newKey, receiptOf } from "./entry.js";
 import {
   type Delivery,
   replayBatches,
   type ScheduleListener,
   type Target,
-  tombstone,
+  tombstoneOf,
 } from "./schedule-log.js";
 
 const READ_BYTES = 1024 * 1024;
@@ -19,11 +20,11 @@ export const hasArrived = (target: Log | undefined, { baseSequence, producerId }
   target?.producers.get(producerId)?.batches.some((it) => it.baseSequence === baseSequence) ===
   true;
 
-/** Returns the tombstones of the envelopes that still wait although their target has them. */
+/** Returns the tombstones and receipts of the records that wait although their target has them. */
 export async function deliveredTombstones(
   schedule: Log,
   logOf: (target: Target) => Log | undefined,
-  runtime: Pick<ServerRuntime, "compute">,
+  runtime: Pick<ServerRuntime, "compute" | "random">,
 ): Promise<Omit<RecordInput, "timestamp">[]> {
   const arrived = new Map<Log | undefined, readonly Offset[]>();
   await replay(schedule, runtime, {
@@ -33,16 +34,26 @@ export async function deliveredTombstones(
     },
   });
   const offsets = new Set([...arrived.values()].flat());
-  const keys = new Map<Offset, Uint8Array>();
+  const entries = new Map<Offset, EntryHead>();
   await replay(schedule, runtime, {
-    scheduled(_target, { key, offset }) {
+    scheduled({ partition, topicId }, { dueAtMs, key, label, offset }) {
       if (offsets.has(offset)) {
-        keys.set(offset, new Uint8Array(key));
+        entries.set(offset, {
+          offset,
+          envelopeKey: new Uint8Array(key),
+          topicId,
+          partition,
+          dueAtMs,
+          label,
+        });
       }
     },
-    finished: (offset) => void keys.delete(offset),
+    finished: (offset) => void entries.delete(offset),
   });
-  return Array.from(keys, ([offset, key]) => tombstone(offset, key));
+  return [...entries.values()].flatMap((entry) => {
+    const receipt = receiptOf(entry, entry.dueAtMs, (logOf(entry) as Log).config);
+    return [tombstoneOf(entry), ...(receipt ? [enclose(receipt, newKey(runtime.random))] : [])];
+  });
 }
 
 async function replay(

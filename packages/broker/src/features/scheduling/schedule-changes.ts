@@ -21,7 +21,7 @@ import {
 import type { Compute } from "@millrace/runtime";
 import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js";
 import type { Partition } from "../../partitions/partition.js";
-import { openEnvelope } from "./lane.js";
+import { openEnvelope } from "./entry.js";
 import { finishedOffsetOf } from "./schedule-log.js";
 
 export type ScheduleEnd = Infer<typeof scheduleEnd>;
@@ -105,6 +105,7 @@ export async function readChanges(
         key,
         value,
         headers,
+        label: envelope.label ?? null,
       });
     }
   });

@@ -17,25 +17,19 @@ import {
   tokenOf,
 } from "@millrace/protocol/internal";
 import type { ServerRuntime } from "@millrace/runtime";
-import { type Lane, openEnvelope, type SchedulerServices } from "./lane.js";
+import { inParallel } from "../../partitions/in-parallel.js";
+import type { SchedulerContext } from "./context.js";
+import { enableLabels } from "./enable-labels.js";
+import { type EntryHead, enclose, headOf, openEnvelope } from "./entry.js";
+import { nextRunOf } from "./recurrence.js";
 import { type ScheduleEnd, visitAtCut, type WaitingCopy } from "./schedule-changes.js";
-import { type ScheduleLog, tombstone } from "./schedule-log.js";
-import type { WaitingRecords } from "./waiting-records.js";
+import { tombstone, tombstoneOf } from "./schedule-log.js";
 
 type Request = RequestOf<"followSchedule">;
 type Response = ResponseOf<"followSchedule">;
 
 interface Copy extends CopyOrigin {
   readonly offset: Offset;
-}
-
-export interface CopiesContext {
-  readonly services: SchedulerServices;
-  readonly log: ScheduleLog;
-  readonly waiting: WaitingRecords;
-  laneAt(offset: Offset): Lane | undefined;
-  /** Resolves when the index has every record of the log. */
-  whenRead(): Promise<void>;
 }
 
 const NOTHING: Response = { tokens: [], digests: [] };
@@ -51,12 +45,12 @@ export function digestOf(
 }
 
 export class ScheduleCopies {
-  readonly #context: CopiesContext;
+  readonly #context: SchedulerContext;
   readonly #byToken = new Map<string, Copy>();
   /** Requests run one after the other, so that each sees the records of the last. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(context: CopiesContext) {
+  constructor(context: SchedulerContext) {
     this.#context = context;
   }
 
@@ -96,6 +90,7 @@ export class ScheduleCopies {
       return await this.#add(request);
     }
     if (step === "listDue") {
+      await this.#skipRuns(request);
       return await this.#listDue(request);
     }
     await (step === "handOver" && end !== null
@@ -105,6 +100,9 @@ export class ScheduleCopies {
   }
 
   async #add({ cutNumber, records, tokens }: Request): Promise<Response> {
+    if (records.some(({ label }) => label !== null)) {
+      await enableLabels(this.#context.services);
+    }
     const { image } = this.#context.services.controller;
     const topicOf = (token: string) => this.#context.laneAt(this.offsetOf(token) ?? -1)?.topicId;
     const fresh = records.filter(({ token, topicId }) => topicOf(token) !== topicId);
@@ -122,7 +120,8 @@ export class ScheduleCopies {
         throw new MillraceError("INVALID_UPDATE_VERSION", "the mirror has stopped copying");
       }
       const key = copyKey(token, { generation: entry.generation, cutNumber: cutNumber ?? 0 });
-      return { key, value: encodeEnvelope({ ...record, isDelay: false, timeMs }), headers };
+      const label = record.label ?? undefined;
+      return { key, value: encodeEnvelope({ ...record, label, isDelay: false, timeMs }), headers };
     });
     await this.#context.log.writeAll([...orphans, ...envelopes]);
     return { ...NOTHING, tokens: tokens.filter((token) => this.offsetOf(token) !== undefined) };
@@ -141,17 +140,42 @@ export class ScheduleCopies {
     await this.#context.log.writeAll(tombstones);
   }
 
+  /** Moves the copies of schedules past the runs that the source has delivered after the cut. */
+  async #skipRuns({ runs, topicIds }: Request): Promise<void> {
+    const { laneAt, log } = this.#context;
+    const isDormant = this.#dormantIn(topicIds);
+    const lastRuns = new Map(runs.map((run) => [`${run.topicId} ${run.id}`, run.dueAt]));
+    const copies = [...this.#byToken.values()].filter(
+      (it) => runs.length > 0 && isDormant(it) && laneAt(it.offset)?.content === "schedules",
+    );
+    const entries = await log.read(
+      copies.map(({ offset }) => offset),
+      openEnvelope,
+    );
+    await inParallel([...entries.values()], async (entry) => {
+      const lastMs = lastRuns.get(`${entry.topicId} ${entry.label?.name}`) ?? -1;
+      if (entry.label?.recurrence && entry.dueAtMs <= lastMs) {
+        const dueAtMs = nextRunOf(entry.label.recurrence, entry.dueAtMs, lastMs);
+        // The key stays, because the stored cut knows the copy by it.
+        const next =
+          dueAtMs === undefined ? [] : [enclose({ ...entry, dueAtMs }, entry.envelopeKey)];
+        await log.write([tombstoneOf(entry), ...next]);
+      }
+    });
+  }
+
   async #listDue({ topicIds, untilMs }: Request): Promise<Response> {
     const { laneAt, log, services, waiting } = this.#context;
     const isDormant = this.#dormantIn(topicIds);
     const dueAt = ({ offset }: Copy): number => waiting.get(offset)?.dueAtMs ?? 0;
-    const due = [...this.#byToken.values()].filter((it) => isDormant(it) && dueAt(it) <= untilMs);
+    const due = [...this.#byToken.values()].filter(
+      (it) => isDormant(it) && laneAt(it.offset)?.content === "records" && dueAt(it) <= untilMs,
+    );
     // Of equal records, the source has delivered the earliest.
     const offsets = due.sort((one, other) => dueAt(one) - dueAt(other)).map((it) => it.offset);
     const found = await log.read(offsets, (envelope) => {
       const { envelopeKey, ...content } = openEnvelope(envelope);
-      const { partition, topicId } = laneAt(envelope.offset) as Lane;
-      const digest = digestOf({ ...content, topicId, partition }, services.runtime);
+      const digest = digestOf(content, services.runtime);
       return { token: tokenOf(envelopeKey), digest };
     });
     const listed = offsets.flatMap((offset) => found.get(offset) ?? []);
@@ -167,15 +191,31 @@ export class ScheduleCopies {
     if (!topicIds.every(isReadOnly)) {
       throw new MillraceError("INVALID_UPDATE_VERSION", "a topic to hand over is still writable");
     }
+    // A schedule may have run just before its topic became read-only.
+    await this.#context.whenRead();
     const wanted = new Set(topicIds);
     const copied = [...waiting.offsetsBefore(end.stableOffset)];
     for (let from = end.stableOffset; from < end.endOffset; ) {
       const range = { compute: runtime.compute, end, from };
       from = await visitAtCut(log.partition, range, ({ offset }) => void copied.push(offset));
     }
-    const offsets = copied.filter((offset) => wanted.has(laneAt(offset)?.topicId ?? ""));
-    const keys = await log.read(offsets, ({ key }) => new Uint8Array(key as Uint8Array));
-    await log.writeAll(Array.from(keys, ([offset, key]) => tombstone(offset, key)));
+    const atCut = new Set(copied);
+    const offsets = [...waiting.offsetsBefore(Number.POSITIVE_INFINITY)].filter(
+      (offset) =>
+        wanted.has(laneAt(offset)?.topicId ?? "") &&
+        (atCut.has(offset) || waiting.get(offset)?.isLabelled),
+    );
+    const entries = [...(await log.read(offsets, headOf)).values()];
+    const handed = entries.filter((it) => atCut.has(it.offset) || isSuperseded(it, end));
+    await log.writeAll(handed.map(tombstoneOf));
+    const later = handed.filter((it) => it.label?.kind === "schedule" && !atCut.has(it.offset));
+    if (later.length > 0) {
+      const fields = { schedules: later.map(({ label }) => label?.name) };
+      runtime.logger.warn(
+        fields,
+        "schedules give way to those of the promoted mirror: upsert any that it lacks",
+      );
+    }
   }
 
   /** A copy from before an earlier promotion of its topic is this cluster's own record. */
@@ -188,4 +228,14 @@ export class ScheduleCopies {
       return entry?.phase === "copying" && (entry.generation & 0xff) === generation;
     };
   }
+}
+
+/**
+ * Whether the promoted mirror's state replaces a labelled entry that was written after its cut. Only
+ * the records that the mirror has never seen remain.
+ */
+function isSuperseded({ envelopeKey, label }: EntryHead, { endOffset }: ScheduleEnd): boolean {
+  const isUnseenRecord =
+    label?.kind === "record" && (label.origin?.offset ?? endOffset) >= endOffset;
+  return copyOriginOf(envelopeKey) === undefined && !isUnseenRecord;
 }

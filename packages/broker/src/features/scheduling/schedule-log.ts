@@ -1,6 +1,6 @@
 // One partition of `__millrace_scheduled`, as its leader reads and writes it. The topic is
 // compacted, and has four kinds of records:
-// - an envelope, which a producer wrote;
+// - an envelope, which a producer or the leader wrote;
 // - its tombstone, once the record is delivered or cancelled, with the envelope's offset as a
 //   header;
 // - the last delivery to each target partition, which is written before it is sent;
@@ -19,8 +19,8 @@ import {
   map,
   type Offset,
   openRecordValue,
+  RECORD_BATCH_HEADER_BYTES,
   RecordBatchBuilder,
-  type RecordInput,
   RecordWalker,
   readBatch,
   readRecordHeaders,
@@ -28,7 +28,12 @@ import {
   tuple,
   uuid,
 } from "@millrace/protocol";
-import { decodeEnvelope, dueTimeOf, ENVELOPE_KEY_BYTES } from "@millrace/protocol/internal";
+import {
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
+  type EnvelopeLabel,
+} from "@millrace/protocol/internal";
 import { type Compute, createTextDecoder, type ServerRuntime } from "@millrace/runtime";
 import { retry, stallReport } from "@millrace/runtime/internal";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
@@ -36,6 +41,7 @@ import { DECOMPRESSED_BYTES_MAX } from "../../partitions/compressed-contents.js"
 import { InternalProducer } from "../../partitions/internal-producer.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointKind } from "./checkpoint.js";
+import type { EntryHead, NewRecord } from "./entry.js";
 
 export interface Target {
   readonly topicId: TopicId;
@@ -61,6 +67,7 @@ export interface ScheduledEnvelope {
   readonly key: Uint8Array;
   readonly dueAtMs: number;
   readonly sizeBytes: number;
+  readonly label: EnvelopeLabel | undefined;
 }
 
 export interface ScheduleListener {
@@ -139,42 +146,44 @@ export class ScheduleLog {
   /** Stores a target's next delivery; null forgets the target. */
   announce({ partition, topicId }: Target, delivery: Delivery | null): Promise<void> {
     const key = encodeCbor({ topicId, partition }, deliveryKey);
-    return this.#write([{ key, value: delivery && encodeRecordValue(deliveryKind, delivery) }]);
+    return this.write([{ key, value: delivery && encodeRecordValue(deliveryKind, delivery) }]);
   }
 
   checkpoint(checkpoint: Checkpoint): Promise<void> {
     const value = encodeRecordValue(checkpointKind, checkpoint);
-    return this.#write([{ key: CHECKPOINT_KEY, value }]);
+    return this.write([{ key: CHECKPOINT_KEY, value }]);
   }
 
-  /** Stores the tombstones of envelopes, all or none. `keys` has their keys by offset. */
-  finish(keys: ReadonlyMap<Offset, { readonly envelopeKey: Uint8Array }>): Promise<void> {
-    return this.#write(
-      Array.from(keys, ([offset, { envelopeKey }]) => tombstone(offset, envelopeKey)),
+  /** Whether `write` takes these records. */
+  fits(records: readonly NewRecord[]): boolean {
+    const bytes = records.reduce(
+      (sum, record) => sum + RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 }),
+      RECORD_BATCH_HEADER_BYTES,
     );
+    return bytes <= this.partition.log.config.maxMessageBytes;
   }
 
   /** Stores any number of records, in as many batches as they need. */
-  async writeAll(records: readonly Omit<RecordInput, "timestamp">[]): Promise<void> {
+  async writeAll(records: readonly NewRecord[]): Promise<void> {
     let from = 0;
     let batchBytes = 0;
     for (const [index, record] of records.entries()) {
       const bytes = RecordBatchBuilder.estimateBytes({ ...record, timestamp: 0 });
       if (batchBytes + bytes > WRITE_BYTES) {
-        await this.#write(records.slice(from, index));
+        await this.write(records.slice(from, index));
         [from, batchBytes] = [index, 0];
       }
       batchBytes += bytes;
     }
-    await this.#write(records.slice(from));
+    await this.write(records.slice(from));
   }
 
   /**
-   * Resolves when the records are replicated. A failed write may still take effect, so it is
-   * repeated until it is certain.
+   * Stores all of the records or none, and resolves when they are replicated. A write that the log
+   * has refused or rolled back is repeated.
    * @throws MillraceError `NOT_LEADER_OR_FOLLOWER`
    */
-  async #write(records: readonly Omit<RecordInput, "timestamp">[]): Promise<void> {
+  async write(records: readonly NewRecord[]): Promise<void> {
     const { clock, compute, stalls } = this.#runtime;
     const work = { operation: "writing the schedule", subject: String(this.partition.partition) };
     if (records.length === 0) {
@@ -197,11 +206,14 @@ export class ScheduleLog {
 }
 
 /** Returns the record that finishes an envelope. */
-export const tombstone = (offset: Offset, key: Uint8Array): Omit<RecordInput, "timestamp"> => ({
+export const tombstone = (offset: Offset, key: Uint8Array): NewRecord => ({
   key,
   value: null,
   headers: [{ key: OFFSET_HEADER, value: String(offset) }],
 });
+
+export const tombstoneOf = ({ envelopeKey, offset }: EntryHead): NewRecord =>
+  tombstone(offset, envelopeKey);
 
 /** Returns the offset of the envelope that a tombstone ends. */
 export const finishedOffsetOf = ({ headers }: Pick<DecodedRecord, "headers">): Offset =>
@@ -239,7 +251,13 @@ function replayRecord(record: RecordWalker, listener: ScheduleListener): void {
   } else {
     const envelope = decodeEnvelope(value);
     const dueAtMs = dueTimeOf(envelope, record.timestamp);
-    listener.scheduled(envelope, { offset, key, dueAtMs, sizeBytes: end - record.start });
+    listener.scheduled(envelope, {
+      offset,
+      key,
+      dueAtMs,
+      sizeBytes: end - record.start,
+      label: envelope.label,
+    });
   }
 }
 

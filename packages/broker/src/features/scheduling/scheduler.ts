@@ -2,12 +2,15 @@
 // index, and starts the lanes whose records are due by this node's wall clock.
 
 import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
-import { copyOriginOf, idTokenOf, tokenOf } from "@millrace/protocol/internal";
+import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
 import { RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
-import { Lane, openEnvelope, type ScheduleCounts, type SchedulerServices } from "./lane.js";
+import type { SchedulerContext } from "./context.js";
+import { LabelledEntries } from "./labelled-entries.js";
+import { Lane, laneTargetOf, type ScheduleCounts, type SchedulerServices } from "./lane.js";
+import { RecordRequests } from "./record-requests.js";
 import { ScheduleCopies } from "./schedule-copies.js";
 import { type ScheduleListener, ScheduleLog, type Target } from "./schedule-log.js";
 import { type WaitingRecord, WaitingRecords } from "./waiting-records.js";
@@ -19,12 +22,13 @@ const STEP_RECORDS = 10_000;
 const RUNNING_LANES_MAX = 32;
 /** A checkpoint follows each tombstone within this time, long before compaction removes it. */
 const CHECKPOINT_MS = 300_000;
-/** A mirror's request waits this long for an open transaction in the schedule. */
+/** A request waits this long for an open transaction in the schedule. */
 const READ_WAIT_MS = 4_000;
-const READ_POLL_MS = 10;
 
 export class Scheduler {
   readonly copies: ScheduleCopies;
+  readonly labelled: LabelledEntries;
+  readonly records: RecordRequests;
   readonly #services: SchedulerServices;
   readonly #counts: ScheduleCounts;
   readonly #log: ScheduleLog;
@@ -38,6 +42,8 @@ export class Scheduler {
   readonly #busy = new Set<Lane>();
   /** The lanes that have work and wait for a promotion. */
   readonly #dormant = new Set<Lane>();
+  /** The callbacks of those who wait for the index to read on. */
+  readonly #readers = new Set<() => void>();
   readonly #unwatch: () => void;
   /** The log's end when this leadership began. Nothing is delivered before all of that is read. */
   readonly #loadEnd: Offset;
@@ -55,13 +61,19 @@ export class Scheduler {
     this.#services = services;
     this.#counts = counts;
     this.#log = new ScheduleLog(partition, services.runtime);
-    this.copies = new ScheduleCopies({
+    const context: SchedulerContext = {
+      counts,
       services,
       log: this.#log,
       waiting: this.#waiting,
       laneAt: (offset) => this.#laneAt(offset),
       whenRead: () => this.#whenRead(),
-    });
+      readEnd: () => this.#position,
+      release: (offsets) => this.#release(offsets),
+    };
+    this.copies = new ScheduleCopies(context);
+    this.labelled = new LabelledEntries(context);
+    this.records = new RecordRequests(context, this.labelled, this.copies);
     this.#loadEnd = partition.log.logEndOffset;
     this.#unwatch = partition.watch(() => this.#follow());
     this.#follow();
@@ -102,7 +114,7 @@ export class Scheduler {
    */
   async list<T>(
     query: {
-      readonly isWanted: (target: Target) => boolean;
+      readonly isWanted: (lane: Lane) => boolean;
       readonly limit: number;
       readonly after: Pick<WaitingRecord, "dueAtMs" | "offset"> | undefined;
     },
@@ -131,6 +143,9 @@ export class Scheduler {
 
   /** Starts the lanes whose topics were promoted, altered or deleted. */
   wake(): void {
+    if (this.#isLoaded) {
+      this.labelled.wake();
+    }
     for (const lane of this.#lanes.filter((each) => each.retryRefused())) {
       this.#ready.add(lane);
     }
@@ -143,58 +158,11 @@ export class Scheduler {
     this.#startLanes();
   }
 
-  /**
-   * Resolves to true when the record will never be delivered, and to false if no such record waits.
-   * @param authorize throws if the caller may not cancel this record
-   */
-  cancel(
-    { offset, token }: { readonly offset: Offset; readonly token: string | null },
-    authorize: (target: Target, key: Uint8Array | null) => void,
-  ): Promise<boolean> {
-    return this.cancelAt(
-      this.copies.offsetOf(token ?? "") ?? offset,
-      (lane, { envelopeKey, key }) => {
-        if (!isNamedBy(envelopeKey, token)) {
-          return false;
-        }
-        authorize(lane, key);
-        if (lane.isDormant && copyOriginOf(envelopeKey) !== undefined) {
-          const message =
-            "the delayed record's topic is a read-only copy: cancel the record at the source";
-          throw new MillraceError("POLICY_VIOLATION", message);
-        }
-        return true;
-      },
-    );
-  }
-
-  /** As `cancel`, for the envelope at an offset, if `accepts` agrees. */
-  async cancelAt(
-    offset: Offset,
-    accepts: (lane: Lane, record: ReturnType<typeof openEnvelope>) => boolean,
-  ): Promise<boolean> {
-    const { lastStableOffset, highWatermark } = this.#log.partition;
-    if (offset >= Math.min(lastStableOffset, this.#position) && offset < highWatermark) {
-      throw new MillraceError("OFFSET_NOT_AVAILABLE", "an open transaction precedes the record");
-    }
-    const lane = this.#laneAt(offset);
-    const records = await this.#log.read(lane === undefined ? [] : [offset], openEnvelope);
-    const record = records.get(offset);
-    if (lane === undefined || record === undefined || !accepts(lane, record)) {
-      return false;
-    }
-    if (this.#laneAt(offset) === undefined || lane.isDelivering(offset)) {
-      return false;
-    }
-    lane.remove(offset);
-    await this.#log.finish(records);
-    this.#counts.cancelled += 1;
-    return true;
-  }
-
   stop(): void {
     this.#log.close();
     this.#unwatch();
+    this.#tellReaders();
+    this.labelled.schedules.stop();
     for (const { refused } of this.#lanes) {
       refused.takeUnless(undefined);
     }
@@ -214,11 +182,14 @@ export class Scheduler {
     }
     let number = numbers.get(target.partition);
     if (number === undefined) {
+      const { topicId } = target;
       const parts = {
         log: this.#log,
         waiting: this.#waiting,
         counts: this.#counts,
         wake: () => this.wake(),
+        onDelivered: (offset: Offset) => this.labelled.names.delivered(offset),
+        onRemoved: (offset: Offset) => this.labelled.remove(topicId, offset),
       };
       number = this.#lanes.push(new Lane(target, { services: this.#services, ...parts }));
       numbers.set(target.partition, number);
@@ -227,18 +198,24 @@ export class Scheduler {
   }
 
   readonly #listener: ScheduleListener = {
-    scheduled: (target, { dueAtMs, key, offset, sizeBytes }) => {
+    scheduled: (target, envelope) => {
+      const { dueAtMs, key, label, offset, sizeBytes } = envelope;
       // A read that failed half way is repeated.
       if (offset > this.#newestOffset) {
-        const lane = this.#numberOf(target);
+        const lane = this.#numberOf(laneTargetOf(target, label));
         this.#newestOffset = offset;
-        this.#waiting.add({ offset, dueAtMs, sizeBytes, lane });
+        this.#waiting.add({ offset, dueAtMs, sizeBytes, lane, isLabelled: label !== undefined });
         (this.#lanes[lane - 1] as Lane).waitingCount += 1;
         this.copies.scheduled(offset, key);
+        if (label !== undefined) {
+          this.labelled.add(target.topicId, envelope);
+          this.records.mayHaveMoved ||= label.origin !== null;
+        }
       }
     },
     finished: (offset, key) => {
       this.copies.finished(offset, key);
+      this.labelled.names.finished(offset);
       this.#laneAt(offset)?.remove(offset);
       this.#checkpointLater();
     },
@@ -291,22 +268,41 @@ export class Scheduler {
     while (this.isLed && this.#position < end) {
       await retry(options, async () => {
         this.#position = await this.#log.replay(this.#position, this.#listener);
+        this.#tellReaders();
         this.#look();
       });
     }
     this.#finishLoading();
   }
 
-  async #whenRead(): Promise<void> {
-    const { clock } = this.#services.runtime;
-    const untilMs = clock.monotonicMs() + READ_WAIT_MS;
-    const { logEndOffset } = this.partition.log;
-    while (this.#position < logEndOffset) {
-      if (!this.isLed || clock.monotonicMs() >= untilMs) {
-        const message = "the schedule waits for an open transaction, or for its replicas";
-        throw new MillraceError("OFFSET_NOT_AVAILABLE", message);
-      }
-      await clock.sleep(READ_POLL_MS);
+  #whenRead(): Promise<void> {
+    const { log } = this.partition;
+    const { logEndOffset } = log;
+    // A full disk rolls appends back.
+    const isRead = (): boolean => this.#position >= Math.min(logEndOffset, log.logEndOffset);
+    if (isRead()) {
+      return Promise.resolve();
+    }
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#readers.delete(onProgress);
+        if (isRead()) {
+          resolve();
+        } else {
+          const message = "the schedule waits for an open transaction, or for its replicas";
+          reject(new MillraceError("OFFSET_NOT_AVAILABLE", message));
+        }
+      };
+      const onProgress = (): void => (isRead() || !this.isLed ? end() : undefined);
+      const timer = this.#services.runtime.clock.setTimer(READ_WAIT_MS, end);
+      this.#readers.add(onProgress);
+    });
+  }
+
+  #tellReaders(): void {
+    for (const onProgress of this.#readers) {
+      onProgress();
     }
   }
 
@@ -337,23 +333,36 @@ export class Scheduler {
     }
     const { clock } = this.#services.runtime;
     const nowMs = clock.nowMs();
+    const due: Offset[] = [];
     for (let count = 0; count < STEP_RECORDS; count++) {
       const record = this.#waiting.takeDue(nowMs);
       if (record === undefined) {
         break;
       }
-      const lane = this.#lanes[record.lane - 1] as Lane;
-      lane.addDue(record.offset);
-      if (!this.#busy.has(lane)) {
-        this.#ready.add(lane);
+      if (record.isLabelled) {
+        this.labelled.addDue((this.#lanes[record.lane - 1] as Lane).topicId, record.offset);
+      } else {
+        due.push(record.offset);
       }
     }
-    this.#startLanes();
+    this.#release(due);
+    this.labelled.wake();
     this.#timer?.cancel();
     const waitMs = Math.max(0, this.#waiting.nextDueAtMs - nowMs);
     if (waitMs < Number.POSITIVE_INFINITY) {
       this.#timer = clock.setTimer(Math.min(waitMs, LOOK_MS), () => this.#look());
     }
+  }
+
+  #release(offsets: readonly Offset[]): void {
+    for (const offset of offsets) {
+      const lane = this.#laneAt(offset) as Lane;
+      lane.addDue(offset);
+      if (!this.#busy.has(lane)) {
+        this.#ready.add(lane);
+      }
+    }
+    this.#startLanes();
   }
 
   #startLanes(): void {
@@ -385,6 +394,7 @@ export class Scheduler {
       if (!this.isLed) {
         return;
       }
+      lane.isFailing = true;
       runtime.stalls?.retrying(work, error);
       this.#startLanes();
       await runtime.clock.sleep(RETRY_PAUSE_MS);
@@ -396,7 +406,3 @@ export class Scheduler {
     this.#startLanes();
   }
 }
-
-/** A client that knows no tokens means the record that was sent to this cluster. */
-const isNamedBy = (key: Uint8Array, token: string | null): boolean =>
-  token === null ? copyOriginOf(key) === undefined : token === idTokenOf(key);

@@ -1,7 +1,13 @@
 // Runs a scheduler on each partition of `__millrace_scheduled` that this node leads. Before the
 // first delayed record the topic does not exist, and nothing runs.
 
-import { MAX_MESSAGE_BYTES_DEFAULT, MillraceError, type TopicId } from "@millrace/protocol";
+import { textBytes } from "@millrace/client-core";
+import {
+  MAX_MESSAGE_BYTES_DEFAULT,
+  MillraceError,
+  partitionForKey,
+  type TopicId,
+} from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { createInternalTopic, takenByUser } from "../../partitions/internal-topic.js";
 import type { Leaderships } from "../../partitions/leaderships.js";
@@ -25,7 +31,13 @@ const scheduleTopic = {
 };
 
 export class Schedulers {
-  readonly counts: ScheduleCounts = { delivered: 0, cancelled: 0, dropped: 0 };
+  readonly counts: ScheduleCounts = {
+    delivered: 0,
+    cancelled: 0,
+    dropped: 0,
+    duplicate: 0,
+    runs: { started: 0, merged: 0 },
+  };
   readonly #services: SchedulerServices;
   readonly #led: Leaderships<Scheduler>;
   readonly #unsubscribe: () => void;
@@ -68,6 +80,17 @@ export class Schedulers {
     }
     await scheduler.whenCurrent();
     return scheduler;
+  }
+
+  /** Returns the partition that has the entries of a record id or of a schedule's id. */
+  partitionOf(name: string): number {
+    const topic = this.#services.controller.image.topicsByName.get(SCHEDULED_TOPIC);
+    return partitionForKey(textBytes(name), topic?.partitions.length ?? scheduleTopic.partitions);
+  }
+
+  /** As `of`, for the partition of a name. */
+  ofName(name: string): Promise<Scheduler> {
+    return this.of(this.partitionOf(name));
   }
 
   /** Creates the schedule's topic if it is missing. @throws MillraceError why that fails */

@@ -1,13 +1,18 @@
 // The broker's own checks of delayed records, which a client other than the SDK meets.
 
 import { errorName, RecordBatchBuilder } from "@millrace/protocol";
-import { type Envelope, encodeEnvelope, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import {
+  type Envelope,
+  encodeEnvelope,
+  labelOf,
+  SCHEDULED_TOPIC,
+} from "@millrace/protocol/internal";
 import { expect, it } from "vitest";
 import { BROKER_URL, createTopic, World } from "../../testing/simulated-broker.js";
 import { createUsers, logIn } from "../../testing/users.js";
 import { WireClient } from "../../testing/wire-client.js";
 
-it("checks a delayed record and its cancellation against the record's own topic", () =>
+it("checks delayed records, schedules and their changes against their own topics", () =>
   World.run(
     async ({ running, world }) => {
       const connect = async (name: string) => {
@@ -68,6 +73,53 @@ it("checks a delayed record and its cancellation against the record's own topic"
       expect((await cancel(0)).body).toEqual({ isCancelled: true });
       const { records } = (await admin.request("listScheduled", everything)).body;
       expect(records).toMatchObject([{ topic: "theirs", offset: 1 }]);
+
+      const move = {
+        partition: 0,
+        id: { offset: 1, token: "" },
+        name: null,
+        time: { isDelay: true, timeMs: 1e7 },
+      };
+      expect((await alice.request("changeScheduled", move)).error).toBe(
+        "TOPIC_AUTHORIZATION_FAILED",
+      );
+      expect((await admin.request("changeScheduled", move)).body).toEqual({ isChanged: true });
+      // An id that is only a place stays valid too.
+      expect((await admin.request("cancelScheduled", { partition: 0, offset: 1 })).body).toEqual({
+        isCancelled: true,
+      });
+
+      // The name "a" belongs in partition 0, and "c" does not.
+      const label = labelOf("cancellation", "a");
+      expect(await send(alice, { label })).toBe("NONE");
+      expect(await send(alice, { label, topicId: theirs })).toBe("TOPIC_AUTHORIZATION_FAILED");
+      expect(await send(alice, { label: labelOf("record", "c") })).toBe("INVALID_RECORD");
+      expect(await send(alice, { label: labelOf("receipt", "a") })).toBe("INVALID_RECORD");
+
+      const schedule = {
+        id: "a",
+        recurrence: { everyMs: 1e9 },
+        key: null,
+        value: null,
+        headers: [],
+      };
+      await admin.request("upsertSchedule", { ...schedule, topicId: theirs });
+      for (const { error } of [
+        await alice.request("upsertSchedule", { ...schedule, topicId: mine }),
+        await alice.request("deleteSchedule", { id: "a" }),
+      ]) {
+        expect(error).toBe("TOPIC_AUTHORIZATION_FAILED");
+      }
+      const page = { partition: 0, after: "" };
+      expect((await alice.request("listSchedules", page)).body.schedules).toEqual([]);
+      expect((await admin.request("listSchedules", page)).body.schedules).toMatchObject([
+        { topic: "theirs" },
+      ]);
+
+      // A mirror of an earlier release would take the schedule for a record.
+      const end = { stableOffset: 99, endOffset: 99, undecided: [] };
+      const read = { partition: 0, topicIds: [theirs], offset: 0, end };
+      expect((await admin.request("readMirrorSchedule", read)).error).toBe("POLICY_VIOLATION");
     },
     {},
     { requiresLogin: true },

@@ -1,4 +1,4 @@
-// The index of the delayed records in one partition of the schedule: 28 bytes each, in typed
+// The index of the delayed records in one partition of the schedule: 29 bytes each, in typed
 // arrays. The entries are in the order of their offsets, and a heap orders those that are not due
 // yet.
 
@@ -13,6 +13,7 @@ export interface WaitingRecord {
   readonly lane: number;
   /** The size of its envelope. */
   readonly sizeBytes: number;
+  readonly isLabelled: boolean;
 }
 
 type Place = Pick<WaitingRecord, "dueAtMs" | "offset">;
@@ -29,6 +30,7 @@ export class WaitingRecords {
   #dueTimes = new Float64Array(0);
   #lanes = new Uint32Array(0);
   #sizes = new Uint32Array(0);
+  #labelled = new Uint8Array(0);
   /** Indexes of entries, with the earliest at the root. */
   #heap = new Uint32Array(0);
   #heapLength = 0;
@@ -48,7 +50,7 @@ export class WaitingRecords {
   }
 
   /** Adds a record whose offset is higher than all before. */
-  add({ dueAtMs, lane, offset, sizeBytes }: WaitingRecord): void {
+  add({ dueAtMs, isLabelled, lane, offset, sizeBytes }: WaitingRecord): void {
     if (this.#length === this.#offsets.length) {
       this.#rebuild();
     }
@@ -57,6 +59,7 @@ export class WaitingRecords {
     this.#dueTimes[index] = dueAtMs;
     this.#lanes[index] = lane;
     this.#sizes[index] = sizeBytes;
+    this.#labelled[index] = Number(isLabelled);
     this.#size += 1;
     this.#push(index);
   }
@@ -131,6 +134,7 @@ export class WaitingRecords {
       dueAtMs: this.#dueTimes[index] as number,
       lane: this.#lanes[index] as number,
       sizeBytes: this.#sizes[index] as number,
+      isLabelled: this.#labelled[index] === 1,
     };
   }
 
@@ -148,16 +152,18 @@ export class WaitingRecords {
     for (const index of this.#heap.subarray(0, this.#heapLength)) {
       isInHeap[index] = 1;
     }
-    const [offsets, dueTimes, lanes, sizes] = [
+    const [offsets, dueTimes, lanes, sizes, labelled] = [
       this.#offsets,
       this.#dueTimes,
       this.#lanes,
       this.#sizes,
+      this.#labelled,
     ];
     this.#offsets = new Float64Array(capacity);
     this.#dueTimes = new Float64Array(capacity);
     this.#lanes = new Uint32Array(capacity);
     this.#sizes = new Uint32Array(capacity);
+    this.#labelled = new Uint8Array(capacity);
     this.#heap = new Uint32Array(capacity);
     this.#heapLength = 0;
     this.#length = 0;
@@ -168,6 +174,7 @@ export class WaitingRecords {
         this.#dueTimes[to] = dueTimes[from] as number;
         this.#lanes[to] = lanes[from] as number;
         this.#sizes[to] = sizes[from] as number;
+        this.#labelled[to] = labelled[from] as number;
         if (isInHeap[from] === 1) {
           this.#push(to);
         }

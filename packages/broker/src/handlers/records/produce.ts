@@ -254,7 +254,7 @@ async function appendDelayed(
 ): Promise<Pending | Produced> {
   const { broker, entry, target } = appending;
   try {
-    await broker.extensions.schedule?.check(entry.batch, access);
+    await broker.extensions.schedule?.check(entry.batch, access, target.partition);
   } catch (reason) {
     const { error, message } = wireErrorOf(reason);
     broker.figures.refused("produce", error);

@@ -44,7 +44,7 @@ export async function copyDelayed(
     for (const pass of passes) {
       // The known topics' tombstones before `from` were applied by earlier cuts.
       const isUnread = pass.end === end;
-      for await (const page of remote.changes({ ...pass, partition })) {
+      for await (const page of remote.changes({ ...pass, partition, knowsLabels: true })) {
         const records = page.records.map((it) => ({
           ...it,
           topicId: copyIds.get(it.topicId) ?? "",

@@ -3,7 +3,13 @@
 // interchangeable, so their content identifies them.
 
 import type { TopicImage } from "@millrace/controller";
-import { batchHeaders, type DecodedRecord, readBatch } from "@millrace/protocol";
+import { batchHeaders, type DecodedRecord, type RequestOf, readBatch } from "@millrace/protocol";
+import {
+  RECORD_ID_BYTES_MAX,
+  SCHEDULE_ID_HEADER,
+  SCHEDULE_TIME_HEADER,
+} from "@millrace/protocol/internal";
+import { createTextDecoder } from "@millrace/runtime";
 import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import { DECOMPRESSED_BYTES_MAX } from "../../../partitions/compressed-contents.js";
 import { STORED } from "../../../partitions/partition.js";
@@ -15,8 +21,12 @@ import { type StoredCut, topicsAtCut } from "./stored-cut.js";
 interface Deliveries {
   /** The number of delivered records with each digest. */
   readonly counts: Map<string, number>;
+  /** The latest delivered run of each schedule. */
+  readonly runs: Map<string, RequestOf<"followSchedule">["runs"][number]>;
   newestMs: number;
 }
+
+const decoder = createTextDecoder();
 
 /** Returns the cut with those records among its finished ones. Needs the round's progress. */
 export async function withLateDeliveries(
@@ -24,12 +34,12 @@ export async function withLateDeliveries(
   own: OwnSchedule,
   cut: StoredCut,
 ): Promise<StoredCut> {
-  const { counts, newestMs } = await findDeliveries(round, cut);
+  const { counts, newestMs, runs } = await findDeliveries(round, cut);
   const schedule = [...cut.schedule];
   for (const partition of counts.size > 0 ? own.partitions : []) {
     const before = schedule[partition];
     const finished = new Set(before?.finished);
-    const { digests, tokens } = await own.listDue(partition, newestMs);
+    const { digests, tokens } = await own.listDue(partition, newestMs, [...runs.values()]);
     for (const [index, token] of tokens.entries()) {
       const digest = digests[index] ?? "";
       const count = counts.get(digest) ?? 0;
@@ -47,7 +57,7 @@ export async function withLateDeliveries(
 
 async function findDeliveries(round: Round, cut: StoredCut): Promise<Deliveries> {
   const atCut = topicsAtCut(cut, round.image, round.mirror);
-  const found: Deliveries = { counts: new Map(), newestMs: -1 };
+  const found: Deliveries = { counts: new Map(), runs: new Map(), newestMs: -1 };
   for (const { topic } of round.topics("copying").filter((it) => atCut.has(it.topic.topicId))) {
     const { topicId } = topic;
     for (const { endOffset, partition } of round.settled(topic)) {
@@ -57,10 +67,23 @@ async function findDeliveries(round: Round, cut: StoredCut): Promise<Deliveries>
         const digest = digestOf({ topicId, partition, key, value, headers }, round.broker.runtime);
         found.counts.set(digest, (found.counts.get(digest) ?? 0) + 1);
         found.newestMs = Math.max(found.newestMs, timestamp);
+        noteRun(found, topicId, record);
       }
     }
   }
   return found;
+}
+
+function noteRun({ runs }: Deliveries, topicId: string, { headers }: DecodedRecord): void {
+  const textOf = (name: string): string =>
+    decoder.decode(headers.findLast(({ key }) => key === name)?.value ?? new Uint8Array(0));
+  const id = textOf(SCHEDULE_ID_HEADER);
+  const dueAt = Number(textOf(SCHEDULE_TIME_HEADER));
+  const name = `${topicId} ${id}`;
+  const isRun = id.length <= RECORD_ID_BYTES_MAX && Number.isSafeInteger(dueAt);
+  if (isRun && dueAt > (runs.get(name)?.dueAt ?? 0)) {
+    runs.set(name, { topicId, id, dueAt });
+  }
 }
 
 async function* deliveriesIn(

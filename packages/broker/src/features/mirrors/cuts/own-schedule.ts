@@ -57,8 +57,9 @@ export class OwnSchedule {
     }
   }
 
-  listDue(partition: number, untilMs: number): Promise<Response> {
-    return this.#ask(partition, { step: "listDue", untilMs });
+  /** Also moves the schedules past `runs`. */
+  listDue(partition: number, untilMs: number, runs: Request["runs"]): Promise<Response> {
+    return this.#ask(partition, { step: "listDue", untilMs, runs });
   }
 
   /** As the old source: removes the records that the promoted mirror delivers. */
@@ -76,7 +77,7 @@ export class OwnSchedule {
     const { broker, own } = this.#services;
     const { image } = broker.controller;
     const leader = image.topicsByName.get(SCHEDULED_TOPIC)?.partitions[partition]?.leader ?? -1;
-    const unused = { cutNumber: null, records: [], tokens: [], untilMs: 0, end: null };
+    const unused = { cutNumber: null, records: [], tokens: [], untilMs: 0, runs: [], end: null };
     const request = { ...unused, partition, topicIds: this.#topicIds, ...fields };
     return (await own.request(leader, "followSchedule", request)).body;
   }

@@ -42,7 +42,7 @@ export interface Repairs {
 }
 
 type NewRecord = Omit<RecordInput, "timestamp">;
-type Runtime = Pick<ServerRuntime, "clock" | "compute">;
+type Runtime = Pick<ServerRuntime, "clock" | "compute" | "random">;
 
 /** @throws MillraceError the log's refusal */
 export async function flushed(log: Log, outcome: AppendOutcome): Promise<void> {

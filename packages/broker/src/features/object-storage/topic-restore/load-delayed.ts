@@ -5,29 +5,31 @@ import {
   type DecodedRecord,
   murmur2,
   RecordBatchBuilder,
-  type RecordInput,
   type TopicId,
   uuidToBytes,
 } from "@millrace/protocol";
-import {
-  copyKey,
-  decodeEnvelope,
-  dueTimeOf,
-  encodeEnvelope,
-  sentKey,
-  tokenOf,
-} from "@millrace/protocol/internal";
+import { copyKey, sentKey, tokenOf } from "@millrace/protocol/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { InternalProducer } from "../../../partitions/internal-producer.js";
 import { demandFeature } from "../../../util/missing-feature.js";
+import { enableLabels } from "../../scheduling/enable-labels.js";
+import {
+  type Entry,
+  type EntryHead,
+  enclose,
+  headOf,
+  nameOf,
+  openEnvelope,
+  originOf,
+  ownNameOf,
+} from "../../scheduling/entry.js";
+import type { Scheduler } from "../../scheduling/scheduler.js";
 import type { Part } from "./part.js";
 import { readWaiting } from "./stored-delays.js";
 
 const PAGE_RECORDS = 1_000;
 const POLL_MS = 100;
-
-type Readdressed = Omit<RecordInput, "timestamp"> & { readonly key: Uint8Array };
 
 /** The key derives from the original's. With `keepsId`, the original's id cancels the copy. */
 function keyOfCopy(original: Uint8Array, topicId: TopicId, keepsId: boolean): Uint8Array {
@@ -37,18 +39,56 @@ function keyOfCopy(original: Uint8Array, topicId: TopicId, keepsId: boolean): Ui
     : sentKey(id.map((byte, at) => byte ^ (original[at] ?? 0)));
 }
 
-/** Returns a copy of an envelope for the new topic. */
-function readdressed(record: DecodedRecord, topicId: TopicId, keepsId: boolean): Readdressed {
-  const envelope = decodeEnvelope(record.value as Uint8Array);
-  const timeMs = dueTimeOf(envelope, record.timestamp);
-  return {
-    key: keyOfCopy(record.key as Uint8Array, topicId, keepsId),
-    value: encodeEnvelope({ ...envelope, topicId, isDelay: false, timeMs }),
-    headers: record.headers.map(({ key, value }) => ({
-      key,
-      value: value && new Uint8Array(value),
-    })),
-  };
+/** Returns a copy of an entry for the new topic. */
+function readdressed(entry: Entry, topicId: TopicId, keepsId: boolean): Entry {
+  const envelopeKey = keyOfCopy(entry.envelopeKey, topicId, keepsId);
+  const { label } = entry;
+  if (!label?.origin) {
+    return { ...entry, topicId, envelopeKey };
+  }
+  const firstKey = copyKey(label.origin.token, { generation: 0, cutNumber: 0 });
+  const token = tokenOf(keyOfCopy(firstKey, topicId, keepsId));
+  const origin = { ...label.origin, token, isIdPlace: false };
+  return { ...entry, topicId, envelopeKey, label: { ...label, origin } };
+}
+
+/** Returns what an entry shares with its later versions. */
+const identityOf = (entry: EntryHead): string =>
+  entry.label?.kind === "schedule" ? nameOf.schedule(entry.label.name) : originOf(entry).token;
+
+/** Returns the backup's entries that the running schedule has no later version of, and those. */
+function merged(stored: readonly Entry[], orphans: readonly Entry[]): Entry[] {
+  // The restored topic lacks the deliveries after the backup, so their receipts do not count.
+  const later = orphans.filter(({ label }) => label?.kind !== "receipt");
+  const records = later.filter(({ label }) => label?.kind === "record");
+  const replaced = new Set([
+    ...later.map(identityOf),
+    ...records.flatMap((it) => ownNameOf(it) ?? []),
+  ]);
+  const kept = stored.filter(
+    (it) => !replaced.has(identityOf(it)) && !replaced.has(ownNameOf(it) ?? ""),
+  );
+  // A cancellation concerns the sends before it.
+  const all = [...kept, ...later.sort((a, b) => a.offset - b.offset)];
+  return [...new Map(all.map((entry) => [identityOf(entry), entry])).values()];
+}
+
+/** A schedule's id is unique, so a schedule returns only to its topic's name, and if its id is free. */
+async function withoutTakenSchedules(
+  { broker, restore }: Part,
+  scheduler: Scheduler,
+  entries: readonly Entry[],
+): Promise<readonly Entry[]> {
+  if (!entries.some(({ label }) => label?.kind === "schedule")) {
+    return entries;
+  }
+  const running = await scheduler.labelled.schedules.list();
+  const { topicsById } = broker.controller.image;
+  const taken = new Set(running.filter((it) => topicsById.has(it.topicId)).map(({ id }) => id));
+  const isRenamed = restore.name !== restore.source.name;
+  return entries.filter(
+    ({ label }) => label?.kind !== "schedule" || !(isRenamed || taken.has(label.name)),
+  );
 }
 
 /** Returns the records that wait for a topic in the running schedule. */
@@ -74,7 +114,8 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
   const sourceId = restore.source.topicId;
   const isDeleted = !broker.controller.image.topicsById.has(sourceId);
   const keepsId = isDeleted && restore.name === restore.source.name;
-  const use = (envelope: DecodedRecord): Readdressed => readdressed(envelope, restoreId, keepsId);
+  const use = (envelope: DecodedRecord): Entry =>
+    readdressed(openEnvelope(envelope), restoreId, keepsId);
   const stored = await readWaiting(part, { isCommitted, use });
   // An open transaction hides the later records, among them those of an earlier attempt.
   for (const { logEndOffset } = partition.log; partition.lastStableOffset < logEndOffset; ) {
@@ -83,23 +124,23 @@ export async function loadDelayed(part: Part, isCommitted: IsCommitted): Promise
   }
   // The records that still wait for a deleted topic move, including those that the backup lacks.
   const orphans = isDeleted ? await waitingFor(part, sourceId, use) : [];
-  const wanted = new Map(
-    [...stored, ...orphans.map(({ content }) => content)].map((it) => [it.key.join(), it]),
+  const wanted = merged(
+    stored,
+    orphans.map(({ content }) => content),
   );
-  const written = await waitingFor(part, restoreId, ({ key }) => key?.join());
-  const keys = new Set(written.map(({ content }) => content));
-  const missing = [...wanted.values()].filter(({ key }) => !keys.has(key.join()));
-  await inParallel(missing, async (record) => {
-    assertCurrent();
-    const builder = new RecordBatchBuilder({ initialBytes: 256 });
-    builder.append({ ...record, timestamp: clock.nowMs() });
-    await InternalProducer.write(partition, builder.build({ compute }));
-  });
-  // The deleted topic's records have moved.
+  const written = await waitingFor(part, restoreId, (envelope) => identityOf(headOf(envelope)));
+  const present = new Set(written.map(({ content }) => content));
   const scheduler = await demandFeature(broker.schedulers, "delayed records").of(
     partition.partition,
   );
-  await inParallel(orphans, async ({ offset }) => {
-    await scheduler.cancelAt(offset, () => true);
+  const missing = wanted.filter((entry) => !present.has(identityOf(entry)));
+  await (missing.some(({ label }) => label !== undefined) && enableLabels(broker));
+  await inParallel(await withoutTakenSchedules(part, scheduler, missing), async (entry) => {
+    assertCurrent();
+    const builder = new RecordBatchBuilder({ initialBytes: 256 });
+    builder.append({ ...enclose(entry, entry.envelopeKey), timestamp: clock.nowMs() });
+    await InternalProducer.write(partition, builder.build({ compute }));
   });
+  // The deleted topic's records have moved.
+  await inParallel(orphans, ({ offset }) => scheduler.records.cancelAt(offset));
 }

@@ -3,6 +3,7 @@
 import { batchHeaders, type DecodedRecord, type Offset } from "@millrace/protocol";
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import type { IsCommitted } from "../../../cuts/coordinator-state.js";
+import { type Entry, receiptOf } from "../../scheduling/entry.js";
 import {
   type Delivery,
   replayBatches,
@@ -17,11 +18,11 @@ const FIRST_WINDOW_OFFSETS = 4_096;
 const WINDOW_GROWTH = 8;
 
 /** Returns what `use` makes of each envelope that waits in the part's partition of the schedule. */
-export async function readWaiting<T>(
-  { backup, broker, partition, restore: { source } }: Part,
-  { isCommitted, use }: { isCommitted: IsCommitted; use: (envelope: DecodedRecord) => T },
-): Promise<T[]> {
-  const waiting = new Map<Offset, T>();
+export async function readWaiting(
+  { backup, broker, partition, restore: { name, source } }: Part,
+  { isCommitted, use }: { isCommitted: IsCommitted; use: (envelope: DecodedRecord) => Entry },
+): Promise<Entry[]> {
+  const waiting = new Map<Offset, Entry>();
   const found = new Set<Offset>();
   /** The last one for each of the topic's partitions. */
   const deliveries = new Map<number, Delivery>();
@@ -49,11 +50,20 @@ export async function readWaiting<T>(
   };
   const schedule = entriesOf(backup, SCHEDULED_TOPIC).get(partition.partition);
   await readCommitted(backup, schedule, { isCommitted, use: replay });
+  const finish = (offset: Offset): void => {
+    const entry = waiting.get(offset);
+    const receipt = entry && receiptOf(entry, entry.dueAtMs, broker.partitions.config(name));
+    if (receipt === undefined) {
+      waiting.delete(offset);
+    } else {
+      waiting.set(offset, receipt);
+    }
+  };
   const targets = entriesOf(backup, source.name);
   for (const [number, delivery] of deliveries) {
     const isInFlight = delivery.offsets.some((offset) => waiting.has(offset));
     if (isInFlight && (await hasArrived(backup, targets.get(number), delivery))) {
-      delivery.offsets.forEach((offset) => void waiting.delete(offset));
+      delivery.offsets.forEach(finish);
     }
   }
   return [...waiting.values()];

@@ -1,0 +1,23 @@
+// The parts of a scheduler that its helpers share.
+
+import type { Offset } from "@millrace/protocol";
+import type { Lane, ScheduleCounts, SchedulerServices } from "./lane.js";
+import type { ScheduleLog } from "./schedule-log.js";
+import type { WaitingRecords } from "./waiting-records.js";
+
+export interface SchedulerContext {
+  readonly services: SchedulerServices;
+  readonly log: ScheduleLog;
+  readonly waiting: WaitingRecords;
+  readonly counts: ScheduleCounts;
+  laneAt(offset: Offset): Lane | undefined;
+  /** Returns the offset before which the index has seen every record. */
+  readEnd(): Offset;
+  /**
+   * Resolves when the index has every record that the log has now.
+   * @throws MillraceError `OFFSET_NOT_AVAILABLE` if an open transaction prevents that for long
+   */
+  whenRead(): Promise<void>;
+  /** Hands due records to their lanes. */
+  release(offsets: readonly Offset[]): void;
+}

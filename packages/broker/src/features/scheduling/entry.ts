@@ -1,0 +1,167 @@
+// An entry is an envelope as the leader has read it. This file names entries, and builds the
+// envelopes that follow from one.
+
+import type { DecodedRecord, Offset, RecordInput, TopicId } from "@millrace/protocol";
+import {
+  copyOriginOf,
+  decodeEnvelope,
+  dueTimeOf,
+  ENVELOPE_KEY_BYTES,
+  type Envelope,
+  type EnvelopeLabel,
+  EXPIRY_HEADER,
+  encodeEnvelope,
+  idTokenOf,
+  labelOf,
+  sentKey,
+  tokenOf,
+} from "@millrace/protocol/internal";
+import { createTextDecoder, type Random } from "@millrace/runtime";
+import { type LogConfig, topicConfigKeys } from "@millrace/storage";
+
+export type NewRecord = Omit<RecordInput, "timestamp">;
+
+export interface EntryContent extends Omit<Envelope, "isDelay" | "timeMs"> {
+  readonly dueAtMs: number;
+  readonly headers: NonNullable<RecordInput["headers"]>;
+}
+
+/** An entry without its record, which may be large. */
+export interface EntryHead extends Omit<EntryContent, "headers" | "key" | "value"> {
+  readonly offset: Offset;
+  readonly envelopeKey: Uint8Array;
+}
+
+export interface Entry extends EntryHead, EntryContent {
+  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+}
+
+/** The room that a moved envelope needs for its origin and its predecessors' tombstones. */
+export const MOVE_BYTES = 256;
+/** A topic gets its own window with its first record id. */
+const DEFAULT_WINDOW_MS = Number(topicConfigKeys["deduplication.window.ms"].default);
+
+const decoder = createTextDecoder();
+
+export function headOf(record: DecodedRecord): EntryHead {
+  return headFrom(record, decodeEnvelope(record.value as Uint8Array));
+}
+
+function headFrom({ key, offset, timestamp }: DecodedRecord, envelope: Envelope): EntryHead {
+  const { label, partition, topicId } = envelope;
+  const envelopeKey = new Uint8Array(key as Uint8Array);
+  return {
+    offset,
+    envelopeKey,
+    topicId,
+    partition,
+    label,
+    dueAtMs: dueTimeOf(envelope, timestamp),
+  };
+}
+
+/** Returns an envelope's entry, with copies of its bytes: a view would keep a whole batch. */
+export function openEnvelope(record: DecodedRecord): Entry {
+  const envelope = decodeEnvelope(new Uint8Array(record.value as Uint8Array));
+  const headers = record.headers.map((each) => ({
+    key: each.key,
+    value: each.value && new Uint8Array(each.value),
+  }));
+  return { ...headFrom(record, envelope), key: envelope.key, value: envelope.value, headers };
+}
+
+export const isDeliverable = ({ label }: Pick<Envelope, "label">): boolean =>
+  label === undefined || label.kind === "record" || label.kind === "run";
+
+/** The names in the index. */
+export const nameOf = {
+  record: (topicId: TopicId, recordId: string): string => `record ${topicId} ${recordId}`,
+  schedule: (id: string): string => `schedule ${id}`,
+  run: (topicId: TopicId, scheduleId: string): string => `run ${topicId} ${scheduleId}`,
+  /** A rescheduled record still answers to the broker's id that its sender got. */
+  token: (token: string): string => `token ${token}`,
+  place: (offset: Offset): string => `place ${offset}`,
+};
+
+/** Returns the name that an entry has by the user's id; undefined without one. */
+export function ownNameOf({
+  label,
+  topicId,
+}: Pick<EntryHead, "label" | "topicId">): string | undefined {
+  if (label === undefined || label.name === "") {
+    return undefined;
+  }
+  return label.kind === "schedule"
+    ? nameOf.schedule(label.name)
+    : nameOf[label.kind === "run" ? "run" : "record"](topicId, label.name);
+}
+
+export function namesOf(entry: Pick<EntryHead, "envelopeKey" | "label" | "topicId">): string[] {
+  const own = ownNameOf(entry);
+  const names = own === undefined ? [] : [own];
+  const origin = entry.label?.origin;
+  if (origin && isDeliverable(entry)) {
+    names.push(nameOf.token(origin.token));
+    if (origin.isIdPlace && copyOriginOf(entry.envelopeKey) === undefined) {
+      names.push(nameOf.place(origin.offset));
+    }
+  }
+  return names;
+}
+
+/** Returns the first envelope of an entry's record in this cluster. */
+export function originOf({
+  envelopeKey,
+  label,
+  offset,
+}: EntryHead): NonNullable<EnvelopeLabel["origin"]> {
+  if (label?.origin && copyOriginOf(envelopeKey) === undefined) {
+    return label.origin;
+  }
+  const token = label?.origin?.token ?? tokenOf(envelopeKey);
+  return { offset, token, isIdPlace: idTokenOf(envelopeKey) === "" };
+}
+
+/** Returns the last part of the id that users see. */
+export const shownTokenOf = ({ envelopeKey, label }: EntryHead): string =>
+  label?.origin?.token ?? idTokenOf(envelopeKey);
+
+/** A changed envelope needs a new token, because a mirror copies each token once. */
+export const newKey = (random: Random): Uint8Array =>
+  sentKey(random.fill(new Uint8Array(ENVELOPE_KEY_BYTES)));
+
+export function enclose(content: EntryContent, key: Uint8Array): NewRecord {
+  const value = encodeEnvelope({ ...content, isDelay: false, timeMs: content.dueAtMs });
+  return { key, value, headers: content.headers };
+}
+
+/** Returns a record with another time. Its expiry counts from its delivery, and moves along. */
+export function moved(entry: Entry, dueAtMs: number): EntryContent {
+  const headers = entry.headers.map(({ key, value }) => {
+    const expiry = key === EXPIRY_HEADER && value !== null ? decoder.decode(value) : "";
+    const movedMs = Math.min(Number(expiry) + dueAtMs - entry.dueAtMs, Number.MAX_SAFE_INTEGER);
+    return { key, value: /^\d+$/.test(expiry) ? String(movedMs) : value };
+  });
+  const label = { ...(entry.label ?? labelOf("record", "")), origin: originOf(entry) };
+  return { ...entry, dueAtMs, headers, label };
+}
+
+/** Returns the receipt that keeps a delivered record's id taken; undefined if it needs none. */
+export function receiptOf(
+  entry: EntryHead,
+  deliveredAtMs: number,
+  { deduplicationWindowMs: windowMs = DEFAULT_WINDOW_MS }: LogConfig,
+): Entry | undefined {
+  const { dueAtMs: wasDueAt, label } = entry;
+  if (label?.kind !== "record" || label.name === "" || windowMs === 0) {
+    return undefined;
+  }
+  return {
+    ...entry,
+    dueAtMs: Math.min(Math.ceil(deliveredAtMs + windowMs), Number.MAX_SAFE_INTEGER),
+    label: { ...labelOf("receipt", label.name), origin: originOf(entry), wasDueAt },
+    key: null,
+    value: null,
+    headers: [],
+  };
+}

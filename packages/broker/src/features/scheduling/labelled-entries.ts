@@ -1,0 +1,118 @@
+// The upkeep of the entries with a label. A due one takes effect only after the log is read to its
+// end and settled, so a cancellation that was committed in time always wins.
+
+import type { Offset, TopicId } from "@millrace/protocol";
+import { inParallel } from "../../partitions/in-parallel.js";
+import { Backlog } from "./backlog.js";
+import type { SchedulerContext } from "./context.js";
+import { headOf } from "./entry.js";
+import type { Lane } from "./lane.js";
+import { Names } from "./names.js";
+import { Rounds, type Upkeep } from "./rounds.js";
+import { type ScheduledEnvelope, tombstoneOf } from "./schedule-log.js";
+import { Schedules } from "./schedules.js";
+
+const ROUND_ENTRIES = 10_000;
+const PARALLEL_RUNS = 64;
+
+export class LabelledEntries implements Upkeep {
+  readonly names: Names;
+  readonly rounds: Rounds;
+  readonly schedules: Schedules;
+  readonly #context: SchedulerContext;
+  readonly #unsettled = new Backlog();
+  readonly #due = new Backlog();
+
+  constructor(context: SchedulerContext) {
+    this.#context = context;
+    this.names = new Names(context);
+    this.rounds = new Rounds(context.services.runtime, context.log, this);
+    this.schedules = new Schedules(context, this.names, this.rounds);
+  }
+
+  get hasWork(): boolean {
+    return this.#hasAny(this.#unsettled) || this.#hasAny(this.#due);
+  }
+
+  /** The time of the oldest entry that is due and waits for a round; infinite for none. */
+  get overdueSinceMs(): number {
+    const { services, waiting } = this.#context;
+    const oldest = this.#due.peek(services.controller.image, 1);
+    return Math.min(...oldest.flatMap((offset) => waiting.get(offset)?.dueAtMs ?? []));
+  }
+
+  add(topicId: TopicId, envelope: ScheduledEnvelope): void {
+    const { key: envelopeKey, label, offset } = envelope;
+    if (this.names.add({ envelopeKey, label, offset, topicId })) {
+      this.#unsettled.add(topicId, offset);
+    }
+    this.schedules.add(topicId, envelope);
+  }
+
+  addDue(topicId: TopicId, offset: Offset): void {
+    this.#due.add(topicId, offset);
+  }
+
+  remove(topicId: TopicId, offset: Offset): void {
+    this.#unsettled.delete(topicId, offset);
+    this.#due.delete(topicId, offset);
+    this.schedules.remove(offset);
+  }
+
+  wake(): void {
+    if (this.hasWork) {
+      this.rounds.start();
+    }
+  }
+
+  /** Resolves when the index has no duplicates and no cancelled records. */
+  async whenSettled(): Promise<void> {
+    await (this.#hasAny(this.#unsettled) && this.rounds.read(() => undefined));
+  }
+
+  async catchUp(): Promise<void> {
+    const { services, whenRead } = this.#context;
+    const { image } = services.controller;
+    const due = this.#due.peek(image, ROUND_ENTRIES);
+    await whenRead();
+    const unsettled = this.#unsettled.peek(image);
+    await this.names.settle(unsettled);
+    this.#strike(this.#unsettled, unsettled);
+    await (unsettled.length > 0 && whenRead());
+    await this.#act(due);
+  }
+
+  async #act(due: readonly Offset[]): Promise<void> {
+    const { laneAt, log, release, whenRead } = this.#context;
+    const dueAmong = (content: Lane["content"]): Offset[] =>
+      due.filter((offset) => laneAt(offset)?.content === content);
+    const records = dueAmong("records");
+    this.#strike(this.#due, records);
+    release(records);
+
+    const schedules = dueAmong("schedules");
+    const run = async (offset: Offset): Promise<void> => {
+      if (await this.schedules.run(offset)) {
+        this.#strike(this.#due, [offset]);
+      }
+    };
+    await inParallel(schedules, run, PARALLEL_RUNS);
+
+    const expired = await log.read(dueAmong("notes"), headOf);
+    await log.writeAll(Array.from(expired.values(), tombstoneOf));
+    for (const offset of dueAmong("notes")) {
+      laneAt(offset)?.remove(offset);
+    }
+    await (schedules.length > 0 && whenRead());
+  }
+
+  #hasAny(backlog: Backlog): boolean {
+    return backlog.peek(this.#context.services.controller.image, 1).length > 0;
+  }
+
+  #strike(backlog: Backlog, offsets: readonly Offset[]): void {
+    for (const offset of offsets) {
+      backlog.delete(this.#context.laneAt(offset)?.topicId ?? "", offset);
+    }
+  }
+}

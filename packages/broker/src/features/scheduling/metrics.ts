@@ -1,0 +1,35 @@
+// The metrics of delayed records and schedules.
+
+import type { MetricsText } from "../../monitoring/metrics-text.js";
+import type { SchedulingBroker } from "./services.js";
+
+export function writeMetrics(
+  { controller, runtime, schedulers }: SchedulingBroker,
+  text: MetricsText,
+): void {
+  const { runs, ...records } = schedulers.counts;
+  for (const [outcome, count] of Object.entries(records)) {
+    text.add("millrace_scheduled_records_total", count, { outcome });
+  }
+  for (const [outcome, count] of Object.entries(runs)) {
+    text.add("millrace_schedule_runs_total", count, { outcome });
+  }
+  const nowMs = runtime.clock.nowMs();
+  const waiting = new Map<string, number>();
+  let scheduleCount = 0;
+  let oldestMs = Math.min(nowMs, ...schedulers.all().map((it) => it.labelled.overdueSinceMs));
+  for (const lane of schedulers.all().flatMap(({ lanes }) => lanes)) {
+    const topic = controller.image.topicsById.get(lane.topicId)?.name;
+    if (topic !== undefined && lane.content === "records") {
+      waiting.set(topic, (waiting.get(topic) ?? 0) + lane.waitingCount);
+      oldestMs = Math.min(oldestMs, lane.overdueSinceMs ?? nowMs);
+    } else if (topic !== undefined && lane.content === "schedules") {
+      scheduleCount += lane.waitingCount;
+    }
+  }
+  for (const [topic, count] of waiting) {
+    text.add("millrace_scheduled_records", count, { topic });
+  }
+  text.add("millrace_schedules", scheduleCount);
+  text.add("millrace_scheduled_overdue_seconds", (nowMs - oldestMs) / 1000);
+}

@@ -1,0 +1,147 @@
+// The entries of one partition of the schedule by name. Producers append sends and cancellations
+// unconditionally, and `settle` gives them their effect once they are committed.
+
+import { textBytes } from "@millrace/client-core";
+import { murmur2, type Offset } from "@millrace/protocol";
+import {
+  type Circumstances,
+  judgeRecords,
+  judgeSchedules,
+  type Loser,
+  type Verdict,
+} from "./conflicts.js";
+import type { SchedulerContext } from "./context.js";
+import {
+  type EntryHead,
+  enclose,
+  headOf,
+  moved,
+  namesOf,
+  newKey,
+  openEnvelope,
+  ownNameOf,
+} from "./entry.js";
+import { NameIndex } from "./name-index.js";
+import { tombstoneOf } from "./schedule-log.js";
+
+const hashOf = (name: string): number => murmur2(textBytes(name)) | 0;
+
+export class Names {
+  readonly #context: SchedulerContext;
+  /** The delivered records whose receipts the index has not read yet. */
+  readonly #delivered = new Set<Offset>();
+  readonly #index = new NameIndex(
+    (offset) => this.#context.waiting.get(offset) !== undefined || this.#delivered.has(offset),
+  );
+  /** Producers' entries from this offset on have no effect yet. */
+  #settledEnd: Offset = 0;
+
+  constructor(context: SchedulerContext) {
+    this.#context = context;
+  }
+
+  /** Returns whether the entry needs `settle`. */
+  add(entry: Pick<EntryHead, "envelopeKey" | "label" | "offset" | "topicId">): boolean {
+    const shared = namesOf(entry).map((name) => this.#index.add(hashOf(name), entry.offset));
+    const kind = entry.label?.kind;
+    return kind === "cancellation" || (kind !== "run" && shared.includes(true));
+  }
+
+  /** Keeps a record's name until `finished`, although its lane removes it earlier. */
+  delivered(offset: Offset): void {
+    this.#delivered.add(offset);
+  }
+
+  finished(offset: Offset): void {
+    this.#delivered.delete(offset);
+  }
+
+  /** Returns the entries of each name that has any, in the order of the log. */
+  async findAll(names: readonly string[]): Promise<Map<string, EntryHead[]>> {
+    const wanted = new Set(names);
+    const offsets = [...wanted].flatMap((name) => this.#index.offsetsOf(hashOf(name)));
+    const found = new Map<string, EntryHead[]>();
+    for (const entry of (await this.#context.log.read(offsets, headOf)).values()) {
+      const ownNames = this.#isSettled(entry) ? namesOf(entry) : [];
+      for (const name of ownNames.filter((it) => wanted.has(it))) {
+        const entries = found.get(name) ?? [];
+        entries.push(entry);
+        found.set(name, entries);
+      }
+    }
+    return found;
+  }
+
+  async find(name: string): Promise<EntryHead[]> {
+    return (await this.findAll([name])).get(name) ?? [];
+  }
+
+  #isSettled({ label, offset }: EntryHead): boolean {
+    const isSent = label?.kind === "cancellation" || (label?.kind === "record" && !label.origin);
+    return !isSent || offset < this.#settledEnd;
+  }
+
+  /** Returns the record or the receipt that has a record id, of the entries with its name. */
+  holderAmong(entries: readonly EntryHead[]): EntryHead | undefined {
+    return judgeRecords(entries, this.#circumstances).holder;
+  }
+
+  /**
+   * Finishes the duplicates, the cancelled records and the cancellations.
+   * @param offsets all entries so far for which `add` has returned true
+   */
+  async settle(offsets: readonly Offset[]): Promise<void> {
+    const { counts, laneAt, log, readEnd } = this.#context;
+    this.#settledEnd = readEnd();
+    const names = await log.read(offsets, (record) => ownNameOf(headOf(record)));
+    const groups = await this.findAll([...names.values()].flatMap((name) => name ?? []));
+    const verdicts = Array.from(groups.values(), (entries) =>
+      entries[0]?.label?.kind === "schedule"
+        ? judgeSchedules(entries)
+        : judgeRecords(entries, this.#circumstances),
+    );
+    const losers = verdicts.flatMap(({ holder, losers: all }) =>
+      all.filter((it) => !isTwin(it, holder)),
+    );
+    for (const { entry } of losers) {
+      laneAt(entry.offset)?.hold(entry.offset);
+    }
+    await log.writeAll(losers.map(({ entry }) => tombstoneOf(entry)));
+    for (const { entry, outcome } of losers) {
+      laneAt(entry.offset)?.remove(entry.offset);
+      if (outcome !== undefined) {
+        counts[outcome] += 1;
+      }
+    }
+    await Promise.all(verdicts.map((verdict) => this.#finishTwins(verdict)));
+  }
+
+  /**
+   * A producer without idempotence may store one envelope twice. The twin's tombstone would let
+   * compaction remove both, so the holder gets a new key first. A holder that is being delivered
+   * keeps its key, and its receipt finishes the twin.
+   */
+  async #finishTwins({ holder, losers }: Verdict): Promise<void> {
+    const { laneAt, log, services } = this.#context;
+    const twins = losers.filter((it) => isTwin(it, holder)).map(({ entry }) => entry);
+    if (holder === undefined || twins.length === 0) {
+      return;
+    }
+    const entry = (await log.read([holder.offset], openEnvelope)).get(holder.offset);
+    if (entry !== undefined && laneAt(entry.offset)?.hold(entry.offset) === true) {
+      const copy = enclose(moved(entry, entry.dueAtMs), newKey(services.runtime.random));
+      await log.writeAll([copy, ...[entry, ...twins].map(tombstoneOf)]);
+    }
+  }
+
+  get #circumstances(): Circumstances {
+    const { laneAt, services } = this.#context;
+    return {
+      nowMs: services.runtime.clock.nowMs(),
+      hasLeft: ({ offset }) => laneAt(offset)?.isDelivering(offset) ?? true,
+    };
+  }
+}
+
+const isTwin = ({ entry }: Loser, holder: EntryHead | undefined): boolean =>
+  holder?.envelopeKey.every((byte, at) => byte === entry.envelopeKey[at]) === true;

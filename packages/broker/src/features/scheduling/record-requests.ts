@@ -1,0 +1,168 @@
+// Finds, cancels and reschedules single records in one partition of the schedule.
+
+import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
+import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
+import { type Authorize, demandWritable } from "./change-checks.js";
+import type { SchedulerContext } from "./context.js";
+import { enableLabels } from "./enable-labels.js";
+import {
+  type Entry,
+  type EntryHead,
+  enclose,
+  isDeliverable,
+  moved,
+  type NewRecord,
+  nameOf,
+  newKey,
+  openEnvelope,
+} from "./entry.js";
+import type { LabelledEntries } from "./labelled-entries.js";
+import type { ScheduleCopies } from "./schedule-copies.js";
+import { tombstoneOf } from "./schedule-log.js";
+
+interface BrokerId {
+  readonly offset: Offset;
+  /** null: the client knows only places. */
+  readonly token: string | null;
+}
+
+interface RecordName {
+  readonly topicId: TopicId;
+  readonly recordId: string;
+}
+
+export class RecordRequests {
+  readonly #context: SchedulerContext;
+  readonly #labelled: LabelledEntries;
+  readonly #copies: ScheduleCopies;
+  /** Whether a record may have left the place in its id. */
+  mayHaveMoved = false;
+
+  constructor(context: SchedulerContext, labelled: LabelledEntries, copies: ScheduleCopies) {
+    this.#context = context;
+    this.#labelled = labelled;
+    this.#copies = copies;
+  }
+
+  /** Resolves to the record that waits under a record id. */
+  get(name: RecordName): Promise<Entry | undefined> {
+    return this.#labelled.rounds.read(() => this.#locate(name));
+  }
+
+  /** Resolves to the record or the receipt that has each record id. */
+  holdersOf(records: readonly RecordName[]): Promise<(EntryHead | undefined)[]> {
+    const { names, rounds } = this.#labelled;
+    const wanted = records.map(({ recordId, topicId }) => nameOf.record(topicId, recordId));
+    return rounds.read(async () => {
+      const found = await names.findAll(wanted);
+      return wanted.map((name) => names.holderAmong(found.get(name) ?? []));
+    });
+  }
+
+  /** Resolves to true when the record will never be delivered, and to false if no such record waits. */
+  async cancel(id: BrokerId | RecordName, authorize: Authorize): Promise<boolean> {
+    const cancel = (entry: Entry): Promise<boolean> => {
+      authorize(entry);
+      const isCopy = copyOriginOf(entry.envelopeKey) !== undefined;
+      if (isCopy && this.#context.laneAt(entry.offset)?.isDormant === true) {
+        const message =
+          "the delayed record's topic is a read-only copy: cancel the record at the source";
+        throw new MillraceError("POLICY_VIOLATION", message);
+      }
+      return this.#cancel(entry);
+    };
+    if ("recordId" in id) {
+      return await this.#change(id, cancel);
+    }
+    // A record without a label needs no round, which later open transactions would delay.
+    const entry = await this.#atPlace(id);
+    if (entry !== undefined && entry.label === undefined && (await cancel(entry))) {
+      return true;
+    }
+    return (entry?.label !== undefined || this.mayHaveMoved) && (await this.#change(id, cancel));
+  }
+
+  /** Finishes the entry at an offset, whatever it is. */
+  async cancelAt(offset: Offset): Promise<void> {
+    const entry = await this.#read(offset);
+    await (entry && this.#cancel(entry));
+  }
+
+  /** Resolves to false if no such record waits, or if its delivery has begun. */
+  reschedule(id: BrokerId | RecordName, dueAtMs: number, authorize: Authorize): Promise<boolean> {
+    const { log, services } = this.#context;
+    this.mayHaveMoved = true;
+    return this.#change(id, async (entry) => {
+      authorize(entry);
+      await enableLabels(services);
+      demandWritable(services.controller.image, entry.topicId);
+      const successor = enclose(moved(entry, dueAtMs), newKey(services.runtime.random));
+      if (!log.fits([tombstoneOf(entry), successor])) {
+        const message =
+          "the delayed record is too large to reschedule: cancel it, and send it again";
+        throw new MillraceError("MESSAGE_TOO_LARGE", message);
+      }
+      return await this.#replace(entry, [successor]);
+    });
+  }
+
+  #change(id: BrokerId | RecordName, change: (entry: Entry) => Promise<boolean>): Promise<boolean> {
+    return this.#labelled.rounds.change(async () => {
+      const entry = await this.#locate(id);
+      const carryOut = (): Promise<boolean> | false => {
+        // Another cluster may have the record by now, and deliver it whatever happens here.
+        if ("recordId" in id) {
+          demandWritable(this.#context.services.controller.image, id.topicId);
+        }
+        return entry !== undefined && change(entry);
+      };
+      return { subject: entry?.offset, carryOut };
+    });
+  }
+
+  async #cancel(entry: Entry): Promise<boolean> {
+    const isCancelled = await this.#replace(entry, []);
+    this.#context.counts.cancelled += Number(isCancelled && isDeliverable(entry));
+    return isCancelled;
+  }
+
+  async #replace(entry: Entry, successors: readonly NewRecord[]): Promise<boolean> {
+    const lane = this.#context.laneAt(entry.offset);
+    if (lane === undefined || !lane.hold(entry.offset)) {
+      return false;
+    }
+    await this.#context.log.write([tombstoneOf(entry), ...successors]);
+    lane.remove(entry.offset);
+    return true;
+  }
+
+  async #locate(id: BrokerId | RecordName): Promise<Entry | undefined> {
+    const { names } = this.#labelled;
+    if ("recordId" in id) {
+      const holder = names.holderAmong(await names.find(nameOf.record(id.topicId, id.recordId)));
+      return holder && isDeliverable(holder) ? await this.#read(holder.offset) : undefined;
+    }
+    const movedOnes = await names.find(id.token ? nameOf.token(id.token) : nameOf.place(id.offset));
+    return (await this.#read(movedOnes.at(-1)?.offset ?? -1)) ?? (await this.#atPlace(id));
+  }
+
+  async #atPlace({ offset: place, token }: BrokerId): Promise<Entry | undefined> {
+    const { log, readEnd } = this.#context;
+    const offset = this.#copies.offsetOf(token ?? "") ?? place;
+    const { highWatermark, lastStableOffset } = log.partition;
+    if (offset >= Math.min(lastStableOffset, readEnd()) && offset < highWatermark) {
+      throw new MillraceError("OFFSET_NOT_AVAILABLE", "an open transaction precedes the record");
+    }
+    const entry = await this.#read(offset);
+    return entry && isDeliverable(entry) && isNamedBy(entry.envelopeKey, token) ? entry : undefined;
+  }
+
+  async #read(offset: Offset): Promise<Entry | undefined> {
+    const { log, waiting } = this.#context;
+    return waiting.get(offset) && (await log.read([offset], openEnvelope)).get(offset);
+  }
+}
+
+/** A client that knows no tokens means the record that was sent to this cluster. */
+const isNamedBy = (key: Uint8Array, token: string | null): boolean =>
+  token === null ? copyOriginOf(key) === undefined : token === idTokenOf(key);

@@ -1,0 +1,74 @@
+// The times of a schedule's runs.
+
+import { MillraceError, reasonOf } from "@millrace/protocol";
+import {
+  DELAY_MS_MAX,
+  type Recurrence,
+  SCHEDULE_INTERVAL_MS_MIN,
+} from "@millrace/protocol/internal";
+import { Cron } from "croner";
+
+/**
+ * Returns the first run after both `lastMs` and `nowMs`; undefined if there is none.
+ * @param lastMs the time of an earlier run, whose rhythm an interval keeps
+ */
+export function nextRunOf(
+  { cron, everyMs, timeZone }: Recurrence,
+  lastMs: number,
+  nowMs: number,
+): number | undefined {
+  const afterMs = Math.max(lastMs, nowMs);
+  if (cron === "") {
+    return lastMs + (Math.floor((afterMs - lastMs) / everyMs) + 1) * everyMs;
+  }
+  // Without a callback, `Cron` only calculates. Lists such as "30 2,14 * * *" are fixed times too.
+  const options = { timezone: timeZone, fixedTimeRule: "no-wildcard", sloppyRanges: true } as const;
+  return new Cron(cron, options).nextRun(new Date(afterMs))?.getTime();
+}
+
+const invalid = (message: string): MillraceError => new MillraceError("INVALID_SCHEDULE", message);
+
+/** Returns a new schedule's first run. @throws MillraceError `INVALID_SCHEDULE` */
+export function firstRunOf(recurrence: Recurrence, nowMs: number): number {
+  const { cron, everyMs, timeZone } = recurrence;
+  if (cron === "" ? timeZone !== "" : everyMs !== 0) {
+    throw invalid("a schedule has either cron with a timeZone, or everyMs");
+  }
+  if (cron !== "") {
+    checkZone(timeZone);
+    return firstMatchOf(recurrence, nowMs);
+  }
+  if (everyMs < SCHEDULE_INTERVAL_MS_MIN || everyMs > DELAY_MS_MAX) {
+    throw invalid(
+      `everyMs: expected ${SCHEDULE_INTERVAL_MS_MIN} ms to 366 days, got ${everyMs} ms`,
+    );
+  }
+  return Math.ceil(nowMs) + everyMs;
+}
+
+function checkZone(timeZone: string): void {
+  try {
+    new Intl.DateTimeFormat("en", { timeZone }).format(0);
+  } catch {
+    const got = JSON.stringify(timeZone);
+    throw invalid(`timeZone: expected an IANA name such as "Europe/Berlin", got ${got}`);
+  }
+}
+
+function firstMatchOf(recurrence: Recurrence, nowMs: number): number {
+  const subject = `the cron expression ${JSON.stringify(recurrence.cron)}`;
+  // `Cron` would take such a text for a date.
+  if (recurrence.cron.includes(":")) {
+    throw invalid(`${subject} is invalid: write "30 8 * * *" for 08:30 on every day`);
+  }
+  let firstMs: number | undefined;
+  try {
+    firstMs = nextRunOf(recurrence, nowMs, nowMs);
+  } catch (error) {
+    throw invalid(`${subject} is invalid: ${reasonOf(error).replace(/^Cron\w+: /, "")}`);
+  }
+  if (firstMs === undefined) {
+    throw invalid(`${subject} matches no time in the future`);
+  }
+  return firstMs;
+}

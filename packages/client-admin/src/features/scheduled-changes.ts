@@ -1,0 +1,135 @@
+// Cancels and reschedules one delayed record.
+
+import {
+  type Duration,
+  numberFrom,
+  objectOf,
+  optional,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+  textOf,
+} from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import { DELAY_MS_MAX, parseScheduleId, type ScheduleId } from "@millrace/protocol/internal";
+import { refuseUnknown } from "../calls/call-options.js";
+import { type AdminContext, type Attempt, type CallOptions, call } from "../calls/item-outcomes.js";
+import { currentTopicId, leaderOf, ownId } from "./schedule-leaders.js";
+
+/** A delayed record by the id that its sender gave it. */
+export interface ScheduledName {
+  readonly topic: string;
+  readonly recordId: string;
+}
+
+/** The new time of a delayed record: either `delayMs` or `deliverAt`. */
+export interface DeliveryTime<Time = number> {
+  /** Counts from now by the broker's clock; 0 delivers the record immediately. */
+  readonly delayMs?: Time | undefined;
+  /** A date, or milliseconds since 1970. */
+  readonly deliverAt?: Date | number | undefined;
+}
+
+interface Change {
+  readonly record: ScheduleId | ScheduledName;
+  /** null cancels the record. */
+  readonly time: RequestOf<"changeScheduled">["time"];
+}
+
+export const isId = (value: unknown): boolean =>
+  typeof value === "string" && parseScheduleId(value) !== undefined;
+const scheduleId = rule<string>(
+  'the id of a delayed record, such as "2-17-9f86d081884c7d65", or { topic, recordId }',
+  isId,
+);
+export const scheduledName = objectOf<ScheduledName>({
+  topic: textOf("a topic's name"),
+  recordId: ownId,
+});
+
+export function readRecord(record: ScheduledName | string): Change["record"] {
+  return typeof record === "object" && record !== null
+    ? readArgument(record, "record", scheduledName)
+    : (parseScheduleId(readArgument(record, "id", scheduleId)) as ScheduleId);
+}
+
+/** A smaller number is a duration, or counts seconds. */
+const MILLISECONDS_FROM = 1e11;
+
+const isMoment = (value: unknown): boolean =>
+  typeof value !== "string" &&
+  Number(value) >= MILLISECONDS_FROM &&
+  Number(value) <= Number.MAX_SAFE_INTEGER;
+
+const timeFields = {
+  delayMs: optional(duration(numberFrom(-DELAY_MS_MAX, DELAY_MS_MAX))),
+  deliverAt: optional(rule<Date | number>("a Date or milliseconds since 1970", isMoment)),
+};
+
+export function readTime(time: DeliveryTime<Duration>): Change["time"] {
+  const { delayMs, deliverAt } = readOptions(time, timeFields, {}, refuseUnknown);
+  if ((delayMs === undefined) === (deliverAt === undefined)) {
+    throw refusal("the new time needs either delayMs or deliverAt");
+  }
+  return {
+    isDelay: delayMs !== undefined,
+    timeMs: Math.max(0, Math.ceil(delayMs ?? Number(deliverAt))),
+  };
+}
+
+/** The errors of an attempt that certainly changed nothing. */
+const withoutEffect = new Set([
+  "CONNECTION_FAILED",
+  "LEADER_NOT_AVAILABLE",
+  "OFFSET_NOT_AVAILABLE",
+]);
+
+/** Resolves to false if no such record waits. */
+export async function changeRecord(
+  context: AdminContext,
+  change: Change,
+  options: CallOptions<Duration>,
+): Promise<boolean> {
+  let isInDoubt = false;
+  const isChanged = await call(context, options, async (attempt) => {
+    const send = await prepare(context, change, attempt);
+    try {
+      return (await send?.()) ?? false;
+    } catch (error) {
+      isInDoubt ||= !withoutEffect.has((error as MillraceError).code);
+      throw error;
+    }
+  });
+  if (isInDoubt && !isChanged) {
+    const message = "a response was lost: the delayed record is either cancelled or delivered";
+    throw new MillraceError("REQUEST_TIMED_OUT", message, { retriable: false });
+  }
+  return isChanged;
+}
+
+/** Returns the function that sends the change; undefined if no broker can have the record. */
+async function prepare(
+  context: AdminContext,
+  { record, time }: Change,
+  attempt: Attempt,
+): Promise<(() => Promise<boolean>) | undefined> {
+  const { client } = context;
+  const isNamed = "recordId" in record;
+  const name = isNamed
+    ? { topicId: await currentTopicId(context, record.topic, attempt), recordId: record.recordId }
+    : null;
+  const leader = await leaderOf(context, isNamed ? record.recordId : record.partition, attempt);
+  if (leader === undefined) {
+    return undefined;
+  }
+  // Older brokers know this request too.
+  if (!isNamed && time === null) {
+    return async () =>
+      (await client.request(leader, "cancelScheduled", record, attempt)).body.isCancelled;
+  }
+  const request = { partition: leader.partition, id: isNamed ? null : record, name, time };
+  return async () =>
+    (await client.request(leader, "changeScheduled", request, attempt)).body.isChanged;
+}

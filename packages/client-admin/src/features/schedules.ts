@@ -1,0 +1,216 @@
+// Schedules, which append a record to a topic by a cron expression or at an interval.
+
+import {
+  type Duration,
+  integerFrom,
+  isBytes,
+  listOf,
+  type OptionTable,
+  objectOf,
+  optional,
+  readArgument,
+  readOptions,
+  refusal,
+  rule,
+  textBytes,
+  textOf,
+  withDefault,
+} from "@millrace/client-core";
+import { duration } from "@millrace/client-core/internal";
+import {
+  MillraceError,
+  type RequestOf,
+  type ResponseOf,
+  type TimestampMs,
+} from "@millrace/protocol";
+import {
+  DELAY_MS_MAX,
+  RECURRENCE_LENGTH_MAX,
+  SCHEDULE_INTERVAL_MS_MIN,
+} from "@millrace/protocol/internal";
+import { callOptions } from "../arguments.js";
+import { readCallOptions, refuseUnknown } from "../calls/call-options.js";
+import { type AdminContext, type CallOptions, call } from "../calls/item-outcomes.js";
+import { currentTopicId, leaderOf, leading, ownId, scheduleLeaders } from "./schedule-leaders.js";
+
+/** The argument of `schedules.upsert()`. It has either `cron` or `everyMs`. */
+export interface NewSchedule<Time = number> {
+  /** The schedule's name in the cluster, up to 256 bytes. */
+  readonly id: string;
+  readonly topic: string;
+  /** Five fields from the minute to the weekday, or six with the second in front. */
+  readonly cron?: string | undefined;
+  /** The IANA time zone of `cron`. Default "UTC". */
+  readonly timeZone?: string | undefined;
+  /** The interval, from 100 ms to 366 days. The first run is one interval from now. */
+  readonly everyMs?: Time | undefined;
+  /** The key of each run's record. Default null. */
+  readonly key?: Uint8Array | string | null | undefined;
+  /** The value of each run's record. */
+  readonly value: Uint8Array | string | null;
+  /** The headers of each run's record. */
+  readonly headers?:
+    | readonly { readonly key: string; readonly value: Uint8Array | string | null }[]
+    | undefined;
+}
+
+/** A schedule, with either `cron` and `timeZone`, or `everyMs`. */
+export interface ScheduleListing {
+  readonly id: string;
+  readonly topic: string;
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly everyMs?: number;
+  /** The time of the next run, in milliseconds since 1970. */
+  readonly nextAt: TimestampMs;
+}
+
+type Content = NewSchedule["value"];
+type Listed = ResponseOf<"listSchedules">["schedules"][number];
+
+const content = rule<Content>(
+  "a string, bytes or null",
+  (value) => typeof value === "string" || value === null || isBytes(value),
+);
+const isShortText = (value: unknown): boolean =>
+  typeof value === "string" && value !== "" && value.length <= RECURRENCE_LENGTH_MAX;
+const header = objectOf<NonNullable<NewSchedule["headers"]>[number]>({
+  key: textOf("a string"),
+  value: content,
+});
+
+const scheduleFields = {
+  id: ownId,
+  topic: textOf("a topic's name"),
+  cron: optional(rule<string>('a cron expression such as "0 8 * * 1"', isShortText)),
+  timeZone: optional(rule<string>('a time zone such as "Europe/Berlin"', isShortText)),
+  everyMs: optional(duration(integerFrom(SCHEDULE_INTERVAL_MS_MIN, DELAY_MS_MAX))),
+  key: withDefault(content, null),
+  value: content,
+  headers: withDefault(listOf(header), []),
+} satisfies OptionTable<NewSchedule<Duration>>;
+
+const habits = {
+  pattern: "write cron",
+  tz: "write timeZone",
+  every: "write everyMs",
+  data: "write value",
+};
+
+const bytesOf = (given: Content): Uint8Array | null =>
+  typeof given === "string" ? textBytes(given) : given && new Uint8Array(given);
+
+function readSchedule(
+  schedule: NewSchedule<Duration>,
+): Omit<RequestOf<"upsertSchedule">, "topicId"> & { readonly topic: string } {
+  const fields = readOptions(schedule, scheduleFields, habits, refuseUnknown);
+  const { cron, everyMs, headers, id, key, timeZone, topic, value } = fields;
+  if ((cron === undefined) === (everyMs === undefined)) {
+    throw refusal("a schedule needs either cron or everyMs");
+  }
+  if (cron === undefined && timeZone !== undefined) {
+    throw refusal("timeZone: an interval has no time zone; write cron for a time of day");
+  }
+  return {
+    id,
+    topic,
+    recurrence: {
+      cron: cron ?? "",
+      timeZone: timeZone ?? (cron ? "UTC" : ""),
+      everyMs: everyMs ?? 0,
+    },
+    key: bytesOf(key),
+    value: bytesOf(value),
+    headers: headers.map((each) => ({ key: each.key, value: bytesOf(each.value) })),
+  };
+}
+
+function listingOf({ id, nextAt, recurrence, topic }: Listed): ScheduleListing {
+  const { cron, everyMs, timeZone } = recurrence;
+  return { id, topic, ...(cron === "" ? { everyMs } : { cron, timeZone }), nextAt };
+}
+
+/** Creates, lists and deletes schedules. */
+export class ScheduleAdmin {
+  readonly #context: () => AdminContext;
+
+  constructor(context: () => AdminContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Creates a schedule, or replaces the one with its id. The next run keeps its time unless `cron`,
+   * `timeZone` or `everyMs` changes, so every instance of a program may call this at its start.
+   * @throws MillraceError `INVALID_SCHEDULE`, `UNKNOWN_TOPIC_OR_PARTITION`, `TOPIC_AUTHORIZATION_FAILED`, ...
+   */
+  async upsert(
+    schedule: NewSchedule<Duration>,
+    options: CallOptions<Duration> = {},
+  ): Promise<ScheduleListing> {
+    const { topic, ...definition } = readSchedule(schedule);
+    const context = this.#context();
+    const { client } = context;
+    return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
+      const topicId = await currentTopicId(context, topic, attempt);
+      await client.request("any", "prepareSchedule", { topicId, hasLabels: false }, attempt);
+      const leader = await leaderOf(context, definition.id, attempt);
+      if (leader === undefined) {
+        throw new MillraceError("LEADER_NOT_AVAILABLE", "the schedule's topic is being created");
+      }
+      const { body } = await client.request(
+        leader,
+        "upsertSchedule",
+        { ...definition, topicId },
+        attempt,
+      );
+      return listingOf({ ...definition, topic, nextAt: body.nextAt });
+    });
+  }
+
+  /** Lists the schedules of the topics that the user may read, ordered by id. */
+  async list(options: CallOptions<Duration> = {}): Promise<ScheduleListing[]> {
+    const context = this.#context();
+    const lists = await call(
+      context,
+      readCallOptions(context, options, callOptions),
+      async (attempt) => {
+        const asked = (await scheduleLeaders(context, attempt)).map(async (nodeId, partition) => {
+          const found: Listed[] = [];
+          for (let hasMore = true; hasMore; ) {
+            const request = { partition, after: found.at(-1)?.id ?? "" };
+            const { body } = await context.client.request(
+              leading(nodeId),
+              "listSchedules",
+              request,
+              attempt,
+            );
+            found.push(...body.schedules);
+            hasMore = body.hasMore;
+          }
+          return found;
+        });
+        return await Promise.all(asked);
+      },
+    );
+    return lists
+      .flat()
+      .map(listingOf)
+      .sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
+  /**
+   * Deletes a schedule. A run that has begun still arrives. Resolves to false if no schedule has the
+   * id, which is also the result of a retry after a lost response.
+   * @throws MillraceError `TOPIC_AUTHORIZATION_FAILED` without the permission to write its topic
+   */
+  async delete(id: string, options: CallOptions<Duration> = {}): Promise<boolean> {
+    const request = { id: readArgument(id, "id", ownId) };
+    const context = this.#context();
+    return await call(context, readCallOptions(context, options, callOptions), async (attempt) => {
+      const leader = await leaderOf(context, id, attempt);
+      const response =
+        leader && (await context.client.request(leader, "deleteSchedule", request, attempt));
+      return response?.body.isDeleted ?? false;
+    });
+  }
+}

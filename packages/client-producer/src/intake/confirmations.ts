@@ -1,0 +1,79 @@
+// Asks the schedule's leaders which record has a record id, after the id's envelope is stored. The
+// ids that arrive during one request share the next.
+
+import { MillraceError, type ResponseOf, type TopicId } from "@millrace/protocol";
+import { LISTED_SCHEDULED_MAX, SCHEDULED_TOPIC } from "@millrace/protocol/internal";
+import type { AbortSignalLike } from "@millrace/runtime";
+import type { ClusterPort } from "../cluster-port.js";
+
+interface Options {
+  readonly client: ClusterPort;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignalLike | undefined;
+}
+
+export type Holder = ResponseOf<"confirmScheduled">["holders"][number];
+
+interface Place {
+  /** The partition of the schedule. */
+  readonly partition: number;
+  readonly topicId: TopicId;
+}
+
+interface Question {
+  readonly recordId: string;
+  resolve(holder: Holder): void;
+  reject(error: unknown): void;
+}
+
+export class Confirmations {
+  readonly #options: Options;
+  readonly #queues = new Map<string, Question[]>();
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  holderOf(place: Place, recordId: string): Promise<Holder> {
+    return new Promise((resolve, reject) => {
+      const name = `${place.partition} ${place.topicId}`;
+      const queue = this.#queues.get(name) ?? [];
+      queue.push({ recordId, resolve, reject });
+      if (!this.#queues.has(name)) {
+        this.#queues.set(name, queue);
+        void this.#drain(name, place, queue);
+      }
+    });
+  }
+
+  async #drain(name: string, place: Place, queue: Question[]): Promise<void> {
+    const { client, signal, timeoutMs } = this.#options;
+    const patience = { signal, timeoutMs, operation: "confirming the ids of delayed records" };
+    while (queue.length > 0) {
+      const questions = queue.splice(0, LISTED_SCHEDULED_MAX);
+      const recordIds = questions.map(({ recordId }) => recordId);
+      try {
+        const holders = await client.retry(() => this.#ask(place, recordIds), patience);
+        for (const [index, { resolve }] of questions.entries()) {
+          resolve(holders[index] ?? null);
+        }
+      } catch (error) {
+        for (const { reject } of [...questions, ...queue.splice(0)]) {
+          reject(error);
+        }
+      }
+    }
+    this.#queues.delete(name);
+  }
+
+  async #ask(place: Place, recordIds: readonly string[]): Promise<readonly Holder[]> {
+    const { client, signal } = this.#options;
+    const { partitions } = await client.metadata.topic(SCHEDULED_TOPIC, { signal });
+    const nodeId = partitions[place.partition]?.leaderId ?? -1;
+    if (nodeId < 0) {
+      throw new MillraceError("LEADER_NOT_AVAILABLE");
+    }
+    const request = { ...place, recordIds };
+    return (await client.request({ nodeId }, "confirmScheduled", request, { signal })).body.holders;
+  }
+}

@@ -1,0 +1,54 @@
+// The label of a version 1 envelope: the name under which the broker finds it, and its role.
+
+import { RECORD_ID_BYTES_MAX } from "./record-id.js";
+import {
+  boolean,
+  type Infer,
+  integer,
+  map,
+  nullable,
+  oneOf,
+  sparse,
+  text,
+  tuple,
+} from "./schema.js";
+
+/** The header with the id of the schedule that a record is a run of. */
+export const SCHEDULE_ID_HEADER = "__schedule.id";
+/** The header with the time at which a run was due, as decimal milliseconds since 1970. */
+export const SCHEDULE_TIME_HEADER = "__schedule.at";
+export const SCHEDULE_INTERVAL_MS_MIN = 100;
+/** The longest cron expression or name of a time zone. */
+export const RECURRENCE_LENGTH_MAX = 256;
+
+/** A record id, or the id of a schedule. */
+export const envelopeName = text(RECORD_ID_BYTES_MAX);
+
+/** A schedule has either `cron` and `timeZone`, or `everyMs`. */
+export const recurrence = map({
+  cron: sparse(text(RECURRENCE_LENGTH_MAX), ""),
+  timeZone: sparse(text(RECURRENCE_LENGTH_MAX), ""),
+  everyMs: sparse(integer(0), 0),
+});
+export type Recurrence = Infer<typeof recurrence>;
+
+export const envelopeLabel = map({
+  /** Only a record and a run are delivered. Clients send only records and cancellations. */
+  kind: oneOf("record", "cancellation", "receipt", "schedule", "run"),
+  /** Empty for a rescheduled record without a record id. */
+  name: envelopeName,
+  /** For a rescheduled record and a receipt: the envelope that the producer sent. */
+  origin: sparse(
+    nullable(tuple({ offset: integer(0), token: text(16), isIdPlace: boolean })),
+    null,
+  ),
+  /** For a receipt: the time at which its record was due. */
+  wasDueAt: sparse(integer(0), 0),
+  /** For a schedule. */
+  recurrence: sparse(nullable(recurrence), null),
+});
+export type EnvelopeLabel = Infer<typeof envelopeLabel>;
+
+export function labelOf(kind: EnvelopeLabel["kind"], name: string): EnvelopeLabel {
+  return { kind, name, origin: null, wasDueAt: 0, recurrence: null };
+}
