@@ -23,6 +23,7 @@ import { produceEntries } from "./commands/produce/entries.js";
 import { profileEntries } from "./commands/profile/entries.js";
 import { quotasEntries } from "./commands/quotas/entries.js";
 import { scheduledEntries } from "./commands/scheduled/entries.js";
+import { schedulesEntries } from "./commands/schedules/entries.js";
 import { schemasEntries } from "./commands/schemas/entries.js";
 import { startEntries } from "./commands/start/entries.js";
 import { streamsEntries } from "./commands/streams/entries.js";
@@ -37,7 +38,8 @@ export const groups: Readonly<Record<string, string>> = {
   groups: "inspect consumer groups, and reset their offsets",
   streams: "inspect and reset stream applications",
   transactions: "see which transactions are open, and end them",
-  scheduled: "list and cancel delayed records",
+  scheduled: "find, cancel and reschedule delayed records",
+  schedules: "repeat records by cron or at an interval",
   dead: "inspect and replay dead letters",
   schemas: "register, check and inspect schemas",
   cluster: "inspect, start, upgrade and recover a cluster",
@@ -65,6 +67,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...streamsEntries,
   ...transactionsEntries,
   ...scheduledEntries,
+  ...schedulesEntries,
   ...deadEntries,
   ...schemasEntries,
   ...produceEntries,

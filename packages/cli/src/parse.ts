@@ -5,8 +5,10 @@
 import {
   InputError,
   parseDuration,
+  parseMoment,
   parseStartPosition as parseSharedPosition,
   type StartPosition,
+  tryParseDuration,
 } from "@millrace/client-core/internal";
 import { InvalidArgumentError } from "commander";
 
@@ -217,4 +219,14 @@ export function unescapeText(text: string): string {
     "\\": "\\",
   };
   return text.replace(/\\([nrt0e\\])/g, (_, letter: string) => meanings[letter] ?? letter);
+}
+
+/** `parseMoment` reads a duration as a time in the past, which no user means here. */
+export function parseDeliverAt(text: string): number {
+  if (!/^\d+$/.test(text) && tryParseDuration(text) !== undefined) {
+    throw new InvalidArgumentError(
+      `Expected a date or a Unix time; write --delay ${text} for a duration.`,
+    );
+  }
+  return asArgument(() => parseMoment(text, Date.now()));
 }

@@ -1,6 +1,5 @@
 // The options of `produce` that delay records or let them expire.
 
-import { parseMoment, tryParseDuration } from "@millrace/client-core/internal";
 import {
   Producer,
   type ProducerConstructorOptions,
@@ -9,25 +8,15 @@ import {
   type SendOptions,
   type SentRecords,
 } from "@millrace/client-producer";
-import { type Command, InvalidArgumentError, Option } from "commander";
+import { type Command, Option } from "commander";
 import { notingZone } from "../../assumed-zone.js";
 import type { CommandContext } from "../../context.js";
-import { asArgument, parseDurationMs } from "../../parse.js";
+import { parseDeliverAt, parseDurationMs } from "../../parse.js";
 
 export interface TimeOptions {
   readonly delay?: number;
   readonly deliverAt?: number;
   readonly ttl?: number;
-}
-
-/** `parseMoment` reads a duration as a time in the past, which no user means here. */
-function parseDeliverAt(text: string): number {
-  if (!/^\d+$/.test(text) && tryParseDuration(text) !== undefined) {
-    throw new InvalidArgumentError(
-      `Expected a date or a Unix time; write --delay ${text} for a duration.`,
-    );
-  }
-  return asArgument(() => parseMoment(text, Date.now()));
 }
 
 export const addTimeOptions = (command: Command, context: CommandContext): Command =>

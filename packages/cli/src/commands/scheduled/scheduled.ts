@@ -1,10 +1,8 @@
-// `millrace scheduled ...`: the delayed records that wait for their time.
+// `millrace scheduled list` and `get`: the delayed records that wait for their time.
 
 import { Admin, type ScheduledRecord } from "@millrace/client-admin";
-import { quoteInput } from "@millrace/client-core/internal";
-import { LISTED_SCHEDULED_MAX, parseScheduleId } from "@millrace/protocol/internal";
+import { LISTED_SCHEDULED_MAX } from "@millrace/protocol/internal";
 import { Command } from "commander";
-import { CliError, usageError } from "../../cli-error.js";
 import { withClient } from "../../client.js";
 import type { CommandContext } from "../../context.js";
 import {
@@ -15,9 +13,10 @@ import {
 } from "../../options.js";
 import { parsePositiveCount } from "../../parse.js";
 import { jsonText } from "../../terminal/json.js";
-import { counted, formatCount, formatTimestamp } from "../../terminal/numbers.js";
+import { formatCount, formatTimestamp } from "../../terminal/numbers.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
+import { notWaiting } from "./scheduled-changes.js";
 
 type Options = ClientOptions & OutputOptions;
 
@@ -25,12 +24,25 @@ const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from
 
 const columns: readonly Column<ScheduledRecord>[] = [
   { title: "Id", value: (row) => row.id },
+  { title: "RecordId", value: (row) => escapeControls(row.recordId ?? "-") },
   { title: "DeliverAt", value: (row) => formatTimestamp(row.deliverAt) },
   { title: "Topic", value: (row) => row.topic },
   { title: "Partition", value: (row) => String(row.partition), align: "right" },
   { title: "Key", value: (row) => escapeControls(textOf(row.key) ?? "-"), isFlexible: true },
   { title: "Value", value: (row) => escapeControls(textOf(row.value) ?? "-"), isFlexible: true },
 ];
+
+const rowOf = (row: ScheduledRecord): object => ({
+  ...row,
+  key: textOf(row.key),
+  value: textOf(row.value),
+});
+
+function tableOf({ terminal }: CommandContext, records: readonly ScheduledRecord[]): string {
+  const hasIds = records.some(({ recordId }) => recordId !== undefined);
+  const shown = columns.filter(({ title }) => hasIds || title !== "RecordId");
+  return renderTable(records, shown, { colors: terminal.colors, width: terminal.columns });
+}
 
 async function listScheduled(
   context: CommandContext,
@@ -51,14 +63,11 @@ async function listScheduled(
     }
   });
   if (options.json) {
-    const rows = records.map((row) => ({ ...row, key: textOf(row.key), value: textOf(row.value) }));
-    terminal.out(jsonText({ total, records: rows }));
+    terminal.out(jsonText({ total, records: records.map(rowOf) }));
   } else if (records.length === 0) {
     terminal.note("No delayed record is waiting.");
   } else {
-    terminal.out(
-      renderTable(records, columns, { colors: terminal.colors, width: terminal.columns }),
-    );
+    terminal.out(tableOf(context, records));
     if (total > records.length) {
       terminal.note(
         `The next ${formatCount(records.length)} of ${formatCount(total)}; --max shows more.`,
@@ -67,39 +76,19 @@ async function listScheduled(
   }
 }
 
-async function cancelScheduled(
+async function getScheduled(
   context: CommandContext,
-  ids: readonly string[],
-  options: Options,
+  recordId: string,
+  options: Options & { readonly topic: string },
 ): Promise<void> {
   const { signal, terminal } = context;
-  const malformed = ids.find((id) => parseScheduleId(id) === undefined);
-  if (malformed !== undefined) {
-    throw usageError(
-      `Expected the id of a delayed record, such as 2-17, got ${quoteInput(malformed)}.`,
-    );
+  const record = await withClient(context, options, (client) =>
+    new Admin({ client }).scheduled.get({ topic: options.topic, recordId }, { signal }),
+  );
+  if (record === undefined) {
+    throw notWaiting([recordId]);
   }
-  const cancelled: string[] = [];
-  const missing: string[] = [];
-  try {
-    await withClient(context, options, async (client) => {
-      const { scheduled } = new Admin({ client });
-      for (const id of new Set(ids)) {
-        ((await scheduled.cancel(id, { signal })) ? cancelled : missing).push(id);
-      }
-    });
-  } finally {
-    terminal.out(
-      options.json
-        ? jsonText({ cancelled, missing })
-        : `Cancelled ${counted(cancelled.length, "delayed record")}.`,
-    );
-  }
-  if (missing.length > 0) {
-    throw new CliError(`No delayed record waits under ${missing.join(", ")}.`, {
-      hint: "It is delivered or was cancelled before. See: millrace scheduled list",
-    });
-  }
+  terminal.out(options.json ? jsonText(rowOf(record)) : tableOf(context, [record]));
 }
 
 export function scheduledListCommand(context: CommandContext): Command {
@@ -122,11 +111,14 @@ export function scheduledListCommand(context: CommandContext): Command {
   ]);
 }
 
-export function scheduledCancelCommand(context: CommandContext): Command {
-  const command = new Command("cancel")
-    .description("cancel delayed records before they are due")
-    .argument("<id...>", "the ids that `send` or `millrace scheduled list` gave")
-    .action((ids: string[], options: Options) => cancelScheduled(context, ids, options));
+export function scheduledGetCommand(context: CommandContext): Command {
+  const command = new Command("get")
+    .description("show the delayed record that has a record id")
+    .argument("<record-id>", "the id that its sender gave it")
+    .requiredOption("--topic <topic>", "the record's topic")
+    .action((recordId: string, options: Options & { readonly topic: string }) =>
+      getScheduled(context, recordId, options),
+    );
   addClientOptions(command, context);
-  return addExamples(command, ["millrace scheduled cancel 2-17"]);
+  return addExamples(command, ["millrace scheduled get --topic emails remind-17"]);
 }
