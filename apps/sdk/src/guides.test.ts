@@ -40,6 +40,7 @@ const guides = [
   "ways-to-consume",
   "retries",
   "queues",
+  "schedules",
   "transactions",
   "typed-topics",
   "schema-registry",
