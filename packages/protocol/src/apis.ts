@@ -14,6 +14,7 @@ import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produceMessages from "./messages/produce.js";
+import * as queueControl from "./messages/queue-control.js";
 import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
 import * as recordIds from "./messages/record-ids.js";
@@ -213,6 +214,22 @@ export const apis = {
     direct(queues.queueAcknowledgeResponse),
   ),
   describeQueue: forClients(1053, queues.describeQueueRequest, queues.describeQueueResponse),
+  alterQueueSettings: forClients(
+    1120,
+    queueControl.alterQueueSettingsRequest,
+    queueControl.alterQueueSettingsResponse,
+  ),
+  describeQueueSettings: forClients(
+    1121,
+    queueControl.describeQueueSettingsRequest,
+    queueControl.describeQueueSettingsResponse,
+  ),
+  listQueueJobs: forClients(
+    1122,
+    queueControl.listQueueJobsRequest,
+    queueControl.listQueueJobsResponse,
+  ),
+  queuePermits: forNodes(1123, queueControl.queuePermitsRequest, queueControl.queuePermitsResponse),
   queueState: forNodes(1054, queues.queueStateRequest, queues.queueStateResponse),
   prepareSchedule: forClients(
     1055,

@@ -30,6 +30,7 @@ import * as mirrorCuts from "./messages/mirror-cuts.js";
 import * as mirrors from "./messages/mirrors.js";
 import * as nodes from "./messages/nodes.js";
 import * as produce from "./messages/produce.js";
+import * as queueControl from "./messages/queue-control.js";
 import * as queues from "./messages/queues.js";
 import * as quotas from "./messages/quotas.js";
 import * as recordIds from "./messages/record-ids.js";
@@ -97,6 +98,7 @@ function modules(): MessageModule[] {
     fetch: fetchMessages,
     groups,
     queues,
+    "queue-control": queueControl,
     scheduling,
     schedules,
     configs,

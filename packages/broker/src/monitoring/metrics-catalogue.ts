@@ -96,6 +96,8 @@ export const metricsCatalogue = {
   millrace_queue_full_partitions: gauge(
     "Partitions in which a queue hands out no new record, because too many are running or delayed.",
   ),
+  millrace_queue_paused: gauge("1 while a queue is paused."),
+  millrace_queue_rate_limit: gauge("The deliveries per second that a queue's rate limit allows."),
   millrace_queue_records_total: counter("Records of queues in partitions led here, by outcome."),
   millrace_schedules: gauge("Schedules that this broker keeps."),
   millrace_schedule_runs_total: counter(

@@ -87,6 +87,7 @@ type NodeApi =
   | "followSchedule"
   | "describeLocalStart"
   | "coordinateTxn"
+  | "queuePermits"
   | "queueState"
   | "writeTxnMarkers";
 
@@ -176,6 +177,21 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
     partitions: [{ topicId, partition: 0, records: [] }],
     endsFetch: false,
     isLeaving: false,
+  }),
+  alterQueueSettings: () => ({
+    groupId: GROUP,
+    paused: false,
+    rateLimit: null,
+    removesRateLimit: false,
+  }),
+  describeQueueSettings: () => ({ groupId: GROUP, catchesUp: false }),
+  listQueueJobs: ({ topicId }) => ({
+    groupId: GROUP,
+    topicId,
+    partition: 0,
+    state: 0,
+    offset: 0,
+    limit: 1,
   }),
   describeQueue: ({ topicId }) => ({ groupId: GROUP, partitions: [{ topicId, partition: 0 }] }),
   prepareSchedule: ({ topicId }) => ({ topicId }),
@@ -638,7 +654,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(18);
+      expect(forNodes).toHaveLength(19);
     }));
 });
 

@@ -5,7 +5,12 @@
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { isBackupRecord } from "../backups/backup-entries.js";
 import { isRestoreRecord } from "../backups/restore-entries.js";
-import { GROUP_RESOURCE_PREFIX, QUEUES_RESOURCE } from "../image/group-config.js";
+import {
+  GROUP_RESOURCE_PREFIX,
+  PAUSED_KEY,
+  QUEUES_RESOURCE,
+  RATE_LIMIT_KEY,
+} from "../image/group-config.js";
 import { configResourceKey, type MetadataImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import {
@@ -72,6 +77,11 @@ const namesSubject = (record: MetadataRecord): boolean =>
   storedAclType(record) === "subject" ||
   storedTokenRights(record).some(({ resourceType }) => resourceType === "subject");
 
+const controlsQueue = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" &&
+  body.resourceName.startsWith(GROUP_RESOURCE_PREFIX) &&
+  (body.key === PAUSED_KEY || body.key === RATE_LIMIT_KEY);
+
 function needsQueues({ kind, body }: MetadataRecord): boolean {
   if (kind === "config" && body.resourceType === "cluster") {
     const { resourceName: name } = body;
@@ -96,6 +106,9 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   }
   if (isBackupRecord(record)) {
     return { level: BACKUPS, subject: "a backup" };
+  }
+  if (controlsQueue(record)) {
+    return { level: JOBS_VERSION, subject: "the pause or rate limit of a queue" };
   }
   if (needsQueues(record)) {
     return {

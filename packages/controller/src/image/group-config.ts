@@ -1,6 +1,7 @@
 // The configurations of groups. They are entries of the cluster's own configuration, like ACLs, and
 // exist independently of their groups, as in Kafka.
 
+import { RATE_PERIOD_MS_MIN } from "@millrace/protocol/internal";
 import { configResourceKey, type MetadataImage } from "./metadata-image.js";
 
 export const GROUP_RESOURCE_PREFIX = "group:";
@@ -31,6 +32,24 @@ export function resetDurationMs(value: string): number | undefined {
   return parts?.reduce((sum, part = "0", index) => sum + Number(part) * (units[index] ?? 0), 0);
 }
 
+export const PAUSED_KEY = "share.paused";
+export const RATE_LIMIT_KEY = "share.rate.limit";
+
+export interface RateLimit {
+  readonly max: number;
+  readonly perMs: number;
+}
+
+export const rateLimitText = (limit: RateLimit | null): string =>
+  limit === null ? "none" : `${limit.max}/${limit.perMs}`;
+
+/** Returns the limit of `MAX/MILLISECONDS`; null for any other text. */
+export function parseRateLimit(value: string): RateLimit | null {
+  const [max = 0, perMs = 0] = /^(\d{1,10})\/(\d{1,10})$/.exec(value)?.slice(1).map(Number) ?? [];
+  const fits = max >= 1 && perMs >= RATE_PERIOD_MS_MIN && Math.max(max, perMs) <= 0x7fffffff;
+  return fits ? { max, perMs } : null;
+}
+
 export const groupConfigKeys = {
   "share.auto.offset.reset": {
     expected: "earliest, latest or by_duration:PnDTnHnMn.nS",
@@ -52,6 +71,18 @@ export const groupConfigKeys = {
     accepts: (value) => value === "read_committed" || value === "read_uncommitted",
   },
   "share.partition.max.record.locks": numberKey(100, 3_500, "The most locks in one partition."),
+  [PAUSED_KEY]: {
+    expected: "true or false",
+    isNumber: false,
+    documentation: "Whether the brokers deliver no record to the share group.",
+    accepts: (value) => value === "true" || value === "false",
+  },
+  [RATE_LIMIT_KEY]: {
+    expected: `none, or deliveries per milliseconds (at least ${RATE_PERIOD_MS_MIN}), such as 100/60000`,
+    isNumber: false,
+    documentation: "The most deliveries to all members together, as MAX/MILLISECONDS.",
+    accepts: (value) => value === "none" || parseRateLimit(value) !== null,
+  },
   "share.record.lock.duration.ms": numberKey(1_000, 3_600_000, "How long a lock lasts."),
   "share.session.timeout.ms": numberKey(
     45_000,

@@ -37,6 +37,11 @@ export {
   type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,
+  PAUSED_KEY,
+  parseRateLimit,
+  RATE_LIMIT_KEY,
+  type RateLimit,
+  rateLimitText,
   resetDurationMs,
 } from "../image/group-config.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";

@@ -30,6 +30,12 @@ export { scheduleEnd, sourceCutPosition } from "../messages/mirror-cuts.js";
 export { abortedAtPromotion, mirrorCredentials } from "../messages/mirrors.js";
 export { type ForwardedUser, forwardedUser } from "../messages/nodes.js";
 export {
+  JOB_PREVIEW_BYTES,
+  jobStates,
+  LISTED_JOBS_MAX,
+  RATE_PERIOD_MS_MIN,
+} from "../messages/queue-control.js";
+export {
   queueActions,
   queueProgress,
   queueStateSteps,

@@ -32,7 +32,14 @@ const PARTITIONS_MAX = 20_000;
 const offset = integer(0);
 
 /** The ways to settle a record. `return` gives back one that no handler has begun. */
-export const queueActions = { accept: 1, release: 2, reject: 3, renew: 4, return: 5 } as const;
+export const queueActions = {
+  accept: 1,
+  release: 2,
+  reject: 3,
+  renew: 4,
+  return: 5,
+  postpone: 6,
+} as const;
 
 /**
  * A record is a suspect after this many interruptions: deliveries that ended without an outcome.
@@ -79,38 +86,54 @@ export const queueFetchRequest = withOptional(
     confirmsSuspects: sparse(boolean, false),
     /** Passes over suspects. */
     skipsSuspects: sparse(boolean, false),
+    /** The rank of each of `partitions`. The lowest rank is served first. */
+    ranks: sparse(array(count, PARTITIONS_MAX), []),
   }),
   "confirmsSuspects",
   "skipsSuspects",
+  "ranks",
 );
 
-export const queueFetchResponse = map({
-  /** A lock ends this long after it was taken or renewed. */
-  lockMs: milliseconds,
-  /** The group's `share.delivery.count.limit`. */
-  deliveryLimit: count,
-  /** The partitions with records or an error, in the order of their batches. */
-  partitions: array(
-    tuple({
-      topicId,
-      partition: count,
-      errorCode: errorNumber,
-      /** The bytes of its batches, which hold exactly the locked records. */
-      recordsLength: count,
-      /**
-       * `[first, last, attempt, interruptions]`: the locked offsets, their delivery count with this
-       * delivery, and how many of their deliveries ended without an outcome.
-       */
-      acquired: array(
-        withOptional(
-          tuple({ first: offset, last: offset, attempt: count, interruptions: optional(count, 0) }),
-          "interruptions",
+export const queueFetchResponse = withOptional(
+  map({
+    /** A lock ends this long after it was taken or renewed. */
+    lockMs: milliseconds,
+    /** The group's `share.delivery.count.limit`. */
+    deliveryLimit: count,
+    /** The partitions with records or an error, in the order of their batches. */
+    partitions: array(
+      tuple({
+        topicId,
+        partition: count,
+        errorCode: errorNumber,
+        /** The bytes of its batches, which hold exactly the locked records. */
+        recordsLength: count,
+        /**
+         * `[first, last, attempt, interruptions]`: the locked offsets, their delivery count with this
+         * delivery, and how many of their deliveries ended without an outcome.
+         */
+        acquired: array(
+          withOptional(
+            tuple({
+              first: offset,
+              last: offset,
+              attempt: count,
+              interruptions: optional(count, 0),
+            }),
+            "interruptions",
+          ),
         ),
-      ),
-      errorMessage,
-    }),
-  ),
-});
+        errorMessage,
+      }),
+    ),
+    /** Whether all brokers know `ranks` and the action 6. */
+    hasJobControl: sparse(boolean, false),
+    /** With `ranks`: the lowest one in which records still wait; -1 for none. */
+    waitingRank: sparse(int32, -1),
+  }),
+  "hasJobControl",
+  "waitingRank",
+);
 
 export const queueAcknowledgeRequest = map({
   groupId,
@@ -121,15 +144,15 @@ export const queueAcknowledgeRequest = map({
       partition: count,
       /**
        * `action`: 1 accept, 2 release after `delayMs`, 3 reject, 4 renew, 5 return without counting
-       * the attempt. `isComplete`: the work ran to its end, so the acceptance also counts after the
-       * record was delivered again.
+       * the attempt, 6 the same after `delayMs`. `isComplete`: the work ran to its end, so the
+       * acceptance also counts after the record was delivered again.
        */
       records: array(
         withOptional(
           tuple({
             offset,
             attempt: count,
-            action: integer(1, 5),
+            action: integer(1, 6),
             delayMs: milliseconds,
             isComplete: optional(boolean, false),
           }),
@@ -218,6 +241,13 @@ export const queueProgress = map({
     [],
   ),
   atMs: optional(safeInteger, 0),
+  /** A finished record at or behind this offset is done, unless `failed` has it; -1: unknown. */
+  outcomesFrom: sparse(safeInteger, -1),
+  /**
+   * `[gap, length, attempts]`, from `outcomesFrom` on: after `gap` other offsets, `length` records
+   * failed in their delivery number `attempts`.
+   */
+  failed: sparse(array(tuple({ gap: offset, length: offset, attempts: count })), []),
 });
 
 const queuePosition = map({

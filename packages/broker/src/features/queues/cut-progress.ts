@@ -21,22 +21,25 @@ export function cutProgress<Position extends QueuePosition>(
   endOffset: Offset,
 ): Position {
   const { offset, progress } = position;
-  if (progress === null || offset >= endOffset) {
-    const fits = progress === null && offset <= endOffset;
-    return fits ? position : { ...position, offset: endOffset, progress: null };
+  const bare = { ...position, offset: Math.min(offset, endOffset), progress: null };
+  if (progress === null) {
+    return offset <= endOffset ? position : bare;
   }
   try {
-    const { atMs, tried } = checkedItem(progress).as(queueProgress, "the group's progress");
-    const cut =
-      tried.length > 0
-        ? cutQueue(position, atMs, endOffset)
-        : cutGroup(progress, endOffset - offset);
-    return cut === undefined ? position : { ...position, progress: cut };
+    const stored = checkedItem(progress).as(queueProgress, "the group's progress");
+    const isQueue = stored.tried.length > 0 || stored.outcomesFrom >= 0;
+    if (!isQueue && offset >= endOffset) {
+      return bare;
+    }
+    const cut = isQueue
+      ? cutQueue(position, stored.atMs, endOffset)
+      : cutGroup(progress, endOffset - offset);
+    return cut === undefined ? position : { ...bare, progress: cut };
   } catch (error) {
     if (!isMillraceError(error)) {
       throw error;
     }
-    return { ...position, progress: null };
+    return bare;
   }
 }
 

@@ -3,9 +3,11 @@
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import { within } from "../../util/within.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
+import { RateLimits } from "./control/rate-limits.js";
 import * as kafkaOperations from "./kafka/operations.js";
 import * as operations from "./operations.js";
 import { describeGroupQueues, type QueueFigures } from "./queue-figures.js";
+import { QueueSettings } from "./queue-settings.js";
 import { Queues } from "./queues.js";
 import type { QueueBroker } from "./services.js";
 
@@ -20,7 +22,7 @@ interface TopicFigures {
 export function queues(
   core: FeatureContext,
 ): RunningFeature<keyof typeof operations, keyof typeof kafkaOperations> {
-  const broker = { ...core, queues: new Queues(core) };
+  const broker = { ...core, queues: new Queues(core), rateLimits: new RateLimits(core) };
   return {
     operations: withServices(broker, operations),
     kafkaOperations: withServices(broker, kafkaOperations),
@@ -31,24 +33,46 @@ export function queues(
         text.add("millrace_queue_records_total", count, { outcome });
       }
       addQueues(text, await figuresOf(broker), broker.runtime.clock.nowMs());
+      addSettings(text, broker);
     },
-    close: () => Promise.resolve(broker.queues.close()),
+    close() {
+      broker.queues.close();
+      broker.rateLimits.close();
+      return Promise.resolve();
+    },
   };
 }
 
-/** Returns the figures of the share groups that this node coordinates. */
-async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
-  const groups = broker.groups.all().flatMap((coordinator) => [...coordinator.overview()]);
-  const lists = groups
+/** Returns the share groups that this node coordinates. */
+const coordinatedQueues = ({ groups }: QueueBroker): string[] =>
+  groups
+    .all()
+    .flatMap((coordinator) => [...coordinator.overview()])
     .filter(({ type }) => type === "share")
-    .map(async ({ groupId: group }) => {
-      const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
-      const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
-      return [...new Set(all.map(({ topic }) => topic))].map((topic) => ({
-        labels: { group, topic },
-        partitions: all.filter((each) => each.topic === topic),
-      }));
-    });
+    .map(({ groupId }) => groupId);
+
+function addSettings(text: MetricsText, broker: QueueBroker): void {
+  const groups = coordinatedQueues(broker);
+  for (const group of groups) {
+    text.add("millrace_queue_paused", Number(new QueueSettings(group, broker).isPaused), { group });
+  }
+  for (const group of groups) {
+    const limit = new QueueSettings(group, broker).rateLimit;
+    if (limit !== null) {
+      text.add("millrace_queue_rate_limit", (limit.max * 1000) / limit.perMs, { group });
+    }
+  }
+}
+
+async function figuresOf(broker: QueueBroker): Promise<TopicFigures[]> {
+  const lists = coordinatedQueues(broker).map(async (group) => {
+    const described = within(broker.runtime.clock, SCRAPE_MS, describeGroupQueues(broker, group));
+    const all = (await described.catch(() => [])).filter(({ errorCode }) => errorCode === 0);
+    return [...new Set(all.map(({ topic }) => topic))].map((topic) => ({
+      labels: { group, topic },
+      partitions: all.filter((each) => each.topic === topic),
+    }));
+  });
   return (await Promise.all(lists)).flat();
 }
 

@@ -1,22 +1,28 @@
 // Queues (share groups) in the native protocol. Heartbeats go to the group's coordinator; fetches
 // and acknowledgements go to the leaders of the partitions.
 
-import { isHidden } from "@millrace/controller/internal";
+import { commonVersion, isHidden, JOBS_VERSION } from "@millrace/controller/internal";
 import { mirroredDefaults } from "@millrace/groups/internal";
 import { EARLIEST_TIMESTAMP, errorCode, type RequestOf } from "@millrace/protocol";
 import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
+import type { Clock } from "@millrace/runtime";
 import type { ConnectionOperation, NativeOperation } from "../../handlers/base/handler.js";
 import { refuseRepeats } from "../../handlers/base/repeats.js";
 import { memberAuthorization } from "../../handlers/groups/groups.js";
-import { ofGroup } from "../../requests/authorization.js";
+import { groupResource, ofGroup } from "../../requests/authorization.js";
 import type { Call } from "../../requests/operation.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import { shareHeartbeat, whenStored } from "./member-requests.js";
+import { PartitionRanks } from "./partition-ranks.js";
 import { describeGroupQueues, describeLedQueues } from "./queue-figures.js";
 import type { QueueHolder } from "./queue-holder.js";
+import { listJobs } from "./queue-jobs.js";
 import { attachQueue, pollQueues } from "./queue-poll.js";
 import { QueueSettings } from "./queue-settings.js";
+import type { QueueRange } from "./queue-window.js";
 import type { QueueBroker } from "./services.js";
+
+export { alterQueueSettings, describeQueueSettings, queuePermits } from "./control/operations.js";
 
 export const queueHeartbeat: ConnectionOperation<"queueHeartbeat", QueueBroker> = {
   authorize: memberAuthorization,
@@ -57,15 +63,18 @@ export const queueFetch: ConnectionOperation<"queueFetch", QueueBroker> = {
     const holder = broker.queues.holder(call.caller, request);
     holder.confirmsSuspects = request.confirmsSuspects === true;
     holder.skipsSuspects = request.skipsSuspects === true;
-    const poll = { holder, places, maxRecords, maxBytes, maxWaitMs, isExact: true };
+    const ranks = request.ranks?.length ? new PartitionRanks(places, request.ranks) : undefined;
+    const poll = { holder, places, ranks, maxRecords, maxBytes, maxWaitMs, isExact: true };
     const polled = await pollQueues(broker, poll, call);
     const { deliveryLimit, lockMs } = new QueueSettings(groupId, broker);
     const partitions = polled.map(({ acquired, batches, error, partition, topicId }) => {
       const recordsLength = batches.reduce((sum, { length }) => sum + length, 0);
       return { topicId, partition, recordsLength, acquired, ...resultOf(error) };
     });
+    const hasJobControl = commonVersion(broker.controller.image.brokers.values()) >= JOBS_VERSION;
+    const waitingRank = ranks?.waitingFor(holder) ?? -1;
     return {
-      body: { lockMs, deliveryLimit, partitions },
+      body: { lockMs, deliveryLimit, partitions, hasJobControl, waitingRank },
       records: polled.flatMap(({ batches }) => batches),
     };
   },
@@ -101,6 +110,11 @@ export const queueAcknowledge: ConnectionOperation<"queueAcknowledge", QueueBrok
   },
 };
 
+const isPostponed = (range: QueueRange<QueueHolder>, attempt: number, clock: Clock): boolean =>
+  range.holder === undefined &&
+  range.attempts === attempt - 1 &&
+  range.untilMs > clock.monotonicMs();
+
 /**
  * Returns the offsets that the member has lost. A member whose lock has ended may still settle or
  * renew a record that was not delivered since, which spares a repetition after a reconnect.
@@ -119,8 +133,11 @@ async function acknowledge(
   for (const { action, attempt, delayMs, isComplete, offset } of entry.records) {
     const range = window.find(offset);
     const finishes = action === queueActions.accept || action === queueActions.reject;
-    // A repeated request finds its record finished.
-    const isRepeated = finishes && range === undefined && offset < window.next;
+    // A repeated request finds its record finished or postponed.
+    const isRepeated =
+      range === undefined
+        ? finishes && offset < window.next
+        : action === queueActions.postpone && isPostponed(range, attempt, broker.runtime.clock);
     // A Kafka client that lost one record would have all its acknowledgements refused.
     const isLate =
       isComplete === true &&
@@ -153,6 +170,17 @@ export const describeQueue: NativeOperation<"describeQueue", QueueBroker> = {
     const partitions = all.filter(({ topicId }) => access.topicProblem(topicId) === undefined);
     return { body: { partitions } };
   },
+};
+
+export const listQueueJobs: NativeOperation<"listQueueJobs", QueueBroker> = {
+  authorize: {
+    group: "describe",
+    topic: "read",
+    whole: ({ groupId, topicId }) => [groupResource(groupId), { topicId }],
+  },
+  audit: "none",
+  quota: "time",
+  handle: async (broker, request) => ({ body: await listJobs(broker, request) }),
 };
 
 export const queueState: NativeOperation<"queueState", QueueBroker> = {

@@ -13,7 +13,9 @@ import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
+import type { QueueHolder } from "./queue-holder.js";
 import { windowOf } from "./queue-progress.js";
+import type { QueueDefaults } from "./queue-settings.js";
 import { QueueStore } from "./queue-store.js";
 import { lengthOf, type QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
 import type { QueuePlace } from "./queues.js";
@@ -103,7 +105,7 @@ async function describe(
   place: QueuePlace,
   partition: Partition,
 ): Promise<QueueFigures> {
-  const window = await currentWindow(broker, groupId, partition);
+  const { window } = await currentState(broker, groupId, partition);
   if (window === undefined) {
     return { ...nameOf(broker, place), ...nothing };
   }
@@ -125,14 +127,19 @@ async function describe(
 }
 
 /** Returns the state in memory while members use it, and else the stored one. */
-async function currentWindow(
+export async function currentState(
   broker: QueueBroker,
   groupId: string,
   partition: Partition,
-): Promise<QueueWindow<unknown> | undefined> {
-  const { position, stateEpoch } = await new QueueStore(broker, groupId, partition).read();
+): Promise<{ defaults: QueueDefaults; window: QueueWindow<QueueHolder> | undefined }> {
+  const { defaults, position, stateEpoch } = await new QueueStore(
+    broker,
+    groupId,
+    partition,
+  ).read();
   const used = stateEpoch < 0 ? undefined : broker.queues.find(groupId, partition)?.window;
-  return used ?? (position === null ? undefined : windowOf(position, broker.runtime.clock));
+  const { clock } = broker.runtime;
+  return { defaults, window: used ?? (position === null ? undefined : windowOf(position, clock)) };
 }
 
 /**

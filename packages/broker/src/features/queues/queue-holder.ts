@@ -9,6 +9,7 @@ export interface HeldQueue {
 
 export class QueueHolder {
   readonly groupId: string;
+  readonly memberId: string;
   /**
    * Kafka's clients write no dead letters, so a record that they release too often is dropped. They
    * also skip the records of a batch that they have not locked.
@@ -28,8 +29,12 @@ export class QueueHolder {
   confirmsSuspects = false;
   #isClosed = false;
 
-  constructor(groupId: string, isKafkaClient: boolean) {
+  constructor(
+    { groupId, memberId }: Pick<QueueHolder, "groupId" | "memberId">,
+    isKafkaClient: boolean,
+  ) {
     this.groupId = groupId;
+    this.memberId = memberId;
     this.isKafkaClient = isKafkaClient;
   }
 

@@ -6,6 +6,7 @@ import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal
 import type { ServerRuntime, Timer } from "@millrace/runtime";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Partition } from "../../partitions/partition.js";
+import type { QueueGate } from "./control/queue-gate.js";
 import type { HeldQueue, QueueHolder } from "./queue-holder.js";
 import { positionOf, windowOf } from "./queue-progress.js";
 import type { QueueDefaults, QueueSettings } from "./queue-settings.js";
@@ -24,7 +25,14 @@ import { TakenRecords } from "./taken-records.js";
 
 /** The outcomes of records, as the broker's metrics count them. */
 export type QueueCounts = Record<
-  "delivered" | "accepted" | "released" | "rejected" | "lockExpired" | "dropped" | "deleted",
+  | "delivered"
+  | "accepted"
+  | "released"
+  | "postponed"
+  | "rejected"
+  | "lockExpired"
+  | "dropped"
+  | "deleted",
   number
 >;
 
@@ -33,6 +41,7 @@ export interface QueuePartitionOptions {
   readonly groupId: string;
   readonly partition: Partition;
   readonly settings: QueueSettings;
+  readonly gate: QueueGate;
   readonly store: QueueStore;
   readonly counts: QueueCounts;
   onClosed(): void;
@@ -67,6 +76,7 @@ const READ_BEHIND_BYTES = 32 * 1024;
 
 export class QueuePartition implements HeldQueue {
   readonly partition: Partition;
+  readonly gate: QueueGate;
   /** The parked fetches and their members, longest wait first. */
   readonly waiters = new Map<() => void, QueueHolder>();
   readonly #options: QueuePartitionOptions;
@@ -87,6 +97,7 @@ export class QueuePartition implements HeldQueue {
     const { partition, runtime } = options;
     const { leaderEpoch } = partition;
     this.partition = partition;
+    this.gate = options.gate;
     this.#options = options;
     this.#ahead = new BatchCursor(partition, runtime.compute, READ_AHEAD_BYTES);
     this.#behind = new BatchCursor(partition, runtime.compute, READ_BEHIND_BYTES);
@@ -150,6 +161,21 @@ export class QueuePartition implements HeldQueue {
     return offer !== undefined && !this.#isWithheld(offer, holder);
   }
 
+  /** Returns the most records that the holder could lock, apart from the gate. */
+  workFor(holder: QueueHolder): number {
+    if (!this.hasWorkFor(holder)) {
+      return 0;
+    }
+    const { next, ranges } = this.#window;
+    const nowMs = this.#nowMs();
+    return ranges
+      .filter((range) => range.holder === undefined && range.untilMs <= nowMs)
+      .reduce(
+        (sum, range) => sum + lengthOf(range),
+        Math.max(0, this.partition.highWatermark - next),
+      );
+  }
+
   /** Whether the holder's next record is a suspect. */
   hasSuspectFor(holder: QueueHolder): boolean {
     const offer = this.#isOpen && this.#window.releasedCount > 0 ? this.#offer(holder) : undefined;
@@ -167,7 +193,7 @@ export class QueuePartition implements HeldQueue {
     while (taken.recordCount < limits.maxRecords && taken.sizeBytes < limits.maxBytes) {
       this.#assertOpen();
       this.#dropDeleted();
-      const offer = this.#offer(holder);
+      const offer = this.gate.isPaused ? undefined : this.#offer(holder);
       // A response lists its offsets in order, so one that was released meanwhile waits.
       if (offer === undefined || offer.first <= taken.lastOffset || holder.isClosed) {
         break;
@@ -215,12 +241,17 @@ export class QueuePartition implements HeldQueue {
     let state: RangeState<QueueHolder> | undefined;
     if (action === queueActions.renew) {
       state = { attempts, interruptions, holder, untilMs: nowMs + settings.lockMs };
-    } else if (action === queueActions.return) {
+    } else if (action === queueActions.return || action === queueActions.postpone) {
+      if (action === queueActions.return) {
+        this.gate.giveBack(lengthOf(span));
+      } else {
+        counts.postponed += lengthOf(span);
+      }
       state = {
         attempts: Math.max(0, attempts - 1),
         interruptions,
         holder: undefined,
-        untilMs: nowMs,
+        untilMs: nowMs + delayMs,
       };
     } else if (action === queueActions.release) {
       counts.released += lengthOf(span);
@@ -231,8 +262,11 @@ export class QueuePartition implements HeldQueue {
         holder,
         untilMs: nowMs + delayMs,
       });
+    } else if (action === queueActions.accept) {
+      counts.accepted += lengthOf(span);
     } else {
-      counts[action === queueActions.accept ? "accepted" : "rejected"] += lengthOf(span);
+      counts.rejected += lengthOf(span);
+      this.#window.outcomes.fail({ ...span, attempts });
     }
     this.#window.set(span, state);
     if (state !== undefined && state.untilMs > nowMs) {
@@ -252,16 +286,18 @@ export class QueuePartition implements HeldQueue {
   }
 
   /** Wakes the fetch that has waited longest, if there is work. That fetch wakes the next one. */
-  wake(): void {
-    if (this.waiters.size === 0 || !this.#isOpen || this.#offer() === undefined) {
-      return;
+  wake(): boolean {
+    const isAwaited = this.waiters.size > 0 && this.#isOpen && this.gate.isOpen;
+    if (!isAwaited || this.#offer() === undefined) {
+      return false;
     }
     for (const [wake, holder] of this.waiters) {
       if (this.hasWorkFor(holder)) {
         wake();
-        return;
+        return true;
       }
     }
+    return false;
   }
 
   /** Forgets the locks. The next use loads the durable state again. */
@@ -406,6 +442,7 @@ export class QueuePartition implements HeldQueue {
     const { counts, settings } = this.#options;
     if (range.holder?.isKafkaClient === true && range.attempts >= settings.deliveryLimit) {
       counts.dropped += lengthOf(range);
+      this.#window.outcomes.fail(range);
       this.#warn("records reached share.delivery.count.limit and are dropped", range.first);
       return undefined;
     }

@@ -2,8 +2,10 @@
 // and waits while there are none.
 
 import type { Call } from "../../requests/operation.js";
+import type { PartitionRanks } from "./partition-ranks.js";
 import type { QueueHolder } from "./queue-holder.js";
 import type { QueuePartition, TakeLimits } from "./queue-partition.js";
+import { lengthOf } from "./queue-window.js";
 import type { QueuePlace } from "./queues.js";
 import type { QueueBroker } from "./services.js";
 import type { AcquiredRange } from "./taken-records.js";
@@ -12,6 +14,7 @@ export interface QueuePoll extends TakeLimits {
   readonly holder: QueueHolder;
   readonly places: readonly QueuePlace[];
   readonly maxWaitMs: number;
+  readonly ranks?: PartitionRanks | undefined;
 }
 
 /** A partition with records or with an error. */
@@ -57,13 +60,12 @@ export async function pollQueues(
   const limits = { maxRecords, maxBytes, isExact: poll.isExact };
   for (;;) {
     const { failed, queues } = await attachAll(broker, poll, call);
-    // Each fetch begins with another partition, so that none of them starves.
-    const turn = fetchCount % Math.max(1, queues.length);
-    const rotated = [...queues.slice(turn), ...queues.slice(0, turn)];
+    const rotated = inTurn(queues, fetchCount);
+    const ordered = poll.ranks?.sort(rotated) ?? rotated;
     // A suspect comes alone, so it would starve behind the records of other partitions.
-    const withSuspect = rotated.find((queue) => queue.hasSuspectFor(holder));
-    const chosen = withSuspect === undefined ? rotated : [withSuspect];
-    const taken = await call.caller.inTurn(() => takeAll(broker, chosen, holder, limits));
+    const withSuspect = ordered.find((queue) => queue.hasSuspectFor(holder));
+    const chosen = withSuspect === undefined ? ordered : [withSuspect];
+    const taken = await call.caller.inTurn(() => takeAllowed(broker, chosen, holder, limits));
     for (const queue of queues) {
       queue.wake();
     }
@@ -84,6 +86,17 @@ export async function pollQueues(
       throw forbidden;
     }
   }
+}
+
+/** Each fetch begins with another partition, so that none of them starves. */
+function inTurn(queues: readonly QueuePartition[], fetchCount: number): QueuePartition[] {
+  const gate = queues[0]?.gate;
+  if (gate?.isLimited === true) {
+    // Most fetches get no permit, so their count says nothing about whose turn it is.
+    return gate.inTurn(queues);
+  }
+  const turn = fetchCount % Math.max(1, queues.length);
+  return [...queues.slice(turn), ...queues.slice(0, turn)];
 }
 
 const refusal = ({ partition, topicId }: QueuePlace, error: unknown): PolledPartition => ({
@@ -115,6 +128,34 @@ async function attachAll(broker: QueueBroker, { holder, places }: QueuePoll, cal
   return { queues, failed };
 }
 
+/** Takes as many records as the group's pause and rate limit allow. */
+async function takeAllowed(
+  broker: QueueBroker,
+  queues: readonly QueuePartition[],
+  holder: QueueHolder,
+  limits: TakeLimits,
+): Promise<PolledPartition[]> {
+  // All open queues of a group have the same gate.
+  const gate = queues.find(({ window }) => window !== undefined)?.gate;
+  if (gate?.isOpen !== true) {
+    return [];
+  }
+  if (!gate.isLimited) {
+    return await takeAll(broker, queues, holder, limits);
+  }
+  const work = queues.reduce((sum, queue) => sum + queue.workFor(holder), 0);
+  const wanted = Math.min(work, limits.maxRecords);
+  let polled: PolledPartition[] = [];
+  if (wanted > 0) {
+    await gate.withPermits(wanted, async (maxRecords) => {
+      polled = await takeAll(broker, queues, holder, { ...limits, maxRecords, isExact: true });
+      const ranges = polled.flatMap(({ acquired }) => acquired);
+      return ranges.reduce((sum, range) => sum + lengthOf(range), 0);
+    });
+  }
+  return polled;
+}
+
 async function takeAll(
   { runtime }: QueueBroker,
   queues: readonly QueuePartition[],
@@ -132,6 +173,7 @@ async function takeAll(
         if (taken.recordCount > 0) {
           const batches = taken.batches(runtime.compute);
           polled.push({ topicId, partition, acquired: taken.acquired, batches });
+          queue.gate.served(queue);
           traffic.fetched(taken.sizeBytes);
           maxRecords -= taken.recordCount;
           // The uncompressed size bounds the broker's memory.
@@ -179,7 +221,9 @@ async function waitForWork(
     },
   });
   // Work may have arrived while another partition was being read.
-  if (queues.some((queue) => queue.hasWorkFor(holder) || queue.window === undefined)) {
+  const isReady = (queue: QueuePartition): boolean =>
+    queue.window === undefined || (queue.gate.isOpen && queue.hasWorkFor(holder));
+  if (queues.some(isReady)) {
     wake();
   }
   await parked;

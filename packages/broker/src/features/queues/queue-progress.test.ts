@@ -40,6 +40,7 @@ describe("a queue's stored progress", () => {
         untilMs: 2e9,
       });
       window.set({ first: window.next, last: window.next + 1e9 }, undefined);
+      window.outcomes.fail({ first: window.next - 1e8, last: window.next - 1, attempts: 60_000 });
     }
     expect(window.offer(0, Number.MAX_SAFE_INTEGER, 2_000)).toBeUndefined();
     expect(positionOf(window, clockAt(1e12, 0)).progress?.length).toBeLessThanOrEqual(65_536);

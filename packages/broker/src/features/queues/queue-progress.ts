@@ -4,15 +4,39 @@
 import { checkedItem, encodeCbor, MillraceError, type RequestOf } from "@millrace/protocol";
 import { queueProgress } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
+import { type FailedRun, QueueOutcomes } from "./queue-outcomes.js";
 import { interrupted, lengthOf, type QueueRange, QueueWindow } from "./queue-window.js";
 
 export type QueuePosition = NonNullable<RequestOf<"queueState">["position"]>;
 
 type Times = Pick<Clock, "monotonicMs" | "nowMs">;
 
+interface StoredRun {
+  readonly gap: number;
+  readonly length: number;
+  readonly attempts: number;
+}
+
+function storedRuns({ failed, from }: QueueOutcomes): StoredRun[] {
+  return failed.map((run, index) => ({
+    gap: run.first - (failed[index - 1]?.last ?? from - 1) - 1,
+    length: lengthOf(run),
+    attempts: run.attempts,
+  }));
+}
+
+function outcomesOf(from: number, stored: readonly StoredRun[]): QueueOutcomes {
+  const runs: FailedRun[] = [];
+  for (const { attempts, gap, length } of stored) {
+    const first = (runs.at(-1)?.last ?? from - 1) + 1 + gap;
+    runs.push({ first, last: first + length - 1, attempts });
+  }
+  return new QueueOutcomes(from, runs);
+}
+
 export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePosition {
-  const { next, ranges, start } = window;
-  if (ranges.length === 0) {
+  const { next, outcomes, ranges, start } = window;
+  if (ranges.length === 0 && outcomes.from === start) {
     return { offset: start, progress: null };
   }
   const monotonicMs = clock.monotonicMs();
@@ -31,8 +55,9 @@ export function positionOf(window: QueueWindow<unknown>, clock: Times): QueuePos
       open = 0;
     }
   }
-  const progress = encodeCbor({ done, tried, atMs: Math.floor(clock.nowMs()) }, queueProgress);
-  return { offset: start, progress };
+  const atMs = Math.floor(clock.nowMs());
+  const progress = { done, tried, atMs, outcomesFrom: outcomes.from, failed: storedRuns(outcomes) };
+  return { offset: start, progress: encodeCbor(progress, queueProgress) };
 }
 
 /** @throws MillraceError `CORRUPT_MESSAGE`, `INVALID_REQUEST` if the bytes hold something else */
@@ -43,7 +68,10 @@ export function windowOf<Holder>(
   if (progress === null) {
     return new QueueWindow(start);
   }
-  const { atMs, done, tried } = checkedItem(progress).as(queueProgress, "the queue's progress");
+  const { atMs, done, failed, outcomesFrom, tried } = checkedItem(progress).as(
+    queueProgress,
+    "the queue's progress",
+  );
   // A wall clock that went back must not lengthen a delay.
   const storedMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - atMs);
   const ranges: QueueRange<Holder>[] = [];
@@ -73,5 +101,10 @@ export function windowOf<Holder>(
       "the queue's progress is inconsistent; reset the group",
     );
   }
-  return new QueueWindow(first, ranges);
+  // An earlier release stores no outcomes, so those of its finished records are unknown.
+  return new QueueWindow(
+    first,
+    ranges,
+    outcomesOf(outcomesFrom < 0 ? first : outcomesFrom, failed),
+  );
 }

@@ -5,6 +5,10 @@ import type { ClusterMetadata } from "@millrace/controller";
 import {
   type GroupConfigKeyName,
   groupConfig,
+  PAUSED_KEY,
+  parseRateLimit,
+  RATE_LIMIT_KEY,
+  type RateLimit,
   resetDurationMs,
 } from "@millrace/controller/internal";
 import {
@@ -19,7 +23,7 @@ import { COMMITTED, type Isolation, type Partition } from "../../partitions/part
 
 export type QueueDefaults = ResponseOf<"queueState">["defaults"];
 
-const UNCOMMITTED: Isolation = 0;
+export const UNCOMMITTED: Isolation = 0;
 
 /** The defaults of a group that a Kafka client creates. */
 export const kafkaDefaults: QueueDefaults = {
@@ -40,6 +44,14 @@ export class QueueSettings {
     this.#groupId = groupId;
     this.#config = broker.config;
     this.#controller = broker.controller;
+  }
+
+  get isPaused(): boolean {
+    return this.#own(PAUSED_KEY) === "true";
+  }
+
+  get rateLimit(): RateLimit | null {
+    return parseRateLimit(this.#own(RATE_LIMIT_KEY) ?? "");
   }
 
   get lockMs(): number {

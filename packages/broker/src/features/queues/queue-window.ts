@@ -10,6 +10,7 @@ import type { Offset } from "@millrace/protocol";
 import { SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import { assertInvariant } from "@millrace/storage/internal";
 import { firstIndexWhere } from "../../util/first-index.js";
+import { QueueOutcomes } from "./queue-outcomes.js";
 
 /**
  * The most records that may be locked or released at once. Each takes up to 18 bytes of the stored
@@ -65,13 +66,19 @@ export function culpritDelayMs(interruptions: number): number {
 }
 
 export class QueueWindow<Holder> {
+  readonly outcomes: QueueOutcomes;
   /** In the order of their offsets. */
   #ranges: QueueRange<Holder>[] = [];
   #next: Offset;
   #unfinished = 0;
   #locked = 0;
 
-  constructor(next: Offset, ranges: readonly QueueRange<Holder>[] = []) {
+  constructor(
+    next: Offset,
+    ranges: readonly QueueRange<Holder>[] = [],
+    outcomes: QueueOutcomes = new QueueOutcomes(next),
+  ) {
+    this.outcomes = outcomes;
     this.#next = next;
     this.#replaceAll(ranges);
   }
@@ -175,6 +182,7 @@ export class QueueWindow<Holder> {
 
   /** Finishes the unlocked records that the log has deleted. Returns their number. */
   dropBefore(logStart: Offset): number {
+    this.outcomes.forgetBefore(logStart);
     if (logStart <= this.start) {
       return 0;
     }
@@ -189,6 +197,7 @@ export class QueueWindow<Holder> {
 
   /** Forgets offsets that the log has lost, so that the records that replace them are delivered. */
   truncateTo(logEnd: Offset): void {
+    this.outcomes.truncateTo(logEnd);
     this.#next = Math.min(this.#next, logEnd);
     this.update((range) =>
       range.first < logEnd ? { ...range, last: Math.min(range.last, logEnd - 1) } : undefined,

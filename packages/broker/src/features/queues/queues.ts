@@ -3,6 +3,7 @@
 import { isMillraceError, MillraceError, type TopicId } from "@millrace/protocol";
 import type { BrokerConfig } from "../../config/broker-config.js";
 import type { Partition } from "../../partitions/partition.js";
+import { QueueGate } from "./control/queue-gate.js";
 import { QueueHolder } from "./queue-holder.js";
 import { type QueueCounts, QueuePartition } from "./queue-partition.js";
 import { QueueSettings } from "./queue-settings.js";
@@ -40,6 +41,7 @@ export class Queues {
     delivered: 0,
     accepted: 0,
     released: 0,
+    postponed: 0,
     rejected: 0,
     lockExpired: 0,
     dropped: 0,
@@ -49,9 +51,17 @@ export class Queues {
   /** By partition, then by group. */
   readonly #open = new Map<Partition, Map<string, QueuePartition>>();
   readonly #holders = new WeakMap<MemberConnection, Map<string, QueueHolder>>();
+  /** By group, while it has an open queue. */
+  readonly #gates = new Map<string, QueueGate>();
+  readonly #unsubscribe: () => void;
 
   constructor(services: QueueServices) {
     this.#services = services;
+    this.#unsubscribe = services.controller.subscribe(() => {
+      for (const gate of this.#gates.values()) {
+        gate.refresh();
+      }
+    });
   }
 
   /** Returns the member's holder on this connection, if it has one. */
@@ -77,7 +87,7 @@ export class Queues {
     }
     const formerHolders = former && this.#holders.get(former);
     const holder =
-      formerHolders?.get(key) ?? new QueueHolder(name.groupId, connection.keepsSessions === true);
+      formerHolders?.get(key) ?? new QueueHolder(name, connection.keepsSessions === true);
     formerHolders?.delete(key);
     holders.set(key, holder);
     if (!connection.isOpen) {
@@ -115,6 +125,7 @@ export class Queues {
   }
 
   close(): void {
+    this.#unsubscribe();
     for (const queue of [...this.#open.values()].flatMap((queues) => [...queues.values()])) {
       queue.close(new MillraceError("BROKER_NOT_AVAILABLE"));
     }
@@ -135,20 +146,29 @@ export class Queues {
 
   #create(groupId: string, partition: Partition): QueuePartition {
     const queues = this.#open.get(partition) ?? new Map<string, QueuePartition>();
+    const settings = new QueueSettings(groupId, this.#services);
+    const gate = this.#gates.get(groupId) ?? new QueueGate(this.#services, groupId, settings);
     const queue = new QueuePartition({
       runtime: this.#services.runtime,
       groupId,
       partition,
-      settings: new QueueSettings(groupId, this.#services),
+      settings,
+      gate,
       store: new QueueStore(this.#services, groupId, partition),
       counts: this.counts,
       onClosed: () => {
+        gate.remove(queue);
+        if (gate.isUnused) {
+          this.#gates.delete(groupId);
+        }
         queues.delete(groupId);
         if (queues.size === 0) {
           this.#open.delete(partition);
         }
       },
     });
+    gate.add(queue);
+    this.#gates.set(groupId, gate);
     this.#open.set(partition, queues.set(groupId, queue));
     return queue;
   }

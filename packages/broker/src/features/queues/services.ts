@@ -1,12 +1,14 @@
 // The services that the operations of queues use.
 
 import type { Needs } from "../../broker-services.js";
+import type { RateLimits } from "./control/rate-limits.js";
 import type { Queues } from "./queues.js";
 
 export type QueueBroker = Needs<
   | "advertisedUrl"
   | "config"
   | "controller"
+  | "freshMetadata"
   | "groups"
   | "nodeId"
   | "nodes"
@@ -17,4 +19,6 @@ export type QueueBroker = Needs<
 > & {
   /** The share groups in the partitions that this node leads. */
   readonly queues: Queues;
+  /** The rate limits of the share groups that this node coordinates. */
+  readonly rateLimits: RateLimits;
 };

@@ -5,6 +5,8 @@ import {
   type GroupConfigKeyName,
   groupConfig,
   groupConfigKeys,
+  PAUSED_KEY,
+  RATE_LIMIT_KEY,
 } from "@millrace/controller/internal";
 import { topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
@@ -229,10 +231,17 @@ export function groupConfigEntries(broker: Services, groupId: string): ConfigEnt
       const standard = name === "share.isolation.level" ? "read_uncommitted" : "latest";
       return [synonym(name, standard, sources.default)];
     }
+    if (name === PAUSED_KEY || name === RATE_LIMIT_KEY) {
+      return [];
+    }
     const key = shareDefaultKeys[name];
     return brokerSynonyms(key, broker.config.entries[key], String(brokerConfigKeys[key].default));
   };
-  const shareEntries = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).map((name) => {
+  // The keys that Kafka lacks inherit nothing, and appear once they are set.
+  const names = (Object.keys(groupConfigKeys) as GroupConfigKeyName[]).filter(
+    (name) => own?.has(name) === true || inherited(name).length > 0,
+  );
+  const shareEntries = names.map((name) => {
     const { documentation, isNumber } = groupConfigKeys[name];
     const value = own?.get(name);
     return entryOf(

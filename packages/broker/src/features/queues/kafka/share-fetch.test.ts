@@ -72,6 +72,25 @@ describe("a share session", () => {
 });
 
 describe("a share fetch", () => {
+  it("obeys the pause and the rate limit, even within a batch", () =>
+    World.run(async (started) => {
+      const { fetch, kafka } = await setUp(started, 100);
+      const set = async (name: string, value: string) => {
+        const configs = [{ name, value, configOperation: 0 }];
+        const resources = [{ resourceType: 32, resourceName: member.groupId, configs }];
+        const request = { resources, validateOnly: false };
+        return (await kafka.request("incrementalAlterConfigs", request)).responses[0]?.errorCode;
+      };
+      expect(await set("share.rate.limit", "fast")).toBe(40);
+      await set("share.rate.limit", "100/1000");
+      await set("share.paused", "true");
+      expect((await fetch(kafka, 0))?.acquiredRecords).toEqual([]);
+      await set("share.paused", "false");
+      expect((await fetch(kafka, 1))?.acquiredRecords).toMatchObject([
+        { firstOffset: 0, lastOffset: 4 },
+      ]);
+    }));
+
   it("brings a record alone after two crashes, so that only the culprit is dropped", () =>
     World.run(async (started) => {
       const { accept, connect, fetch } = await setUp(started, 3);

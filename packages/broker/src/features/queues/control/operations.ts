@@ -1,0 +1,84 @@
+// The requests that set, read and enforce a queue's pause and rate limit.
+
+import { PAUSED_KEY, RATE_LIMIT_KEY, rateLimitText } from "@millrace/controller/internal";
+import { MillraceError, type RequestOf } from "@millrace/protocol";
+import type { NativeOperation } from "../../../handlers/base/handler.js";
+import { groupText } from "../../../requests/audit-texts.js";
+import { ofGroup } from "../../../requests/authorization.js";
+import { QueueSettings } from "../queue-settings.js";
+import type { QueueBroker } from "../services.js";
+
+/** A broker that does not confirm a change within this time applies it when it has caught up. */
+const CONFIRM_TIMEOUT_MS = 2_000;
+
+/** A default is stored and not deleted, so that a mirror copies it even after its own restart. */
+function changesOf({ paused, rateLimit, removesRateLimit }: RequestOf<"alterQueueSettings">) {
+  const changes: { key: string; value: string }[] = [];
+  if (paused !== null) {
+    changes.push({ key: PAUSED_KEY, value: String(paused) });
+  }
+  if (rateLimit !== null || removesRateLimit) {
+    changes.push({ key: RATE_LIMIT_KEY, value: rateLimitText(rateLimit) });
+  }
+  return changes;
+}
+
+/** Resolves when every broker that can be reached applies the group's current settings. */
+async function whenApplied({ controller, nodes }: QueueBroker, groupId: string): Promise<void> {
+  const options = { channel: "control", timeoutMs: CONFIRM_TIMEOUT_MS } as const;
+  const confirmations = [...controller.image.brokers.values()]
+    .filter(({ isFenced, nodeId }) => !isFenced && nodeId !== controller.nodeId)
+    .map(({ nodeId }) =>
+      nodes.request(nodeId, "describeQueueSettings", { groupId, catchesUp: true }, options),
+    );
+  await Promise.allSettled(confirmations);
+}
+
+export const alterQueueSettings: NativeOperation<"alterQueueSettings", QueueBroker> = {
+  authorize: { group: "alterConfigs", whole: ofGroup },
+  audit: (request) =>
+    changesOf(request).map(({ key, value }) => `${groupText(request.groupId)} ${key}=${value}`),
+  quota: "time",
+  async handle(broker, request) {
+    const { groupId } = request;
+    const groups = (await broker.groups.whenLoaded(groupId)).overview();
+    if ([...groups].some((group) => group.groupId === groupId && group.type !== "share")) {
+      const message = `${groupId} is an ordinary group; only a queue has a pause and a rate limit`;
+      throw new MillraceError("GROUP_ID_NOT_FOUND", message);
+    }
+    const settings = new QueueSettings(groupId, broker);
+    if (settings.rateLimit === null && request.rateLimit !== null) {
+      broker.rateLimits.begin(groupId);
+    }
+    try {
+      const changes = changesOf(request);
+      await broker.controller.submit("alterGroupConfig", { groupId, changes, validateOnly: false });
+    } finally {
+      if (settings.rateLimit === null) {
+        broker.rateLimits.forget(groupId);
+      }
+    }
+    await whenApplied(broker, groupId);
+    return { body: {} };
+  },
+};
+
+export const describeQueueSettings: NativeOperation<"describeQueueSettings", QueueBroker> = {
+  authorize: { group: "describe", whole: ofGroup },
+  audit: "none",
+  quota: "time",
+  async handle(broker, { catchesUp, groupId }) {
+    if (catchesUp) {
+      await broker.freshMetadata.whenCurrent();
+    }
+    const { isPaused: paused, rateLimit } = new QueueSettings(groupId, broker);
+    return { body: { paused, rateLimit } };
+  },
+};
+
+export const queuePermits: NativeOperation<"queuePermits", QueueBroker> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  handle: ({ rateLimits }, request) => ({ body: rateLimits.grant(request) }),
+};

@@ -1,0 +1,141 @@
+// The jobs of a queue in a partition that this node leads: their states from the window, and their
+// contents from the log.
+
+import {
+  type DecodedRecord,
+  MillraceError,
+  type Offset,
+  type RequestOf,
+  type ResponseOf,
+} from "@millrace/protocol";
+import {
+  JOB_PREVIEW_BYTES,
+  jobStates,
+  RECORD_ID_BYTES_MAX,
+  RECORD_ID_HEADER,
+} from "@millrace/protocol/internal";
+import { type Clock, createTextDecoder } from "@millrace/runtime";
+import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
+import { currentState } from "./queue-figures.js";
+import type { QueueHolder } from "./queue-holder.js";
+import { QueueSettings, UNCOMMITTED } from "./queue-settings.js";
+import type { QueueRange, QueueWindow } from "./queue-window.js";
+import type { QueueBroker } from "./services.js";
+
+type Page = ResponseOf<"listQueueJobs">;
+type Job = Page["jobs"][number];
+type Status = Pick<Job, "attempts" | "memberId" | "retryAt" | "state">;
+type Window = QueueWindow<QueueHolder>;
+
+const READ_BYTES = 32 * 1024;
+/** One request opens at most this many batches, which keeps its work short. */
+const BATCHES_MAX = 100;
+const WAITING = jobStates.indexOf("waiting");
+
+const decoder = createTextDecoder();
+
+const inState = (name: (typeof jobStates)[number], attempts: number | null): Status => ({
+  state: jobStates.indexOf(name),
+  attempts,
+  memberId: null,
+  retryAt: null,
+});
+
+function statusIn({ attempts, holder, untilMs }: QueueRange<QueueHolder>, clock: Clock): Status {
+  if (holder !== undefined) {
+    return { ...inState("running", attempts), memberId: holder.memberId };
+  }
+  const delayMs = untilMs - clock.monotonicMs();
+  return delayMs > 0
+    ? { ...inState("retrying", attempts), retryAt: Math.round(clock.nowMs() + delayMs) }
+    : inState("waiting", attempts);
+}
+
+/** Returns undefined for a finished record whose outcome is unknown. */
+function statusAt(window: Window, offset: Offset, clock: Clock): Status | undefined {
+  if (offset >= window.next) {
+    return inState("waiting", 0);
+  }
+  const range = window.find(offset);
+  if (range !== undefined) {
+    return statusIn(range, clock);
+  }
+  const outcome = window.outcomes.of(offset);
+  if (outcome === "unknown") {
+    return undefined;
+  }
+  return outcome === "done" ? inState("done", null) : inState("failed", outcome.attempts);
+}
+
+/** Returns the first offset from `from` on that is in the state; infinity for none. */
+function firstIn(window: Window, state: number, from: Offset, clock: Clock): Offset {
+  const range = window.ranges.find(
+    (each) => each.last >= from && statusIn(each, clock).state === state,
+  );
+  const undelivered = state === WAITING ? window.next : Number.POSITIVE_INFINITY;
+  return Math.max(from, range?.first ?? undelivered);
+}
+
+function jobOf({ headers, key, offset, timestamp, value }: DecodedRecord, status: Status): Job {
+  const id = headers.findLast((header) => header.key === RECORD_ID_HEADER)?.value;
+  // A copy frees the batch.
+  const preview = (bytes: Uint8Array | null) =>
+    bytes && new Uint8Array(bytes.subarray(0, JOB_PREVIEW_BYTES));
+  return {
+    ...status,
+    offset,
+    timestamp,
+    recordId: id ? decoder.decode(id.subarray(0, RECORD_ID_BYTES_MAX)) : null,
+    key: preview(key),
+    value: preview(value),
+    valueBytes: value?.length ?? 0,
+  };
+}
+
+/** @throws MillraceError `GROUP_ID_NOT_FOUND`, `NOT_LEADER_OR_FOLLOWER`, ... */
+export async function listJobs(
+  broker: QueueBroker,
+  request: RequestOf<"listQueueJobs">,
+): Promise<Page> {
+  const { groupId, limit, state } = request;
+  const { clock, compute } = broker.runtime;
+  const lookup = broker.partitions.find(request.topicId, request.partition);
+  if (!lookup.ok) {
+    throw new MillraceError(lookup.error);
+  }
+  const { partition } = lookup;
+  if (partition.leader?.isCaughtUp === false) {
+    throw new MillraceError("OFFSET_NOT_AVAILABLE", "the new leader does not know the end yet");
+  }
+  const { defaults, window } = await currentState(broker, groupId, partition);
+  const jobs: Job[] = [];
+  if (window === undefined) {
+    return { jobs, nextOffset: null };
+  }
+  const isolation = new QueueSettings(groupId, broker).isolation(defaults);
+  const readableEnd = partition.readableEnd(isolation);
+  // A job behind an open transaction is found by its offset, although no list has it yet.
+  const end = state === null ? Math.min(request.offset + 1, partition.highWatermark) : readableEnd;
+  const seek = (from: Offset): Offset =>
+    state === null ? from : firstIn(window, state, from, clock);
+  const cursor = new BatchCursor(partition, compute, READ_BYTES);
+  let offset = seek(Math.max(request.offset, partition.logStartOffset));
+  for (let count = 0; count < BATCHES_MAX && offset < end && jobs.length < limit; count++) {
+    const batch: OpenBatch = await cursor.get(
+      offset,
+      offset < readableEnd ? isolation : UNCOMMITTED,
+    );
+    const batchEnd = Math.min(batch.header.lastOffset + 1, end);
+    // The window may have changed during the read.
+    offset = seek(offset);
+    while (offset < batchEnd && jobs.length < limit) {
+      const record = batch.record(offset);
+      const status = statusAt(window, offset, clock);
+      if (record !== undefined && status !== undefined) {
+        jobs.push(jobOf(record, status));
+      }
+      offset = seek(batch.offsets[batch.indexOf(offset + 1)] ?? batchEnd);
+    }
+  }
+  return { jobs, nextOffset: offset < end ? offset : null };
+}

@@ -1,0 +1,89 @@
+// Tells the failed records of a queue's partition from those that are done. Only failures are
+// listed, so the list is complete from one offset on, and says nothing about earlier ones.
+
+import type { Offset } from "@millrace/protocol";
+import { firstIndexWhere } from "../../util/first-index.js";
+
+/** The runs fit into the stored progress beside the most unfinished records. */
+export const FAILED_RUNS_MAX = 128;
+
+/** Neighbouring records that failed after the same number of deliveries. */
+export interface FailedRun {
+  readonly first: Offset;
+  readonly last: Offset;
+  readonly attempts: number;
+}
+
+export class QueueOutcomes {
+  #from: Offset;
+  #failed: FailedRun[];
+
+  constructor(from: Offset, failed: readonly FailedRun[] = []) {
+    this.#from = from;
+    this.#failed = [...failed];
+  }
+
+  /** A finished record at or behind this offset is done, unless it is in `failed`. */
+  get from(): Offset {
+    return this.#from;
+  }
+
+  /** In the order of their offsets. */
+  get failed(): readonly FailedRun[] {
+    return this.#failed;
+  }
+
+  /** Returns the outcome of a finished record. */
+  of(offset: Offset): FailedRun | "done" | "unknown" {
+    const run = this.#failed[this.#indexOf(offset)];
+    if (run !== undefined && run.first <= offset) {
+      return run;
+    }
+    return offset < this.#from ? "unknown" : "done";
+  }
+
+  fail({ attempts, first, last }: FailedRun): void {
+    if (last < this.#from) {
+      return;
+    }
+    const index = this.#indexOf(first);
+    this.#failed.splice(index, 0, { first: Math.max(first, this.#from), last, attempts });
+    this.#joinWithNext(index);
+    this.#joinWithNext(index - 1);
+    if (this.#failed.length > FAILED_RUNS_MAX) {
+      this.forgetBefore((this.#failed[0] as FailedRun).last + 1);
+    }
+  }
+
+  /** Makes the outcomes before the offset unknown. */
+  forgetBefore(offset: Offset): void {
+    if (offset > this.#from) {
+      this.#from = offset;
+      this.#failed = this.#failed
+        .filter(({ last }) => last >= offset)
+        .map((run) => ({ ...run, first: Math.max(run.first, offset) }));
+    }
+  }
+
+  /** Forgets offsets that the log has lost, because other records will get them. */
+  truncateTo(logEnd: Offset): void {
+    this.#from = Math.min(this.#from, logEnd);
+    this.#failed = this.#failed
+      .filter(({ first }) => first < logEnd)
+      .map((run) => ({ ...run, last: Math.min(run.last, logEnd - 1) }));
+  }
+
+  #joinWithNext(index: number): void {
+    const run = this.#failed[index];
+    const next = this.#failed[index + 1];
+    if (run !== undefined && next?.first === run.last + 1 && next.attempts === run.attempts) {
+      this.#failed.splice(index, 2, { ...run, last: next.last });
+    }
+  }
+
+  /** Returns the index of the first run that ends at or behind the offset. */
+  #indexOf(offset: Offset): number {
+    const failed = this.#failed;
+    return firstIndexWhere(failed.length, (at) => (failed[at] as FailedRun).last >= offset);
+  }
+}
