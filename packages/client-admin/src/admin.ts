@@ -21,6 +21,7 @@ import { TransactionAdmin } from "./cluster/transactions.js";
 import type { ClusterPort } from "./cluster-port.js";
 import { BackupAdmin } from "./features/backups.js";
 import { MirrorAdmin } from "./features/mirrors.js";
+import { QueueAdmin } from "./features/queues.js";
 import {
   type RestoredTopic,
   type RestoreTopicOptions,
@@ -52,6 +53,7 @@ export class Admin implements AsyncDisposable {
   readonly acls = new AclAdmin(() => this.#open);
   readonly mirrors = new MirrorAdmin(() => this.#open);
   readonly backups = new BackupAdmin(() => this.#open);
+  readonly queues = new QueueAdmin(() => this.#open);
   readonly quotas = new QuotaAdmin(() => this.#open);
   readonly transactions = new TransactionAdmin(() => this.#open);
   readonly scheduled = new ScheduledAdmin(() => this.#open);

@@ -42,6 +42,18 @@ export type {
 } from "./features/mirror-types.js";
 export { MirrorAdmin } from "./features/mirrors.js";
 export type {
+  DelayedJob,
+  JobName,
+  JobPosition,
+  JobStatus,
+  ListJobsOptions,
+  QueueJob,
+  QueueSettings,
+  RateLimit,
+  UnknownJob,
+} from "./features/queue-types.js";
+export type { QueueAdmin } from "./features/queues.js";
+export type {
   RestoredTopic,
   RestoreProgress,
   RestoreTopicOptions,

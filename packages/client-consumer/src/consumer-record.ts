@@ -9,6 +9,7 @@ import {
   readRecordHeaders,
   type TimestampMs,
 } from "@millrace/protocol";
+import { RECORD_ID_HEADER } from "@millrace/protocol/internal";
 import { createTextDecoder } from "@millrace/runtime";
 import { expiryIn } from "./expiry.js";
 
@@ -71,6 +72,11 @@ export class ConsumerRecord {
   get expiresAt(): TimestampMs | undefined {
     const start = this.#valueStart + Math.max(0, this.#valueLength);
     return expiryIn(this.#bytes, start, this.#end, this.offset);
+  }
+
+  /** The `recordId` of its `send`; undefined if it has none. A dead letter and its replay keep it. */
+  get recordId(): string | undefined {
+    return this.header(RECORD_ID_HEADER) ?? undefined;
   }
 
   /** The last header of this name as UTF-8 text; null when there is none, or it has no value. */

@@ -26,6 +26,8 @@ export interface FailedRecord {
   readonly attempts: number | null;
   /** The error of the last attempt. */
   readonly cause: string;
+  /** The stack of that error, with its causes; undefined if it had none. */
+  readonly stack?: string | undefined;
   /** Milliseconds since 1970. */
   readonly failedAtMs: number;
 }
@@ -206,6 +208,7 @@ function letterOf(record: ConsumerRecord): FailedRecord {
     group: headers.get(deadLetterHeaders.group) ?? null,
     attempts: Number.isNaN(attempts) ? null : attempts,
     cause: headers.get(deadLetterHeaders.message) ?? "unknown",
+    stack: headers.get(deadLetterHeaders.stack),
     failedAtMs: Number.isNaN(failedAtMs) ? record.timestamp : failedAtMs,
   };
 }

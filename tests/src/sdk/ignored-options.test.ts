@@ -44,7 +44,7 @@ it.each([
   [/^delayMs: .*field of the record/, (client) => client.producer().send(record, { delayMs: 1 })],
   [/^delay: .*delayMs/, (client) => client.producer().send(record, { delay: 1 })],
   [
-    /^limiter: .*concurrency/,
+    /^limiter: .*setRateLimit/,
     (client) => client.consumer(queue).run(() => 0, { limiter: {}, signal: ended }),
   ],
   [/^deadLetter: .*run\(/, (client) => client.consumer({ ...queue, deadLetter: "dead" })],

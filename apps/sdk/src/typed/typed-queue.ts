@@ -19,7 +19,7 @@ import type { TypedRecord } from "./typed-record.js";
  * The options of a queue's worker, for the one topic, and what becomes of records that do not fit.
  */
 export interface TypedQueueOptions<Time = number>
-  extends Omit<QueueConsumerOptions<Time>, "topics"> {
+  extends Omit<QueueConsumerOptions<Time>, "priority" | "topics"> {
   /** Default `"fail"`. */
   readonly onInvalid?: OnInvalid | undefined;
 }
@@ -27,7 +27,7 @@ export interface TypedQueueOptions<Time = number>
 /** A typed record of a queue, which can be settled by hand. */
 export interface TypedQueueRecord<Key, Value>
   extends TypedRecord<Key, Value>,
-    Pick<QueueRecord, "accept" | "attempt" | "reject" | "release"> {}
+    Pick<QueueRecord, "accept" | "attempt" | "postpone" | "reject" | "release"> {}
 
 /** Any `mode` chooses a queue, whose option check then refuses a misspelt one. */
 export const isQueue = (options: object): options is QueueConsumerOptions<Duration> =>
@@ -128,6 +128,7 @@ export class TypedQueueConsumer<Key, Value>
         attempt: record.attempt,
         accept: record.accept.bind(record),
         release: record.release.bind(record),
+        postpone: record.postpone.bind(record),
         reject: record.reject.bind(record),
       })
     );

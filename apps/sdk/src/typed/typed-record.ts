@@ -50,6 +50,8 @@ export interface TypedRecord<Key, Value>
   readonly headers: readonly RecordHeader[];
   readonly key: Key;
   readonly value: Value;
+  /** The `recordId` of its `send`; undefined if it has none. */
+  readonly recordId?: string | undefined;
   /** The record with its bytes. */
   readonly untyped: ConsumerRecord;
   /** Returns the record with its own copy of the bytes. */
@@ -90,6 +92,10 @@ class DecodedRecord<Key, Value> implements TypedRecord<Key, Value> {
 
   get expiresAt(): TimestampMs | undefined {
     return this.untyped.expiresAt;
+  }
+
+  get recordId(): string | undefined {
+    return this.untyped.recordId;
   }
 
   header(name: string): string | null {

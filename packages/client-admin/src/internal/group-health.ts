@@ -108,6 +108,25 @@ export function missingTopicsOf({ members, state, type }: GroupDescription): str
 export const missingTopicsText = (groupId: string, topics: readonly string[]): string =>
   `Group ${groupId} subscribes to ${topics.join(", ")}, which ${topics.length === 1 ? "does" : "do"} not exist. Create or restore the topic, or stop the group's consumers.`;
 
+/** Returns how long a queue's pause or rate limit makes a partition wait for its turn. */
+async function intendedWaitMs(
+  { admin }: WorkSources,
+  groupId: string,
+  waiting: readonly GroupLag[],
+  signal: AbortSignalLike,
+): Promise<number> {
+  if (waiting.every(({ queue }) => queue === undefined)) {
+    return 0;
+  }
+  // Without the settings, as from an older broker, the stall is reported.
+  const settings = await admin.queues.settings(groupId, { signal }).catch(() => undefined);
+  if (settings?.paused === true) {
+    return Number.POSITIVE_INFINITY;
+  }
+  const limit = settings?.rateLimit;
+  return limit ? (waiting.length * limit.perMs) / limit.max : 0;
+}
+
 /** Checks one group repeatedly. Earlier checks reveal stalls that a single check cannot see. */
 export class GroupCheck {
   readonly #sources: WorkSources;
@@ -158,7 +177,10 @@ export class GroupCheck {
     this.#waitingSince = waitingSince;
     // Consumers that assign partitions themselves commit without being members.
     const isAbandoned = memberCount === 0 && nowMs - this.#advancedAtMs >= STALLED_AFTER_MS;
-    const hasWaitedLong = longestWaitMs >= STALLED_AFTER_MS;
+    const hasWaitedLong =
+      longestWaitMs >= STALLED_AFTER_MS &&
+      longestWaitMs >=
+        STALLED_AFTER_MS + (await intendedWaitMs(this.#sources, groupId, waiting, signal));
     const stall =
       isAbandoned && waiting.length > 0 ? "no-members" : hasWaitedLong ? "no-progress" : null;
     const ages = rows.flatMap(({ lagMs }) => lagMs ?? []);

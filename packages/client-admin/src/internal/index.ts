@@ -20,4 +20,5 @@ export {
   missingTopicsText,
   type PartitionLag,
 } from "./group-health.js";
+export { mapBounded } from "./work-sources.js";
 export { type WorkProblem, type WorkReading, WorkWatch } from "./work-watch.js";

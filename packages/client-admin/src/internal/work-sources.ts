@@ -29,6 +29,7 @@ export interface RecordProbe {
 export interface WorkSources {
   readonly admin: Pick<Admin, "describeGroup" | "groupLag" | "listGroupOffsets" | "listOffsets"> & {
     readonly acls: Pick<Admin["acls"], "check">;
+    readonly queues: Pick<Admin["queues"], "settings">;
   };
   readonly probe: RecordProbe;
 }

@@ -16,6 +16,8 @@ function setUp(change = {}) {
     reads: 0,
     seesAll: true,
     isOffline: false,
+    /** Makes the group a queue. */
+    settings: undefined as object | undefined,
     failure: undefined as Error | undefined,
     ...change,
   };
@@ -24,13 +26,17 @@ function setUp(change = {}) {
     clock: { nowMs: () => state.nowMs, setTimer: () => ({ cancel() {} }) },
     admin: {
       acls: { check: async () => ({ isAllowed: state.seesAll }) },
+      queues: { settings: async () => state.settings },
       describeGroup: async () => ({ state: "stable", members: [] }),
       groupLag: async () => {
         if (state.failure) {
           throw state.failure;
         }
         const { committed: committedOffset, isOffline } = state;
-        return [{ ...place, committedOffset, endOffset: 10, lag: 10 - committedOffset, isOffline }];
+        const queue = state.settings && { waiting: 6, oldestTimestamp: state.recordAtMs };
+        return [
+          { ...place, committedOffset, queue, endOffset: 10, lag: 10 - committedOffset, isOffline },
+        ];
       },
       listGroupOffsets: async () => [
         { ...place, offset: state.committed, committedAtMs: state.committedAtMs },
@@ -71,6 +77,9 @@ describe("a group", () => {
   test.each([
     ["is behind without members", 0, {}, "no-members"],
     ["has a member that stopped committing", 1, {}, "no-progress"],
+    ["is a paused queue", 1, { settings: { paused: true } }, null],
+    ["waits for its rate limit", 1, { settings: { rateLimit: { max: 1, perMs: HOUR } } }, null],
+    ["lags its rate limit", 1, { settings: { rateLimit: { max: 9, perMs: HOUR } } }, "no-progress"],
     ["catches up with old records", 1, { committedAtMs: 10 * HOUR - 5_000 }, null],
     ["was idle and has just got a record", 1, { recordAtMs: 10 * HOUR - 100 }, null],
     ["is up to date without members", 0, { committed: 10 }, null],

@@ -4,7 +4,7 @@
  */
 export { EventListeners } from "../event-listeners.js";
 export { isTopicGone, topicDeletedError } from "../partitions/missing-topics.js";
-export { deadLetter, isHopeless } from "../processing/dead-letters.js";
+export { deadLetter, isHopeless, letterStack } from "../processing/dead-letters.js";
 export { retryTable } from "../processing/run-options.js";
 export { type Claim, claimOf } from "./claims.js";
 export { onPassedOffsets } from "./passed-offsets.js";

@@ -3,7 +3,7 @@
 
 import { describeCauses, describeError } from "@millrace/client-core/internal";
 import { MillraceError, type RecordHeader } from "@millrace/protocol";
-import { EXPIRY_HEADER } from "@millrace/protocol/internal";
+import { EXPIRY_HEADER, headersOfCopy } from "@millrace/protocol/internal";
 import { createTextEncoder } from "@millrace/runtime";
 import type { ConsumerRecord } from "../consumer-record.js";
 import { REPLAY_TARGET_HEADER } from "../replay-target.js";
@@ -50,6 +50,8 @@ export const deadLetterHeaders = {
   attempts: "__dlq.errors.delivery.count",
   /** The error of the last attempt. */
   message: "__dlq.errors.message",
+  /** The stack of that error, with its causes; absent if it has none. */
+  stack: "__dlq.errors.stack",
   /** Milliseconds since 1970. */
   failedAt: "__dlq.errors.timestamp",
   /**
@@ -65,14 +67,30 @@ const addedHeaders = new Set<string>([
   EXPIRY_HEADER,
 ]);
 
-/** Returns the record's headers without those that dead-lettering, replaying and `ttlMs` add. */
+/**
+ * Returns the record's headers without those that dead-lettering, replaying and `ttlMs` add. A
+ * record id is marked as copied, or a replay or a second letter would be dropped as a duplicate.
+ */
 export function originalHeaders(record: ConsumerRecord): readonly RecordHeader[] {
-  return record.headers.filter(({ key }) => !addedHeaders.has(key));
+  return headersOfCopy(record.headers.filter(({ key }) => !addedHeaders.has(key)));
 }
 
 const encoder = createTextEncoder();
 /** Longer messages are cut: the record has to fit beside them. */
 const MESSAGE_LENGTH_MAX = 1_000;
+const STACK_LENGTH_MAX = 3_000;
+
+/** Returns the stack for a dead letter; undefined if it says no more than the message. */
+export function letterStack(error: unknown): string | undefined {
+  const stack = stackOf(error);
+  if (stack === describeError(error)) {
+    return undefined;
+  }
+  // A long message must leave room for the frames.
+  const framesAt = Math.max(0, stack.search(/\n\s+at /));
+  const message = stack.slice(0, Math.min(framesAt, MESSAGE_LENGTH_MAX));
+  return (message + stack.slice(framesAt)).slice(0, STACK_LENGTH_MAX);
+}
 
 export interface Failure {
   readonly error: unknown;
@@ -83,6 +101,7 @@ export interface Failure {
 
 export function deadLetter(topic: string, record: ConsumerRecord, failure: Failure): DeadLetter {
   const { error, attempts, group, nowMs } = failure;
+  const stack = letterStack(error);
   const story = {
     topic: record.topic,
     partition: record.partition,
@@ -90,6 +109,7 @@ export function deadLetter(topic: string, record: ConsumerRecord, failure: Failu
     ...(group === undefined ? {} : { group }),
     attempts,
     message: describeError(error, MESSAGE_LENGTH_MAX),
+    ...(stack === undefined ? {} : { stack }),
     failedAt: nowMs,
     recordTimestamp: record.timestamp,
   };

@@ -116,7 +116,7 @@ export const runOptions = {
 
 /** Options of BullMQ's workers. */
 const workerHabits: OptionHints = {
-  limiter: "there is no rate limit; concurrency limits each worker",
+  limiter: "call admin.queues.setRateLimit(group, { max, perMs }), which limits all workers",
   lockDuration:
     "the worker renews its locks; the broker's group.share.record.lock.duration.ms sets their length",
   attempts: "write run(handler, { retry: { attempts } })",

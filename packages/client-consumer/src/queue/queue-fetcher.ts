@@ -20,7 +20,8 @@ import { isForOtherGroup } from "../replay-target.js";
 import { QueueIsolation } from "./queue-isolation.js";
 import { groupBy, type QueueLink } from "./queue-link.js";
 import type { QueueLocks } from "./queue-locks.js";
-import { Job, type QueuePlace } from "./queue-record.js";
+import { PATIENCE_MS, QueuePriority } from "./queue-priority.js";
+import { Job, needsUpgrade, type QueuePlace } from "./queue-record.js";
 
 /** A run or a loop. */
 export interface JobSink {
@@ -34,6 +35,10 @@ interface Leader {
   isFetching: boolean;
   /** Its last response was full. */
   hasBacklog: boolean;
+  /** Its last response was empty although records wait, as under a rate limit. */
+  isThrottled?: boolean;
+  /** It was told to end its waiting fetch. */
+  isEnding?: boolean;
   /** The number of its last fetch among all fetches. */
   turn: number;
 }
@@ -46,6 +51,8 @@ interface Trouble {
 type Fetched = ResponseOf<"queueFetch">["partitions"][number];
 
 const MAX_WAIT_MS = 500;
+/** The wait at a throttled leader while topics of lower priority depend on its response. */
+const THROTTLED_WAIT_MS = 100;
 /** Errors that new metadata or a heartbeat resolves, although a repetition alone would not. */
 const passing = new Set([
   "UNKNOWN_TOPIC_ID",
@@ -63,6 +70,7 @@ export class QueueFetcher {
   readonly #link: QueueLink;
   readonly #locks: QueueLocks;
   readonly #isolation: QueueIsolation;
+  readonly #priority: QueuePriority | undefined;
   readonly #leaders = new Map<NodeId, Leader>();
   readonly #fetches = new Set<Promise<void>>();
   #sink: JobSink | undefined;
@@ -76,6 +84,7 @@ export class QueueFetcher {
     this.#link = link;
     this.#locks = locks;
     this.#isolation = new QueueIsolation(link, locks);
+    this.#priority = link.config.priority ? new QueuePriority(link) : undefined;
   }
 
   /** The leaders that have been asked. */
@@ -167,7 +176,8 @@ export class QueueFetcher {
     if (wanted.length === 0) {
       this.#isolation.wantedFrom = undefined;
     }
-    const byLeader = groupBy(wanted.length > 0 ? wanted : usable, (place) => link.leaderOf(place));
+    const chosen = this.#priority?.choose(usable) ?? usable;
+    const byLeader = groupBy(wanted.length > 0 ? wanted : chosen, (place) => link.leaderOf(place));
     const share = Math.ceil(free / byLeader.size);
     const inTurn = [...byLeader].sort(([a], [b]) => this.#leader(a).turn - this.#leader(b).turn);
     for (const [nodeId, places] of inTurn) {
@@ -176,12 +186,24 @@ export class QueueFetcher {
       if (!leader.isFetching && count > 0) {
         const fetch = this.#fetch(nodeId, places, count).finally(() => this.#fetches.delete(fetch));
         this.#fetches.add(fetch);
+      } else if (!leader.isEnding && this.#priority?.isTooNarrow(nodeId, places) === true) {
+        leader.isEnding = true;
+        void this.#locks.tell(nodeId, { isLeaving: false });
       }
     }
-    if (usable.length < this.places.length) {
-      const nextMs = Math.min(...this.places.map(restsUntilMs).filter((atMs) => atMs > nowMs));
-      this.#wakeAfter(nextMs - nowMs + 1);
+    if (chosen.length < this.places.length) {
+      const rests = this.places.map(restsUntilMs).filter((atMs) => atMs > nowMs);
+      const patience = chosen.length < usable.length ? [nowMs + PATIENCE_MS] : [];
+      this.#wakeAfter(Math.min(...rests, ...patience) - nowMs + 1);
     }
+  }
+
+  /** Returns how long a leader may hold a fetch for which no capacity is reserved. */
+  #maxWaitMs(nodeId: NodeId): number {
+    if (this.#priority?.holdsBackOthers(nodeId) !== true) {
+      return MAX_WAIT_MS;
+    }
+    return this.#leader(nodeId).isThrottled === true ? THROTTLED_WAIT_MS : 0;
   }
 
   /** Never rejects. */
@@ -190,18 +212,25 @@ export class QueueFetcher {
     // A single leader cannot starve another, so it needs no reservation.
     const reserved = leader.hasBacklog && this.#leaders.size > 1 ? count : 0;
     leader.isFetching = true;
+    leader.isEnding = false;
+    this.#priority?.asked(nodeId, places);
     leader.turn = ++this.#turn;
     this.#reserved += reserved;
     const reservation = this.#reserve(reserved);
     const isForSuspect = this.#isolation.wantedFrom === nodeId;
     try {
-      const maxWaitMs = reserved > 0 || isForSuspect ? 0 : MAX_WAIT_MS;
+      const maxWaitMs = reserved > 0 || isForSuspect ? 0 : this.#maxWaitMs(nodeId);
       const response = await this.#request(nodeId, places, count, maxWaitMs);
       if (isForSuspect) {
         this.#isolation.wantedFrom = undefined;
       }
-      leader.hasBacklog = (await this.#receive(response, places)) === count;
+      const { waitingRank = -1 } = response.body;
+      this.#priority?.answered(nodeId, waitingRank);
+      const received = await this.#receive(response, places);
+      leader.hasBacklog = received === count;
+      leader.isThrottled = received === 0 && waitingRank >= 0;
     } catch (error) {
+      this.#priority?.answered(nodeId, -1);
       leader.hasBacklog = false;
       await this.#failed(places, error);
       // A broken connection has ended the locks.
@@ -246,6 +275,7 @@ export class QueueFetcher {
       partitions,
       confirmsSuspects: true,
       skipsSuspects: this.#isolation.hasSuspect,
+      ranks: this.#priority === undefined ? [] : partitions.map(this.#priority.rankOf),
     };
     const options = { channel, timeoutMs: maxWaitMs + config.requestTimeoutMs };
     return await client.request({ nodeId }, "queueFetch", request, options);
@@ -259,6 +289,10 @@ export class QueueFetcher {
     const link = this.#link;
     link.lockMs = body.lockMs;
     link.deliveryLimit = body.deliveryLimit;
+    link.hasJobControl = body.hasJobControl === true;
+    if (this.#priority !== undefined && !link.hasJobControl) {
+      this.#sink?.fail(needsUpgrade("priority"));
+    }
     const failed = new Set<QueuePlace>();
     let count = 0;
     let at = 0;
@@ -287,7 +321,7 @@ export class QueueFetcher {
   }
 
   async #handOut(place: QueuePlace, { acquired }: Fetched, bytes: Uint8Array): Promise<number> {
-    const { client, config, lockMs, nowMs } = this.#link;
+    const { client, config, hasJobControl: canPostpone, lockMs, nowMs } = this.#link;
     const { compute } = client.runtime;
     const { settle } = this.#locks;
     const lockedUntilMs = nowMs + lockMs;
@@ -305,7 +339,8 @@ export class QueueFetcher {
           range += 1;
         }
         const { attempt = 1, interruptions = 0 } = acquired[range] ?? {};
-        const job = new Job(walker, { place, attempt, interruptions, lockedUntilMs, settle });
+        const delivery = { place, attempt, interruptions, lockedUntilMs, canPostpone, settle };
+        const job = new Job(walker, delivery);
         if (isForOtherGroup(walker, place.topic, config.groupId)) {
           job.settle(queueActions.accept);
         } else {
@@ -323,6 +358,7 @@ export class QueueFetcher {
       this.#free <= 0 ||
       !this.#isolation.admit(job, this.#link.leaderOf(job.place))
     ) {
+      this.#priority?.returned(job.place);
       job.settle(queueActions.return);
       return;
     }

@@ -6,7 +6,7 @@ import { queueActions } from "@millrace/protocol/internal";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { JobSink } from "./queue-fetcher.js";
 import type { Job, QueueRecord } from "./queue-record.js";
-import type { QueueContext } from "./queue-run.js";
+import { type QueueContext, reportJob } from "./queue-run.js";
 
 export class QueueLoop implements JobSink {
   readonly #context: QueueContext;
@@ -26,6 +26,9 @@ export class QueueLoop implements JobSink {
   begin(job: Job | undefined): void {
     const receive = this.#receive;
     this.#receive = undefined;
+    if (job !== undefined) {
+      job.report = (error) => reportJob(this.#context, job, error, true);
+    }
     receive?.(job);
   }
 

@@ -9,6 +9,7 @@ import {
   oneOf,
   readOptionsAndClient,
   refusal,
+  trueOrFalse,
   withDefault,
 } from "@millrace/client-core";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, type TimestampMs } from "@millrace/protocol";
@@ -40,6 +41,8 @@ export interface QueueConsumerOptions<Time = number>
   readonly group: string;
   /** The topics; one of them may be a pattern such as `"jobs-*"`. */
   readonly topics: string | readonly string[];
+  /** The worker takes from a topic only while those before it in `topics` have no job. Default false. */
+  readonly priority?: boolean | undefined;
   /**
    * Where a new queue starts. The first worker decides this and `isolation`. Default `"earliest"`.
    */
@@ -64,6 +67,7 @@ const queueOptions = {
   mode: oneOf("queue"),
   group,
   topics,
+  priority: withDefault(trueOrFalse, false),
   from: withDefault(startPosition, "earliest"),
   isolation,
   onExpired,
@@ -95,6 +99,8 @@ export interface QueueConfig extends Omit<ConfigOf<typeof queueOptions>, "group"
   /** Names only. */
   readonly topics: readonly string[];
   readonly pattern: string | null;
+  /** The names and the pattern, in the given order. */
+  readonly ranking: readonly string[];
   readonly startTimestamp: number;
 }
 
@@ -115,6 +121,9 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
   if (names.length === 0 || patterns.length > 1) {
     throw refusal("topics: expected at least one topic to read, and one pattern at most");
   }
+  if (config.priority && names.length < 2) {
+    throw refusal('priority: it orders topics, so list at least two: topics: ["urgent", "bulk"]');
+  }
   if (typeof from === "object" && !("timestamp" in from)) {
     throw refusal('from: a queue starts at "earliest", "latest" or { timestamp }');
   }
@@ -123,6 +132,7 @@ export function readQueueOptions(options: QueueConsumerConstructorOptions<Durati
     ...config,
     groupId,
     topics: names.filter((name) => !isPattern(name)),
+    ranking: names,
     pattern: patterns[0] ?? null,
     startTimestamp: typeof from === "string" ? ends[from] : from.timestamp,
   };

@@ -31,17 +31,25 @@ export interface Delivery {
   readonly interruptions: number;
   /** When the lock ends at the earliest, by the monotonic clock. */
   readonly lockedUntilMs: number;
+  readonly canPostpone: boolean;
   readonly settle: Settle;
 }
 
 export const lockLost = (): MillraceError =>
   new MillraceError("INVALID_RECORD_STATE", undefined, { fatal: false });
 
+export const needsUpgrade = (feature: string): MillraceError =>
+  new MillraceError(
+    "UNSUPPORTED_VERSION",
+    `${feature}: a broker of the cluster runs an older release; upgrade all brokers first`,
+  );
+
 /** One delivery of a record to this worker. */
 export class Job {
   readonly record: QueueRecord;
   readonly place: QueuePlace;
   readonly interruptions: number;
+  readonly canPostpone: boolean;
   lockedUntilMs: number;
   /** An outcome is chosen; later ones are ignored. */
   isSettled = false;
@@ -51,7 +59,9 @@ export class Job {
   /**
    * Writes the dead letter of a record that is rejected by hand. Resolves to false if it could not.
    */
-  bury: (() => Promise<boolean>) | undefined;
+  bury: ((cause: unknown) => Promise<boolean>) | undefined;
+  /** Reports the reason of a rejection by hand. */
+  report: ((error: unknown) => void) | undefined;
   /** The settlement that the user asked for. */
   byHand: Promise<void> | undefined;
   readonly #settle: Settle;
@@ -59,10 +69,11 @@ export class Job {
 
   constructor(
     at: RecordWalker,
-    { attempt, interruptions, lockedUntilMs, place, settle }: Delivery,
+    { attempt, canPostpone, interruptions, lockedUntilMs, place, settle }: Delivery,
   ) {
     this.interruptions = interruptions;
     this.place = place;
+    this.canPostpone = canPostpone;
     this.lockedUntilMs = lockedUntilMs;
     this.#settle = settle;
     this.record = new QueueRecord(at, attempt, this);
@@ -105,7 +116,7 @@ export class Job {
     }
   }
 
-  settleByHand(action: number, delayMs = 0): Promise<void> {
+  settleByHand(action: number, delayMs = 0, cause?: unknown): Promise<void> {
     if (this.isSettled || this.byHand !== undefined) {
       throw new MillraceError("INVALID_ARGUMENT", "the record is settled already", {
         fatal: false,
@@ -120,7 +131,7 @@ export class Job {
     this.isSettled = true;
     this.byHand =
       action === queueActions.reject && this.bury !== undefined
-        ? this.bury().then((isBuried) => send(isBuried ? action : queueActions.release))
+        ? this.bury(cause).then((isBuried) => send(isBuried ? action : queueActions.release))
         : send(action);
     // A caller need not await it: the consumer logs a failure.
     this.byHand.catch(() => undefined);
@@ -128,7 +139,9 @@ export class Job {
   }
 }
 
-const releaseOptions = { delayMs: withDefault(duration(integerFrom(0, 0x7fffffff)), 0) };
+const delay = duration(integerFrom(0, 0x7fffffff));
+const releaseOptions = { delayMs: withDefault(delay, 0) };
+const postponeOptions = { delayMs: delay };
 
 /**
  * A record that a worker of a queue holds. Each method resolves when the outcome is durable, and
@@ -159,8 +172,27 @@ export class QueueRecord extends ConsumerRecord {
     );
   }
 
-  /** Finishes the record as failed. A run with `deadLetter` writes its dead letter first. */
-  reject(): Promise<void> {
-    return this.#job.settleByHand(queueActions.reject);
+  /**
+   * Like `release`, but this delivery does not count as an attempt.
+   * @throws MillraceError `UNSUPPORTED_VERSION` while a broker runs a release without it
+   */
+  postpone(options: { readonly delayMs: Duration }): Promise<void> {
+    const { delayMs } = readOptions(options, postponeOptions);
+    if (!this.#job.canPostpone) {
+      throw needsUpgrade("postpone");
+    }
+    return this.#job.settleByHand(queueActions.postpone, delayMs);
+  }
+
+  /**
+   * Finishes the record as failed. A run with `deadLetter` first writes its dead letter, with the
+   * message and the stack of `error`. The log and the event `failed` also get `error`.
+   */
+  reject(error?: unknown): Promise<void> {
+    const settled = this.#job.settleByHand(queueActions.reject, 0, error);
+    if (error !== undefined) {
+      this.#job.report?.(error);
+    }
+    return settled;
   }
 }

@@ -36,6 +36,17 @@ export interface QueueContext {
   readonly expiry: Expiry | undefined;
 }
 
+/** Logs a job's failure, and emits `failed`. */
+export function reportJob(
+  { events, link }: QueueContext,
+  { record }: Job,
+  error: unknown,
+  isFinal: boolean,
+): void {
+  const failure = { record, attempts: record.attempt, isFinal, error };
+  events.tell("failed", reportFailure(link.client.runtime.logger, failure));
+}
+
 export class QueueRun implements JobSink {
   readonly #context: QueueContext;
   readonly #handler: RecordHandler;
@@ -145,11 +156,13 @@ export class QueueRun implements JobSink {
         const error = new Error(
           `no worker finished the record in ${record.attempt - 1} deliveries`,
         );
-        this.#report(job, error, true);
+        reportJob(this.#context, job, error, true);
         await this.#reject(job, error);
       } else {
+        job.report = (error) => reportJob(this.#context, job, error, true);
         if (deadLetter !== undefined) {
-          job.bury = () => this.#bury(job, new Error("the handler rejected the record"));
+          job.bury = (cause) =>
+            this.#bury(job, cause ?? new Error("the handler rejected the record"));
         }
         const { aroundAttempt: around, groupId: group } = link.config;
         const { clock } = link.client.runtime;
@@ -190,7 +203,7 @@ export class QueueRun implements JobSink {
       return;
     }
     const isFinal = !job.isSettled && isFinalFailure(retry, attempt, error);
-    this.#report(job, error, isFinal);
+    reportJob(this.#context, job, error, isFinal);
     if (!isFinal) {
       job.settle(queueActions.release, Math.ceil(this.#backoff.delayMs(attempt - 1)));
     } else if (deadLetter === undefined) {
@@ -199,12 +212,6 @@ export class QueueRun implements JobSink {
     } else {
       await this.#reject(job, error ?? new Error(String(error)));
     }
-  }
-
-  #report({ record }: Job, error: unknown, isFinal: boolean): void {
-    const { events, link } = this.#context;
-    const failure = { record, attempts: record.attempt, isFinal, error };
-    events.tell("failed", reportFailure(link.client.runtime.logger, failure));
   }
 
   /** Rejects the job once its dead letter is durable. Without a cause there is no dead letter. */

@@ -1,6 +1,6 @@
 // Applies `retry` and `deadLetter` to the records and timers whose operators threw.
 
-import { deadLetter, isHopeless } from "@millrace/client-consumer/internal";
+import { deadLetter, isHopeless, letterStack } from "@millrace/client-consumer/internal";
 import { Backoff } from "@millrace/client-core";
 import { describeError } from "@millrace/client-core/internal";
 import type { TakenRecord } from "@millrace/client-producer/internal";
@@ -108,11 +108,13 @@ export class Failures {
         partition: undefined,
       };
     }
+    const stack = letterStack(error);
     const headers = [
       { key: STORE_HEADER, value: subject.store },
       { key: deadLetterHeaders.group, value: group },
       { key: deadLetterHeaders.attempts, value: String(attempts) },
       { key: deadLetterHeaders.message, value: describeError(error, 1_000) },
+      ...(stack === undefined ? [] : [{ key: deadLetterHeaders.stack, value: stack }]),
       { key: deadLetterHeaders.failedAt, value: String(nowMs) },
     ];
     const { key, value } = subject;

@@ -1,0 +1,105 @@
+// Priority among a worker's topics. Each leader serves its partitions by rank, 0 first. Across
+// leaders the worker keeps the order: it asks no leader for a rank while another has a better one.
+
+import type { NodeId } from "@millrace/protocol";
+import { groupBy, type QueueLink } from "./queue-link.js";
+import type { QueuePlace } from "./queue-record.js";
+
+/** The worker's knowledge of one leader. */
+interface Backlog {
+  /** The best rank in which records may wait. */
+  rank: number;
+  /** When its last fetch began or ended, by the monotonic clock. */
+  atMs: number;
+  /** The worst rank of its fetch in flight; undefined without one. */
+  askedUpTo: number | undefined;
+}
+
+/** Records of any rank may have reached a leader that has had no fetch for this long. */
+const KNOWN_FOR_MS = 50;
+/** A leader whose fetch takes longer holds back no other. */
+export const PATIENCE_MS = 1_000;
+const NONE = Number.POSITIVE_INFINITY;
+
+export class QueuePriority {
+  readonly #link: QueueLink;
+  readonly #backlogs = new Map<NodeId, Backlog>();
+  /** The usable partitions at the last `choose`. */
+  #byLeader = new Map<NodeId, QueuePlace[]>();
+
+  constructor(link: QueueLink) {
+    this.#link = link;
+  }
+
+  /** The topics of a pattern share its place in the list. */
+  readonly rankOf = ({ topic }: QueuePlace): number => {
+    const { pattern, ranking } = this.#link.config;
+    return ranking.indexOf(ranking.includes(topic) ? topic : (pattern ?? ""));
+  };
+
+  /** Returns the partitions that may be asked now. */
+  choose(usable: readonly QueuePlace[]): QueuePlace[] {
+    this.#byLeader = groupBy(usable, (place) => this.#link.leaderOf(place));
+    const waiting = [...this.#byLeader.keys()].map((nodeId) => this.#waitingRank(nodeId));
+    return [...this.#byLeader.values()].flatMap((places, index) => {
+      const bestElsewhere = Math.min(...waiting.toSpliced(index, 1));
+      return places.filter((place) => this.rankOf(place) <= bestElsewhere);
+    });
+  }
+
+  /** Whether another leader's partitions wait for this leader's next response. */
+  holdsBackOthers(nodeId: NodeId): boolean {
+    const rank = this.#waitingRank(nodeId);
+    return [...this.#byLeader].some(
+      ([otherId, places]) => otherId !== nodeId && this.#worstOf(places) > rank,
+    );
+  }
+
+  /** Whether the leader's fetch in flight leaves out some of these partitions. */
+  isTooNarrow(nodeId: NodeId, places: readonly QueuePlace[]): boolean {
+    return this.#worstOf(places) > (this.#backlogs.get(nodeId)?.askedUpTo ?? NONE);
+  }
+
+  asked(nodeId: NodeId, places: readonly QueuePlace[]): void {
+    const rank = this.#waitingRank(nodeId);
+    this.#backlogs.set(nodeId, { rank, atMs: this.#link.nowMs, askedUpTo: this.#worstOf(places) });
+  }
+
+  /** @param waitingRank the best rank of the fetch in which records still wait; -1 for none */
+  answered(nodeId: NodeId, waitingRank: number): void {
+    const askedUpTo = this.#backlogs.get(nodeId)?.askedUpTo ?? NONE;
+    const unasked = this.#ranksOf(nodeId).filter((rank) => rank > askedUpTo);
+    const rank = Math.min(waitingRank < 0 ? NONE : waitingRank, ...unasked);
+    this.#backlogs.set(nodeId, { rank, atMs: this.#link.nowMs, askedUpTo: undefined });
+  }
+
+  /** Notes that the worker had no room for a record, which therefore waits again. */
+  returned(place: QueuePlace): void {
+    const backlog = this.#backlogs.get(this.#link.leaderOf(place));
+    if (backlog !== undefined) {
+      backlog.rank = Math.min(backlog.rank, this.rankOf(place));
+    }
+  }
+
+  #waitingRank(nodeId: NodeId): number {
+    const backlog = this.#backlogs.get(nodeId);
+    const ageMs = this.#link.nowMs - (backlog?.atMs ?? 0);
+    if (nodeId < 0) {
+      return NONE;
+    }
+    if (backlog?.askedUpTo !== undefined) {
+      return ageMs < PATIENCE_MS ? backlog.rank : NONE;
+    }
+    return backlog !== undefined && ageMs < KNOWN_FOR_MS
+      ? backlog.rank
+      : Math.min(...this.#ranksOf(nodeId));
+  }
+
+  #ranksOf(nodeId: NodeId): number[] {
+    return this.#byLeader.get(nodeId)?.map(this.rankOf) ?? [];
+  }
+
+  #worstOf(places: readonly QueuePlace[]): number {
+    return Math.max(...places.map(this.rankOf));
+  }
+}
