@@ -21,6 +21,7 @@ import { mirrorsEntries } from "./commands/mirrors/entries.js";
 import { partitionsEntries } from "./commands/partitions/entries.js";
 import { produceEntries } from "./commands/produce/entries.js";
 import { profileEntries } from "./commands/profile/entries.js";
+import { queuesEntries } from "./commands/queues/entries.js";
 import { quotasEntries } from "./commands/quotas/entries.js";
 import { scheduledEntries } from "./commands/scheduled/entries.js";
 import { schedulesEntries } from "./commands/schedules/entries.js";
@@ -36,6 +37,7 @@ import { usersEntries } from "./commands/users/entries.js";
 export const groups: Readonly<Record<string, string>> = {
   topics: "create, list, describe, change and delete topics",
   groups: "inspect consumer groups, and reset their offsets",
+  queues: "pause and limit queues, and see their jobs",
   streams: "inspect and reset stream applications",
   transactions: "see which transactions are open, and end them",
   scheduled: "find, cancel and reschedule delayed records",
@@ -64,6 +66,7 @@ export const catalogue: readonly CatalogueEntry[] = [
   ...topEntries,
   ...topicsEntries,
   ...groupsEntries,
+  ...queuesEntries,
   ...streamsEntries,
   ...transactionsEntries,
   ...scheduledEntries,
