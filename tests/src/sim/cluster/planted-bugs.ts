@@ -51,7 +51,7 @@ export const submitting =
   };
 
 /** The node says something else to other nodes. */
-const asking =
+export const asking =
   <Name extends ApiName>(
     name: Name,
     change: (body: RequestOf<Name>) => RequestOf<Name>,

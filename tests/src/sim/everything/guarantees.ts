@@ -8,6 +8,7 @@ export type Guarantee =
   | "A group processes every record"
   | "A transaction is whole"
   | "A queue finishes every job"
+  | "A queue keeps its pause and its rate limit"
   | "A delayed record arrives once"
   | "A stream application counts each record once"
   | "A table has the latest value of each key"

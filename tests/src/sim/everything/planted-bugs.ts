@@ -2,7 +2,7 @@
 
 import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/protocol";
-import { logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
+import { asking, logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
 import { withTopicId } from "./old-release.js";
 
 const deciding = (change: (request: AlterMirrorRequest) => AlterMirrorRequest): Planted => ({
@@ -52,6 +52,9 @@ export const bugs: Readonly<Record<string, Planted>> = {
     withTopicId(request, request.newTopic?.entry.sourceTopicId),
   ),
   "cuts-each-broker-at-its-own-moment": { changeBroker: cuttingOneByOne },
+  "gives-back-used-permits": {
+    changeBroker: asking("queuePermits", (request) => ({ ...request, returned: request.wanted })),
+  },
   "leaves-no-gap-in-schema-ids": deciding((request) => ({ ...request, leavesSchemaGap: false })),
   "promotes-without-draining": deciding(({ mirror, ...request }) => ({
     ...request,

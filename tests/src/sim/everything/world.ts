@@ -8,6 +8,7 @@ import type { Application, Context } from "./applications/application.js";
 import { Auditor } from "./applications/auditor.js";
 import { Billing } from "./applications/billing.js";
 import { COUNTS, Counts } from "./applications/counts.js";
+import { Couriers } from "./applications/couriers.js";
 import { HttpReader } from "./applications/http-reader.js";
 import { Packers } from "./applications/packers.js";
 import { Schemas } from "./applications/schemas.js";
@@ -83,6 +84,7 @@ export class World {
     this.consumers = [
       new Billing(context, "billing"),
       new Packers(context),
+      new Couriers(context, "couriers"),
       new Auditor(context, "auditor"),
       new HttpReader(context, "orders"),
       this.events.reader,
