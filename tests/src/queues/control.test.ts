@@ -158,6 +158,24 @@ describe("priority", () => {
     }),
   );
 
+  it("does not poll in a loop while the first of three topics waits for the rate limit", () =>
+    SimulatedQueue.run(three, async (queue) => {
+      const { admin, client } = queue.site;
+      await admin.createTopic("spare", { partitions: 3 });
+      await admin.queues.setRateLimit(QUEUE, { max: 1, perMs: 60_000 });
+      await queue.send("urgent", 5, [1]);
+      void queue.work({ topics: ["urgent", "bulk", "spare"], priority: true });
+      await queue.during(1_000);
+      const request = client.request.bind(client);
+      let requests = 0;
+      client.request = (...parts) => {
+        requests += 1;
+        return request(...parts);
+      };
+      await queue.during(1_000);
+      expect(requests).toBeLessThan(30);
+    }));
+
   it("goes on with the other topics while a leader hangs", () =>
     SimulatedQueue.run(three, async (queue) => {
       const { simulation, site } = queue;

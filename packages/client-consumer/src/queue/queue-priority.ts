@@ -47,9 +47,13 @@ export class QueuePriority {
     });
   }
 
-  /** Whether another leader's partitions wait for this leader's next response. */
+  /** Whether another leader's partitions wait for the response to this leader's fetch. */
   holdsBackOthers(nodeId: NodeId): boolean {
     const rank = this.#waitingRank(nodeId);
+    if (rank > (this.#backlogs.get(nodeId)?.askedUpTo ?? NONE)) {
+      // The response will say nothing about that rank.
+      return false;
+    }
     return [...this.#byLeader].some(
       ([otherId, places]) => otherId !== nodeId && this.#worstOf(places) > rank,
     );
