@@ -52,6 +52,8 @@ test("every metric of the catalogue is there from the start, each with its help 
       "queue_records",
       "queue_oldest_seconds",
       "queue_full_partitions",
+      "queue_paused",
+      "queue_rate_limit",
       "scheduled_records",
     );
     // With remote.storage.url.
