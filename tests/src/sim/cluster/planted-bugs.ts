@@ -73,11 +73,14 @@ export const asking =
 
 /** The node's logs of records behave differently. */
 export const logging =
-  (change: (log: Log) => Partial<Log>): NonNullable<Planted["changeBroker"]> =>
+  (
+    change: (log: Log) => Partial<Log>,
+    isWanted = (topic: string): boolean => !topic.startsWith("__"),
+  ): NonNullable<Planted["changeBroker"]> =>
   (parts) => {
     const { logs } = parts;
     const changed = (log: Log): Log =>
-      log.topic.startsWith("__") ? log : Object.assign(log, change(log));
+      isWanted(log.topic) ? Object.assign(log, change(log)) : log;
     logs.logs().forEach(changed);
     const createLog = logs.createLog.bind(logs);
     const create: LogManager["createLog"] = async (...id) => changed(await createLog(...id));

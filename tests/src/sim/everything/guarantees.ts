@@ -10,6 +10,7 @@ export type Guarantee =
   | "A queue finishes every job"
   | "A queue keeps its pause and its rate limit"
   | "A delayed record arrives once"
+  | "A schedule's run arrives once"
   | "A stream application counts each record once"
   | "A table has the latest value of each key"
   | "Corruption is never served"

@@ -4,6 +4,7 @@ import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller/int
 import type { RequestOf } from "@millrace/protocol";
 import { asking, logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
 import { withTopicId } from "./old-release.js";
+import { scheduleBugs } from "./schedule-bugs.js";
 
 const deciding = (change: (request: AlterMirrorRequest) => AlterMirrorRequest): Planted => ({
   changeBroker: submitting("alterMirror", change),
@@ -60,6 +61,7 @@ export const bugs: Readonly<Record<string, Planted>> = {
     ...request,
     mirror: mirror?.state === "draining" ? { ...mirror, state: "promoting" } : mirror,
   })),
+  ...scheduleBugs,
   "leaves-transactions-open": inPhase("sealing", () => ({ phase: "writable" })),
   "forgets-the-aborted-transactions": inPhase("sealing", () => ({ aborted: [] })),
   "cuts-without-saving": inPhase("saving", ({ cuts }) => ({ phase: "cutting", stops: cuts })),

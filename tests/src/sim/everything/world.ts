@@ -4,6 +4,7 @@ import { Producer } from "@millrace/client-producer";
 import type { Simulation } from "@millrace/simulation";
 import type { Planted } from "../cluster/planted-bugs.js";
 import type { Site } from "../mirrors/site.js";
+import { Alarms } from "./applications/alarms.js";
 import type { Application, Context } from "./applications/application.js";
 import { Auditor } from "./applications/auditor.js";
 import { Billing } from "./applications/billing.js";
@@ -43,6 +44,7 @@ const topics = {
   "orders-dead": 1,
   reminders: 1,
   timers: 1,
+  alarms: 1,
   typed: 1,
   totals: 1,
 };
@@ -79,6 +81,7 @@ export class World {
       new Writer(context, "settings", 700),
       new Transfers(context, "transfers"),
       new Timers(context, "timers"),
+      new Alarms(context, "alarms"),
       new Schemas(context, "schemas"),
     ];
     this.consumers = [

@@ -24,6 +24,13 @@ interface Timer {
   knownAtMs: number;
 }
 
+/** The source of a planned promotion gives its records away while the application still runs there. */
+const hasHandedOver = (admin: Admin): Promise<boolean> =>
+  admin.mirrors.list().then(
+    (mirrors) => mirrors.some(({ state }) => state === "blocked"),
+    () => true,
+  );
+
 export class Timers extends Application {
   readonly #timers: Timer[] = [];
   /** The records that a disaster may have delivered twice. */
@@ -92,7 +99,8 @@ export class Timers extends Application {
     }
     const isCancelled = await admin.scheduled.cancel(id).catch(() => undefined);
     if (isCancelled === false) {
-      demand(GUARANTEE, !isFar || expected !== 1, `the id ${id} does not cancel ${value}`);
+      const mayBeGone = !isFar || expected !== 1 || (await hasHandedOver(admin));
+      demand(GUARANTEE, mayBeGone, `the id ${id} does not cancel ${value}`);
     } else if (expected === 0) {
       demand(GUARANTEE, !isCancelled, `the id ${id} of the cancelled ${value} cancels again`);
     } else {
