@@ -41,6 +41,22 @@ it.each([1, 3])("move with a planned switch-over and back, on %i brokers", (node
   ),
 );
 
+it("are never reported as cancelled by the source while the mirror takes them over", () =>
+  withSites(async ({ eu, simulation, us }) => {
+    const ids = await Promise.all(Array.from({ length: 200 }, () => later(eu, "far", 600_000)));
+    await us.admin.mirrors.create("orders", { from: eu.address });
+    await us.until(() => waitingIn(us));
+    const promoted = us.admin.mirrors.promote("orders");
+    const outcomes = [];
+    for (const id of ids) {
+      outcomes.push(await eu.admin.scheduled.cancel(id).catch(({ code }) => code));
+      await simulation.sleep(5);
+    }
+    await promoted;
+    expect(outcomes).toContain("POLICY_VIOLATION");
+    expect(await waitingIn(us)).toBe(outcomes.filter((it) => it !== true).length);
+  }));
+
 it("move with a promotion while a transaction with a delayed record is open", () =>
   withSites(async ({ eu, simulation, us }) => {
     await later(eu, "committed", 30_000);

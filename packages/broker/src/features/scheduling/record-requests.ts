@@ -1,7 +1,9 @@
 // Finds, cancels and reschedules single records in one partition of the schedule.
 
+import { mirroredTopics } from "@millrace/controller/internal";
 import { MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { copyOriginOf, idTokenOf } from "@millrace/protocol/internal";
+import { canTakeCuts } from "../../cuts/cut.js";
 import { type Authorize, demandWritable } from "./change-checks.js";
 import type { SchedulerContext } from "./context.js";
 import { enableLabels } from "./enable-labels.js";
@@ -63,12 +65,7 @@ export class RecordRequests {
   async cancel(id: BrokerId | RecordName, authorize: Authorize): Promise<boolean> {
     const cancel = (entry: Entry): Promise<boolean> => {
       authorize(entry);
-      const isCopy = copyOriginOf(entry.envelopeKey) !== undefined;
-      if (isCopy && this.#context.laneAt(entry.offset)?.isDormant === true) {
-        const message =
-          "the delayed record's topic is a read-only copy: cancel the record at the source";
-        throw new MillraceError("POLICY_VIOLATION", message);
-      }
+      this.#demandOwn(entry);
       return this.#cancel(entry);
     };
     if ("recordId" in id) {
@@ -104,6 +101,23 @@ export class RecordRequests {
       }
       return await this.#replace(entry, [successor]);
     });
+  }
+
+  /** @throws MillraceError `POLICY_VIOLATION` if another cluster may deliver the record anyway */
+  #demandOwn({ envelopeKey, offset, topicId }: Entry): void {
+    const { laneAt, services } = this.#context;
+    const { image } = services.controller;
+    if (copyOriginOf(envelopeKey) !== undefined && laneAt(offset)?.isDormant === true) {
+      const message =
+        "the delayed record's topic is a read-only copy: cancel the record at the source";
+      throw new MillraceError("POLICY_VIOLATION", message);
+    }
+    // The mirror may have taken its last cut already.
+    if (mirroredTopics(image).get(topicId)?.phase === "blocked" && canTakeCuts(image)) {
+      const message =
+        "a mirror has taken the delayed record's topic over: cancel the record there, or reverse the mirror first";
+      throw new MillraceError("POLICY_VIOLATION", message);
+    }
   }
 
   #change(id: BrokerId | RecordName, change: (entry: Entry) => Promise<boolean>): Promise<boolean> {
