@@ -3,6 +3,7 @@
 export type Guarantee =
   | "No acknowledged record is lost"
   | "No record is stored twice"
+  | "A record id is stored once"
   | "Order is kept"
   | "Consumers read only committed records"
   | "A group processes every record"

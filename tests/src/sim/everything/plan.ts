@@ -47,7 +47,9 @@ export function drawPlan({ random, seed }: Simulation): Plan {
     activeNodes,
     standbyNodes: pick([1, 1, 3]),
     isOld,
-    tieredTopics: ["orders", "events", "debits", "jobs"].filter(() => random.below(2) === 0),
+    tieredTopics: ["orders", "events", "debits", "jobs", "receipts"].filter(
+      () => random.below(2) === 0,
+    ),
     steps,
   };
 }

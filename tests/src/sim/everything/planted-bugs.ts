@@ -3,6 +3,7 @@
 import type { AlterMirrorRequest, MirroredTopic } from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/protocol";
 import { asking, logging, type Planted, submitting, withMethod } from "../cluster/planted-bugs.js";
+import { forgetsRecordIds } from "./applications/receipts.js";
 import { withTopicId } from "./old-release.js";
 import { scheduleBugs } from "./schedule-bugs.js";
 
@@ -56,6 +57,7 @@ export const bugs: Readonly<Record<string, Planted>> = {
   "gives-back-used-permits": {
     changeBroker: asking("queuePermits", (request) => ({ ...request, returned: request.wanted })),
   },
+  "forgets-record-ids": forgetsRecordIds,
   "leaves-no-gap-in-schema-ids": deciding((request) => ({ ...request, leavesSchemaGap: false })),
   "promotes-without-draining": deciding(({ mirror, ...request }) => ({
     ...request,

@@ -12,6 +12,7 @@ import { COUNTS, Counts } from "./applications/counts.js";
 import { Couriers } from "./applications/couriers.js";
 import { HttpReader } from "./applications/http-reader.js";
 import { Packers } from "./applications/packers.js";
+import { RECEIPTS, Receipts } from "./applications/receipts.js";
 import { Schemas } from "./applications/schemas.js";
 import { Timers } from "./applications/timers.js";
 import { Transfers } from "./applications/transfers.js";
@@ -38,6 +39,7 @@ const topics = {
   [EVENTS]: 1,
   debits: 2,
   credits: 1,
+  [RECEIPTS]: 1,
   jobs: 1,
   "jobs-dead": 1,
   invoices: 1,
@@ -79,6 +81,7 @@ export class World {
       this.events.writer,
       new Writer(context, "jobs", 600),
       new Writer(context, "settings", 700),
+      new Receipts(context, RECEIPTS),
       new Transfers(context, "transfers"),
       new Timers(context, "timers"),
       new Alarms(context, "alarms"),
