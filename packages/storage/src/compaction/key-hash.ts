@@ -28,7 +28,8 @@ export class KeyHash {
   }
 
   hash(bytes: Uint8Array, start: number, length: number): void {
-    const [k0l = 0, k0h = 0, k1l = 0, k1h = 0] = this.#k;
+    // An array pattern would allocate an iterator for each hash.
+    const { 0: k0l = 0, 1: k0h = 0, 2: k1l = 0, 3: k1h = 0 } = this.#k;
     this.#v0l = k0l ^ 0x70736575;
     this.#v0h = k0h ^ 0x736f6d65;
     this.#v1l = k1l ^ 0x6e646f6d ^ 0xee;

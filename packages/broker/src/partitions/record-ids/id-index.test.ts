@@ -28,12 +28,12 @@ it("finds the same offsets as a list, through growth and expiry", () => {
   );
 });
 
-it("takes at most 36 MB for a million ids, and frees them", () => {
+it("takes at most 32 MB for a million ids, and frees them", () => {
   const index = new IdIndex(10);
   for (let offset = 0; offset < 1_000_000; offset++) {
     index.add(offset * 2_654_435_761, offset, 0);
   }
-  expect(index.sizeBytes).toBeLessThanOrEqual(36_000_000);
+  expect(index.sizeBytes).toBeLessThanOrEqual(32_000_000);
   index.expire(11);
   expect([index.size, index.sizeBytes, index.offsetsOf(0)]).toEqual([0, 0, []]);
 });

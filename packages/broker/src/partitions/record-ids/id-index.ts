@@ -3,9 +3,14 @@
 
 import type { Offset, TimestampMs } from "@millrace/protocol";
 
-const CAPACITY_MIN = 64;
-/** A slot takes 24 bytes, so an id takes at most 36 after a resize. */
-const GROWTH = 1.5;
+/** Entries lie in pages, so that growth copies none and leaves no garbage. */
+const PAGE_ENTRIES = 256;
+/** The fields of an entry. `OLDER` is the number of the next older entry in its bucket. */
+const HASH = 0;
+const OFFSET = 1;
+const OLDER = 2;
+const FIELDS = 3;
+const BUCKETS_MIN = 64;
 const NONE = -1;
 const noOffsets: readonly Offset[] = [];
 
@@ -15,15 +20,16 @@ interface Run {
   readonly untilMs: TimestampMs;
 }
 
+const pageNumberOf = (entry: number): number => Math.floor(entry / PAGE_ENTRIES);
+const positionOf = (entry: number): number => (entry & (PAGE_ENTRIES - 1)) * FIELDS;
+
 export class IdIndex {
   readonly #runMs: number;
-  #hashes = new Float64Array(0);
-  #offsets = new Float64Array(0);
-  /** For each slot, the slot of the next older entry in its bucket. */
-  #older = new Int32Array(0);
-  /** For each bucket, the slot of its newest entry. */
-  #newest = new Int32Array(0);
-  /** The live entries lie from `#start` up to `#end`. */
+  /** The first page holds entry number `#start`. */
+  readonly #pages: Float64Array[] = [];
+  /** For each bucket, the number of its newest entry. */
+  #newest = new Float64Array(0);
+  /** The live entries have the numbers from `#start` up to `#end`. */
   #start = 0;
   #end = 0;
   readonly #runs: Run[] = [];
@@ -38,16 +44,23 @@ export class IdIndex {
   }
 
   get sizeBytes(): number {
-    const arrays = [this.#hashes, this.#offsets, this.#older, this.#newest];
-    return arrays.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    return this.#pages.length * (this.#pages[0]?.byteLength ?? 0) + this.#newest.byteLength;
   }
 
   /** @param hash a safe integer */
   add(hash: number, offset: Offset, timeMs: TimestampMs): void {
-    if (this.#end === this.#hashes.length) {
-      this.#resize(Math.max(CAPACITY_MIN, Math.ceil(this.size * GROWTH)));
+    if (this.size >= 2 * this.#newest.length) {
+      this.#rehash(Math.max(BUCKETS_MIN, this.size));
     }
-    this.#put(hash, offset);
+    const entry = this.#end++;
+    const at = positionOf(entry);
+    if (at === 0) {
+      this.#pages.push(new Float64Array(PAGE_ENTRIES * FIELDS));
+    }
+    const page = this.#pageOf(entry);
+    page[at + HASH] = hash;
+    page[at + OFFSET] = offset;
+    this.#link(entry);
     const run = this.#runs.at(-1);
     if (run !== undefined && timeMs <= run.untilMs) {
       run.count += 1;
@@ -59,24 +72,34 @@ export class IdIndex {
   /** Returns the offsets of the entries with this hash, newest first. */
   offsetsOf(hash: number): readonly Offset[] {
     let found: Offset[] | undefined;
-    let slot = this.size === 0 ? NONE : (this.#newest[this.#bucketOf(hash)] as number);
-    for (; slot >= this.#start; slot = this.#older[slot] as number) {
-      if (this.#hashes[slot] === hash) {
+    let entry = this.size === 0 ? NONE : (this.#newest[this.#bucketOf(hash)] as number);
+    while (entry >= this.#start) {
+      const page = this.#pageOf(entry);
+      const at = positionOf(entry);
+      if (page[at + HASH] === hash) {
         found ??= [];
-        found.push(this.#offsets[slot] as Offset);
+        found.push(page[at + OFFSET] as Offset);
       }
+      entry = page[at + OLDER] as number;
     }
     return found ?? noOffsets;
   }
 
   /** Removes entries from before that time, and frees their memory. */
   expire(beforeMs: TimestampMs): void {
+    const firstPage = pageNumberOf(this.#start);
     for (let [run] = this.#runs; run !== undefined && run.untilMs < beforeMs; [run] = this.#runs) {
       this.#start += run.count;
       this.#runs.shift();
     }
-    if (this.#start > 0 && this.size < this.#hashes.length / 2) {
-      this.#resize(Math.ceil(this.size * GROWTH));
+    this.#pages.splice(0, pageNumberOf(this.#start) - firstPage);
+    if (this.size === 0) {
+      this.#pages.length = 0;
+      this.#start = 0;
+      this.#end = 0;
+    }
+    if (this.size < this.#newest.length / 2) {
+      this.#rehash(this.size);
     }
   }
 
@@ -84,26 +107,23 @@ export class IdIndex {
     return (hash & 0x7fffffff) % this.#newest.length;
   }
 
-  #put(hash: number, offset: Offset): void {
-    const slot = this.#end++;
-    const bucket = this.#bucketOf(hash);
-    this.#hashes[slot] = hash;
-    this.#offsets[slot] = offset;
-    this.#older[slot] = this.#newest[bucket] as number;
-    this.#newest[bucket] = slot;
+  #pageOf(entry: number): Float64Array {
+    return this.#pages[pageNumberOf(entry) - pageNumberOf(this.#start)] as Float64Array;
   }
 
-  #resize(capacity: number): void {
-    const hashes = this.#hashes.subarray(this.#start, this.#end);
-    const offsets = this.#offsets.subarray(this.#start, this.#end);
-    this.#hashes = new Float64Array(capacity);
-    this.#offsets = new Float64Array(capacity);
-    this.#older = new Int32Array(capacity);
-    this.#newest = new Int32Array(capacity).fill(NONE);
-    this.#start = 0;
-    this.#end = 0;
-    for (let at = 0; at < hashes.length; at++) {
-      this.#put(hashes[at] as number, offsets[at] as Offset);
+  /** Makes the entry the newest of its bucket. */
+  #link(entry: number): void {
+    const page = this.#pageOf(entry);
+    const at = positionOf(entry);
+    const bucket = this.#bucketOf(page[at + HASH] as number);
+    page[at + OLDER] = this.#newest[bucket] as number;
+    this.#newest[bucket] = entry;
+  }
+
+  #rehash(buckets: number): void {
+    this.#newest = new Float64Array(buckets).fill(NONE);
+    for (let entry = this.#start; entry < this.#end; entry++) {
+      this.#link(entry);
     }
   }
 }
