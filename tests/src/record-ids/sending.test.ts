@@ -209,8 +209,8 @@ it("follows a mirror and its promotion", () =>
     expect(again).toMatchObject({ duplicate: true, offset: 3 });
   }));
 
-it("refuses ids beside an older broker, and only warns about an Idempotency-Key", () =>
-  simulated(async ({ world: { simulation } }) => {
+it("refuses ids beside an older broker, but takes an Idempotency-Key and a mirror of ids", () =>
+  simulated(async ({ client, world: { prod, simulation } }) => {
     const changeBroker = submitting("registerBroker", (request: object) => ({
       ...request,
       maxMetadataVersion: 10,
@@ -231,4 +231,9 @@ it("refuses ids beside an older broker, and only warns about an Idempotency-Key"
       records: [{ partition: 0, offset: 0 }],
       warning: expect.stringContaining("Idempotency-Key"),
     });
+    await prod.admin.createTopic("paid", { partitions: 1 });
+    await client.producer().send(record("a", { topic: "paid" }));
+    await site.admin.mirrors.create("paid", { from: prod.address });
+    await site.caughtUp();
+    expect(await site.records("paid")).toHaveLength(1);
   }));

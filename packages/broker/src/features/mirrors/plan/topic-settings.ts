@@ -2,7 +2,7 @@
 // sides, but a default does not.
 
 import { topicConfig } from "@millrace/controller";
-import { DEDUPLICATION_KEY } from "@millrace/controller/internal";
+import { commonVersion, DEDUPLICATION_KEY, JOBS_VERSION } from "@millrace/controller/internal";
 import { canonicalTopicConfigValue } from "@millrace/storage/internal";
 import { remoteStorageUrl } from "../../../config/remote-storage-url.js";
 import type { MirrorBroker } from "../services.js";
@@ -38,7 +38,9 @@ export function configChanges(broker: MirrorBroker, source: SourceTopic): [strin
       const isEqual = unset === undefined && value === canonicalTopicConfigValue(key, effective);
       return isEqual ? [] : [[key, value]];
     });
-  const window = source.config[DEDUPLICATION_KEY];
+  // The source's first record id must not stop a mirror whose cluster is still being upgraded.
+  const knowsIds = commonVersion(broker.controller.image.brokers.values()) >= JOBS_VERSION;
+  const window = knowsIds ? source.config[DEDUPLICATION_KEY] : undefined;
   return window === undefined || window === own.get(DEDUPLICATION_KEY)
     ? changes
     : [...changes, [DEDUPLICATION_KEY, window]];
