@@ -87,6 +87,7 @@ it("answers every admin call after the controller is killed", async () => {
       expect(letters.open).toHaveLength(3);
       await letters.finish(letters.open);
     },
+    findRecord: () => admin.findRecord({ topic: "t", recordId: "a" }),
     deleteRecords: () =>
       admin.deleteRecords(
         "t",
