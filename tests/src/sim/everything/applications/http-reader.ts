@@ -66,6 +66,9 @@ export class HttpReader extends Application {
       for (const value of lost) {
         this.#read.delete(value);
       }
+      if (this.#mayStartOver) {
+        this.#forgetFrom(cursor);
+      }
       this.#repeatable = new Set(this.#mayStartOver ? this.#read : []);
     }
     for (const { value } of records) {
@@ -77,6 +80,20 @@ export class HttpReader extends Application {
       this.#read.add(value);
     }
     this.#cursor = cursor;
+  }
+
+  /** A restored topic answers before the ledger has learnt which of its records are lost. */
+  #forgetFrom(cursor: string): void {
+    const ledger = this.checker.ledger(this.#topic);
+    for (const position of cursor.split("~").slice(1)) {
+      const [partition, offset = 0] = position.split(".").map((it) => Number.parseInt(it, 36));
+      for (const value of this.#read) {
+        const place = ledger.entry(value)?.place;
+        if (place !== undefined && place.partition === partition && place.offset >= offset) {
+          this.#read.delete(value);
+        }
+      }
+    }
   }
 
   #lostValues(): (string | null)[] {
