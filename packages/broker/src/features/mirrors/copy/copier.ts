@@ -131,12 +131,14 @@ export class Copier implements Worker {
     this.#routedMs = nowMs;
     const described = this.#source.describe();
     for (const copy of lost) {
-      await this.problems.attempt(copy.name, async () => {
+      try {
         await copy.follow(await described);
         if (copy.route === undefined) {
           this.problems.clear(copy.name);
         }
-      });
+      } catch (error) {
+        this.#report(copy, error);
+      }
     }
   }
 
