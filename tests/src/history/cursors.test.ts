@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { openTransaction } from "../backups/open-transaction.js";
 import { numbered, World } from "../backups/world.js";
 import { withSites } from "../mirrors/sites.js";
+import { OldRelease } from "../sim/everything/old-release.js";
 import { Site } from "../sim/mirrors/site.js";
 import { loseInElection, restart, switchOver, UNCLEAN } from "./forks.js";
 
@@ -38,6 +39,37 @@ it("refuses a cursor whose branches and starts do not fit", () =>
       expect(await follow(simulation, "eu-1", bad)).toEqual([400]);
     }
   }));
+
+it("keeps the cursors of a promoted cluster through its upgrade", () => {
+  const release = new OldRelease();
+  return withSites(
+    async ({ eu, simulation, us }) => {
+      await us.admin.mirrors.create("orders", { from: eu.address });
+      await eu.write("orders", ["a"]);
+      for (const [old, next] of [
+        [eu, us],
+        [us, eu],
+      ] as const) {
+        await next.caughtUp();
+        await next.admin.mirrors.promote("orders", { now: true });
+        await old.admin.mirrors.reverse("orders", { from: next.address });
+        await next.write("orders", [next.name]);
+      }
+      const cursor = await cursorAt(simulation, "eu-1");
+      expect(cursor).toBe(unstamped(cursor));
+      release.isReplaced = true;
+      for (const host of eu.host.hosts) {
+        const { node } = host;
+        host.stop(0);
+        await eu.until(() => host.isServing && host.node !== node);
+      }
+      await eu.admin.quorum.upgrade();
+      await eu.write("orders", ["b"]);
+      expect(await follow(simulation, "eu-1", cursor)).toEqual(["b"]);
+    },
+    { eu: { nodes: 3, planted: release.plant({}) } },
+  );
+});
 
 describe("a planned switch-over", () => {
   it.each(["eu", "us"] as const)("keeps every cursor, with the epochs of %s ahead", (ahead) =>

@@ -79,8 +79,10 @@ function logHistories(
   const entry = mirroredTopics(image).get(topicId);
   const { branches, topicIds } = historyOf({ clusterId, image }, topicId);
   const logId = logIdOf(clusterId, topicId);
-  // A cluster of mixed releases issues positions without stamps on every branch.
-  const isMixed = !allBrokersStamp(image);
+  // A cluster of mixed releases issues positions without stamps on every branch. They outlive its
+  // upgrade, so a topic that it has promoted keeps that rule.
+  const isMixed =
+    !allBrokersStamp(image) || (isPromoted(entry) && entry?.promotionKind === "unknown");
   return ({ partition, wholeLog }) => ({
     log: wholeLog,
     logId,
