@@ -92,6 +92,7 @@ export const everythingSuite: Suite = {
   rareBugs: {
     "returns-a-topic-id": 26,
     "cuts-each-broker-at-its-own-moment": 25,
+    "gives-back-used-permits": 25,
     "leaves-no-gap-in-schema-ids": 26,
     "promotes-without-draining": 28,
     "leaves-transactions-open": 26,
