@@ -8,11 +8,13 @@ import type { Faults } from "./faults.js";
 import { FaultyFileSystem } from "./faulty-file-system.js";
 import { FaultyNetwork } from "./faulty-network.js";
 import { gatedClock } from "./gated-clock.js";
+import type { TestTime } from "./test-time.js";
 
 export interface LifeOptions {
   readonly runtime: ServerRuntime;
   readonly files: BrokerFiles;
   readonly faults: Faults;
+  readonly time: TestTime;
   readonly config: NodeConfig;
 }
 
@@ -38,10 +40,10 @@ export class BrokerLife {
 
   /** @throws what `startNode` throws */
   static async begin(options: LifeOptions): Promise<BrokerLife> {
-    const { runtime, files, faults, config } = options;
+    const { runtime, files, faults, time, config } = options;
     const network = new FaultyNetwork({ inner: runtime.network, faults, clock: runtime.clock });
-    const fileSystem = new FaultyFileSystem(files.fileSystem, faults);
-    const clock = gatedClock(runtime.clock, faults.clockGate);
+    const fileSystem = new FaultyFileSystem(files.fileSystem, faults, () => time.noteWork());
+    const clock = time.clockOver(gatedClock(runtime.clock, faults.clockGate));
     const node = await startNode({ runtime: { ...runtime, clock, network, fileSystem }, config });
     return new BrokerLife(node, { network, fileSystem, faults });
   }

@@ -17,11 +17,13 @@ import { FaultyFile } from "./faulty-file.js";
 export class FaultyFileSystem implements FileSystem {
   readonly #inner: FileSystem;
   readonly #faults: Faults;
+  readonly #onUse: (() => void) | undefined;
   readonly #files = new Set<FileHandle>();
   readonly #locks = new Set<DirectoryLock>();
   #isCut = false;
 
-  constructor(inner: FileSystem, faults: Faults) {
+  constructor(inner: FileSystem, faults: Faults, onUse?: () => void) {
+    this.#onUse = onUse;
     this.#inner = inner;
     this.#faults = faults;
   }
@@ -39,6 +41,7 @@ export class FaultyFileSystem implements FileSystem {
 
   /** @throws FileError when the process is gone */
   check(path: string): void {
+    this.#onUse?.();
     if (this.#isCut) {
       throw new FileError("IO_ERROR", path, `${path}: the broker was killed`);
     }

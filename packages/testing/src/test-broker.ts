@@ -6,14 +6,14 @@ import { MillraceError } from "@millrace/protocol";
 import { type ServerRuntime, silentLogger } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import type { NodeConfig } from "@millrace/server";
-import type { Duration } from "millrace";
-import { type ConsumerRecord, Millrace, type MillraceOptions, type TopicSettings } from "millrace";
+import type { ConsumerRecord, Duration, Millrace, MillraceOptions, TopicSettings } from "millrace";
 import { type BrokerFiles, memoryFiles, temporaryFiles } from "./broker-files.js";
 import { BrokerLife } from "./broker-life.js";
 import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
 import { Faults } from "./faults.js";
 import { readTopic } from "./read-topic.js";
 import { nodeConfig, type TestBrokerOptions } from "./test-broker-options.js";
+import { TestTime } from "./test-time.js";
 
 /** Like the SDK's own, without the address. The logger is silent unless one is given. */
 export type TestClientOptions<Time = number> = Omit<MillraceOptions<Time>, "bootstrap">;
@@ -46,6 +46,7 @@ interface Parts {
   readonly files: BrokerFiles;
   readonly store: DefaultObjectStore;
   readonly faults: Faults;
+  readonly time: TestTime;
   readonly config: NodeConfig;
 }
 
@@ -75,15 +76,21 @@ export class TestBroker implements AsyncDisposable {
     this.#parts = { ...parts, config: { ...parts.config, port: life.node.port } };
   }
 
-  /** See `createTestBroker`. `member`: what makes it one of a cluster. */
-  static async start(options: TestBrokerOptions, member: ClusterMember = {}): Promise<TestBroker> {
+  /** See `createTestBroker`. A broker of a cluster gets `member`, and the cluster's `time`. */
+  static async start(
+    options: TestBrokerOptions,
+    member: ClusterMember = {},
+    time: TestTime = new TestTime(),
+  ): Promise<TestBroker> {
     const runtime = createNodeRuntime({ logger: options.logger ?? silentLogger });
     const files =
-      options.dataDirectory === "temporary" ? await temporaryFiles(runtime) : memoryFiles(runtime);
+      options.dataDirectory === "temporary"
+        ? await temporaryFiles(runtime)
+        : memoryFiles({ ...runtime, clock: time.clockOver(runtime.clock) });
     const store = await defaultObjectStore(options);
     try {
       const config = { ...nodeConfig({ ...options, config: store.config }, files.path), ...member };
-      const parts = { runtime, files, store, faults: new Faults(options.faults), config };
+      const parts = { runtime, files, store, faults: new Faults(options.faults), time, config };
       return new TestBroker(parts, await BrokerLife.begin(parts));
     } catch (error) {
       await Promise.all([files.remove(), store.remove()]);
@@ -120,7 +127,7 @@ export class TestBroker implements AsyncDisposable {
    */
   client(options: TestClientOptions<Duration> = {}): Millrace {
     this.#checkOpen();
-    const client = new Millrace({ logger: silentLogger, ...options, bootstrap: this.url });
+    const client = this.#parts.time.client({ ...options, bootstrap: this.url });
     this.#clients.add(client);
     return client;
   }
@@ -139,6 +146,16 @@ export class TestBroker implements AsyncDisposable {
    */
   async records(topic: string): Promise<ConsumerRecord[]> {
     return await readTopic(this.#admission(), topic);
+  }
+
+  /**
+   * Moves the time of delays, schedules, backoff, locks and retention forward, for the broker and
+   * the clients of `client()`. Sessions keep real time. Resolves when the broker is idle again.
+   * @throws MillraceError `INVALID_ARGUMENT`, `CLOSED`
+   */
+  async advance(ms: Duration): Promise<void> {
+    this.#checkOpen();
+    await this.#parts.time.advance(ms);
   }
 
   /** Cuts every connection without a word; clients come back by themselves. */

@@ -2,14 +2,13 @@
 // things that concern all of them.
 
 import { isMillraceError, MillraceError } from "@millrace/protocol";
-import { silentLogger } from "@millrace/runtime";
 import { nodeClock } from "@millrace/runtime/node";
-import type { Duration } from "millrace";
-import { type ConsumerRecord, Millrace, type TopicSettings } from "millrace";
+import type { ConsumerRecord, Duration, Millrace, TopicSettings } from "millrace";
 import { type DefaultObjectStore, defaultObjectStore } from "./default-object-store.js";
 import { readTopic } from "./read-topic.js";
 import { TestBroker, type TestClientOptions } from "./test-broker.js";
 import type { TestBrokerOptions } from "./test-broker-options.js";
+import { TestTime } from "./test-time.js";
 
 /** The options of a test cluster; all are optional. */
 export interface TestClusterOptions
@@ -34,9 +33,11 @@ export class TestCluster implements AsyncDisposable {
   readonly #own: Millrace;
   readonly #createdTopics = new Set<string>();
   readonly #store: DefaultObjectStore;
+  readonly #time: TestTime;
   #closing: Promise<void> | undefined;
 
-  private constructor(brokers: readonly TestBroker[], store: DefaultObjectStore) {
+  private constructor(brokers: readonly TestBroker[], store: DefaultObjectStore, time: TestTime) {
+    this.#time = time;
     this.#store = store;
     this.brokers = brokers;
     this.urls = brokers.map(({ url }) => url);
@@ -58,8 +59,9 @@ export class TestCluster implements AsyncDisposable {
     // The cluster gives each of them its id.
     const member = { clusterSecret: SECRET, clampReplication: false, nodeId: undefined, join };
     const store = await defaultObjectStore(options);
+    const time = new TestTime();
     const start = (): Promise<TestBroker> =>
-      TestBroker.start({ ...rest, config: store.config }, member);
+      TestBroker.start({ ...rest, config: store.config }, member, time);
     const first = await start().catch(async (error: unknown) => {
       await store.remove();
       throw error;
@@ -69,7 +71,7 @@ export class TestCluster implements AsyncDisposable {
     const outcomes = await Promise.allSettled(joining);
     const others = outcomes.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
     join.push(...others.map(({ url }) => url));
-    const cluster = new TestCluster([first, ...others], store);
+    const cluster = new TestCluster([first, ...others], store, time);
     try {
       await Promise.all(joining);
       for (const topic of topics) {
@@ -88,7 +90,7 @@ export class TestCluster implements AsyncDisposable {
     if (this.#closing !== undefined) {
       throw new MillraceError("CLOSED", "the test cluster is closed");
     }
-    const client = new Millrace({ logger: silentLogger, ...options, bootstrap: [...this.urls] });
+    const client = this.#time.client({ ...options, bootstrap: [...this.urls] });
     this.#clients.add(client);
     return client;
   }
@@ -151,6 +153,11 @@ export class TestCluster implements AsyncDisposable {
       }
       await pause();
     }
+  }
+
+  /** Advances the time that all brokers share. See `TestBroker.advance`. */
+  advance(ms: Duration): Promise<void> {
+    return this.#time.advance(ms);
   }
 
   /** Ends every fault of every broker. Those that are down stay so. */

@@ -1,7 +1,7 @@
 // The broker's periodic work: retention, closing idle connections, and retrying logs that could not
 // be created. One timer each; a round that is still running is not started again.
 
-import type { ServerRuntime, Timer } from "@millrace/runtime";
+import type { Clock, ServerRuntime, Timer } from "@millrace/runtime";
 
 /** A task that runs less often counts as stalled after a single failure. */
 const RETRY_LOOP_MS_MAX = 5_000;
@@ -9,6 +9,8 @@ const RETRY_LOOP_MS_MAX = 5_000;
 export interface HousekeepingTask {
   readonly name: string;
   readonly intervalMs: number;
+  /** The clock that counts the interval. Default: the runtime's. */
+  readonly clock?: Clock;
   run(): unknown;
 }
 
@@ -28,7 +30,7 @@ export class Housekeeping {
     if (this.#isStopped) {
       return;
     }
-    const timer = this.#runtime.clock.setTimer(task.intervalMs, () => {
+    const timer = (task.clock ?? this.#runtime.clock).setTimer(task.intervalMs, () => {
       const round = this.#runOnce(task).finally(() => {
         this.#running.delete(round);
         this.start(task);

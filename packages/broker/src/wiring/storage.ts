@@ -1,5 +1,6 @@
 // Retention, compaction and the metrics of the data directory.
 
+import { jobClock } from "@millrace/runtime/internal";
 import type { Log } from "@millrace/storage";
 import type { MetricsText } from "../monitoring/metrics-text.js";
 import type { Partition } from "../partitions/partition.js";
@@ -12,6 +13,7 @@ export function storagePart(broker: PartContext): Part {
       {
         name: "retention",
         intervalMs: config["log.retention.check.interval.ms"],
+        clock: jobClock(runtime.clock),
         async run() {
           await cuts.whenBackedUp();
           const offsets = offsetsByLog(broker, ({ lastStableOffset }) => lastStableOffset);
@@ -21,6 +23,7 @@ export function storagePart(broker: PartContext): Part {
       {
         name: "log cleaner",
         intervalMs: config["log.cleaner.backoff.ms"],
+        clock: jobClock(runtime.clock),
         run: () =>
           logs.cleaner.clean({
             nowMs: runtime.clock.nowMs(),

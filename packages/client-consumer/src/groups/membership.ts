@@ -4,6 +4,7 @@
 import { AbortSource, Backoff } from "@millrace/client-core";
 import { isMillraceError, MillraceError } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
 import type { ClusterPort } from "../cluster-port.js";
 import { FetchHealth } from "../partitions/contact.js";
 import { asMillraceError } from "../partitions/partition-failure.js";
@@ -334,7 +335,8 @@ export class Membership {
 
   #times(): Times {
     const { clock } = this.#options.client.runtime;
-    return { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() };
+    const wallMs = clock.nowMs() - (jobClock(clock).advancedMs ?? 0);
+    return { monotonicMs: clock.monotonicMs(), wallMs };
   }
 }
 

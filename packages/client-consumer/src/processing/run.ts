@@ -6,6 +6,7 @@ import type { Duration } from "@millrace/client-core";
 import { AbortSource, type Backoff, onAbort, refusal } from "@millrace/client-core";
 import { warnerOf } from "@millrace/client-core/internal";
 import type { ClientRuntime, Timer } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
 import type { ConsumerConfig } from "../consumer-config.js";
 import type { RecordFailure } from "../consumer-events.js";
 import { type Expiry, expiredError } from "../expiry.js";
@@ -402,13 +403,13 @@ export class Run implements LoopOwner {
   }
 
   #tryAgain(task: RunTask): void {
-    const nowMs = this.#context.runtime.clock.monotonicMs();
+    const nowMs = jobClock(this.#context.runtime.clock).monotonicMs();
     this.#schedule.rest(task, nowMs + this.#backoff.delayMs(task.attempts - 1));
     this.#wakeResting();
   }
 
   #wakeResting(): void {
-    const { clock } = this.#context.runtime;
+    const clock = jobClock(this.#context.runtime.clock);
     const nowMs = clock.monotonicMs();
     const nextMs = this.#schedule.wake(nowMs);
     this.#timer?.cancel();

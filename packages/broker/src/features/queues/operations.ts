@@ -6,6 +6,7 @@ import { mirroredDefaults } from "@millrace/groups/internal";
 import { EARLIEST_TIMESTAMP, errorCode, type RequestOf } from "@millrace/protocol";
 import { queueActions, queueStateSteps } from "@millrace/protocol/internal";
 import type { Clock } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
 import type { ConnectionOperation, NativeOperation } from "../../handlers/base/handler.js";
 import { refuseRepeats } from "../../handlers/base/repeats.js";
 import { memberAuthorization } from "../../handlers/groups/groups.js";
@@ -137,7 +138,8 @@ async function acknowledge(
     const isRepeated =
       range === undefined
         ? finishes && offset < window.next
-        : action === queueActions.postpone && isPostponed(range, attempt, broker.runtime.clock);
+        : action === queueActions.postpone &&
+          isPostponed(range, attempt, jobClock(broker.runtime.clock));
     // A Kafka client that lost one record would have all its acknowledgements refused.
     const isLate =
       isComplete === true &&

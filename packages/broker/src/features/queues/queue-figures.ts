@@ -8,6 +8,7 @@ import {
   type NodeId,
   type ResponseOf,
 } from "@millrace/protocol";
+import { jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../coordinators/group-lags.js";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
 import { COMMITTED, type Partition } from "../../partitions/partition.js";
@@ -110,7 +111,7 @@ async function describe(
     return { ...nameOf(broker, place), ...nothing };
   }
   const { lockedCount, next, ranges, releasedCount, start } = window;
-  const nowMs = broker.runtime.clock.monotonicMs();
+  const nowMs = jobClock(broker.runtime.clock).monotonicMs();
   const delayed = ranges
     .filter(({ holder, untilMs }) => holder === undefined && untilMs > nowMs)
     .reduce((sum, range) => sum + lengthOf(range), 0);
@@ -138,7 +139,7 @@ export async function currentState(
     partition,
   ).read();
   const used = stateEpoch < 0 ? undefined : broker.queues.find(groupId, partition)?.window;
-  const { clock } = broker.runtime;
+  const clock = jobClock(broker.runtime.clock);
   return { defaults, window: used ?? (position === null ? undefined : windowOf(position, clock)) };
 }
 

@@ -15,6 +15,7 @@ import {
   RECORD_ID_HEADER,
 } from "@millrace/protocol/internal";
 import { type Clock, createTextDecoder } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import { currentState } from "./queue-figures.js";
 import type { QueueHolder } from "./queue-holder.js";
@@ -98,7 +99,8 @@ export async function listJobs(
   request: RequestOf<"listQueueJobs">,
 ): Promise<Page> {
   const { groupId, limit, state } = request;
-  const { clock, compute } = broker.runtime;
+  const { compute } = broker.runtime;
+  const clock = jobClock(broker.runtime.clock);
   const lookup = broker.partitions.find(request.topicId, request.partition);
   if (!lookup.ok) {
     throw new MillraceError(lookup.error);

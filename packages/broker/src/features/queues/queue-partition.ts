@@ -4,6 +4,7 @@
 import { isMillraceError, MillraceError, type Offset } from "@millrace/protocol";
 import { queueActions, SUSPECT_INTERRUPTIONS } from "@millrace/protocol/internal";
 import type { ServerRuntime, Timer } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
 import { BatchCursor, type OpenBatch } from "../../partitions/batch-cursor.js";
 import type { Partition } from "../../partitions/partition.js";
 import type { QueueGate } from "./control/queue-gate.js";
@@ -129,7 +130,7 @@ export class QueuePartition implements HeldQueue {
    * @throws MillraceError (as a rejection) why the queue cannot be used at the moment
    */
   attach(holder: QueueHolder): Promise<void> | undefined {
-    const nowMs = this.#nowMs();
+    const nowMs = this.#options.runtime.clock.monotonicMs();
     const sinceMs = holder.queues.get(this);
     if (sinceMs === undefined) {
       holder.queues.set(this, nowMs);
@@ -281,7 +282,7 @@ export class QueuePartition implements HeldQueue {
   store(): Promise<void> {
     const { runtime, store } = this.#options;
     return store
-      .write(() => positionOf(this.#window, runtime.clock))
+      .write(() => positionOf(this.#window, jobClock(runtime.clock)))
       .catch((error: unknown) => this.#fail(error));
   }
 
@@ -328,7 +329,7 @@ export class QueuePartition implements HeldQueue {
     }
     this.#assertOpen();
     this.#defaults = stored.defaults;
-    this.#window = windowOf(stored.position, runtime.clock);
+    this.#window = windowOf(stored.position, jobClock(runtime.clock));
     this.#isOpen = true;
     if (this.#window.next > partition.log.logEndOffset) {
       this.#window.truncateTo(partition.log.logEndOffset);
@@ -390,7 +391,7 @@ export class QueuePartition implements HeldQueue {
   /** Returns the batch of an offset, or a promise if the lease or the batch has to be fetched. */
   #batchAt(offset: Offset): OpenBatch | Promise<void> {
     const { settings, store } = this.#options;
-    const leaseFromMs = this.#nowMs() - LEASE_MS;
+    const leaseFromMs = this.#options.runtime.clock.monotonicMs() - LEASE_MS;
     if (store.confirmedAtMs <= leaseFromMs) {
       return this.#confirm(leaseFromMs);
     }
@@ -485,7 +486,7 @@ export class QueuePartition implements HeldQueue {
     if (atMs < (this.#timer?.atMs ?? Number.POSITIVE_INFINITY)) {
       this.#timer?.timer.cancel();
       const delayMs = Math.max(0, Math.ceil(atMs - this.#nowMs()));
-      const timer = this.#options.runtime.clock.setTimer(delayMs, () => this.#onTime());
+      const timer = jobClock(this.#options.runtime.clock).setTimer(delayMs, () => this.#onTime());
       this.#timer = { timer, atMs };
     }
   }
@@ -540,7 +541,8 @@ export class QueuePartition implements HeldQueue {
     runtime.logger.warn({ group, topic: place.topic, partition: place.partition, offset }, message);
   }
 
+  /** Returns the time of locks and delays. The lease has the ordinary clock. */
   #nowMs(): number {
-    return this.#options.runtime.clock.monotonicMs();
+    return jobClock(this.#options.runtime.clock).monotonicMs();
   }
 }

@@ -4,7 +4,7 @@
 import { type DecodedRecord, MillraceError, type Offset, type TopicId } from "@millrace/protocol";
 import { tokenOf } from "@millrace/protocol/internal";
 import type { Timer } from "@millrace/runtime";
-import { RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
+import { jobClock, RETRY_PAUSE_MS, retry, stallReport } from "@millrace/runtime/internal";
 import type { Partition } from "../../partitions/partition.js";
 import { type Checkpoint, checkpointOf, finishedBy } from "./checkpoint.js";
 import type { SchedulerContext } from "./context.js";
@@ -350,7 +350,7 @@ export class Scheduler {
     this.#timer?.cancel();
     const waitMs = Math.max(0, this.#waiting.nextDueAtMs - nowMs);
     if (waitMs < Number.POSITIVE_INFINITY) {
-      this.#timer = clock.setTimer(Math.min(waitMs, LOOK_MS), () => this.#look());
+      this.#timer = jobClock(clock).setTimer(Math.min(waitMs, LOOK_MS), () => this.#look());
     }
   }
 

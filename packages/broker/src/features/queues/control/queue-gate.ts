@@ -4,6 +4,7 @@
 import { rateLimitText } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Timer } from "@millrace/runtime";
+import { jobClock } from "@millrace/runtime/internal";
 import { within } from "../../../util/within.js";
 import type { QueueSettings } from "../queue-settings.js";
 import type { QueueStoreServices } from "../queue-store.js";
@@ -103,7 +104,7 @@ export class QueueGate {
     try {
       const { granted, waitMs } = await this.#ask(wanted, 0);
       if (waitMs > 0) {
-        this.#rest = this.#services.runtime.clock.setTimer(waitMs, () => this.#endRest());
+        this.#rest = jobClock(this.#services.runtime.clock).setTimer(waitMs, () => this.#endRest());
       }
       this.giveBack(granted - (await use(granted)));
     } finally {

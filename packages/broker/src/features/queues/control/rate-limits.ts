@@ -3,6 +3,7 @@
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import { MillraceError, type RequestOf, type ResponseOf } from "@millrace/protocol";
+import { jobClock } from "@millrace/runtime/internal";
 import type { Needs } from "../../../broker-services.js";
 import { TokenBucket } from "./token-bucket.js";
 
@@ -25,7 +26,7 @@ export class RateLimits {
     this.#led = services.partitions.whileLeading(
       ({ topic }) => topic === CONSUMER_OFFSETS_TOPIC,
       ({ partition }) => {
-        const sinceMs = services.runtime.clock.monotonicMs();
+        const sinceMs = jobClock(services.runtime.clock).monotonicMs();
         this.#terms.set(partition, { sinceMs, buckets: new Map() });
         return { stop: () => void this.#terms.delete(partition) };
       },
@@ -40,7 +41,7 @@ export class RateLimits {
     }
     const bucket = term.buckets.get(groupId) ?? new TokenBucket(term.sinceMs);
     term.buckets.set(groupId, bucket);
-    return bucket.take(demand, this.#services.runtime.clock.monotonicMs());
+    return bucket.take(demand, jobClock(this.#services.runtime.clock).monotonicMs());
   }
 
   /** Gives a group that had no limit a full bucket, so that its first job does not wait. */
