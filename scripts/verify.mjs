@@ -11,6 +11,7 @@ const harnesses = new Map([
   ["raft-search", ["tests/dist/raft-search/main.js", "visits every state of three Raft nodes"]],
   ["crash", ["tests/dist/crash/main.js", "kills a broker under load, or cuts its power"]],
   ["exactly-once", ["tests/dist/exactly-once/main.js", "kills a transactional service"]],
+  ["outbox", ["tests/dist/outbox/main.js", "crashes the relay of an outbox on PostgreSQL"]],
   ["streams-kill", ["tests/dist/streams/kill-rounds.js", "kills stream workers and their broker"]],
   ["streams-disaster", ["tests/dist/streams/disasters.js", "removes all disks under a stream"]],
   ["churn", ["tests/dist/churn/main.js", "kills, freezes and restarts group members"]],
