@@ -71,8 +71,7 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     report.check("a group is moved to the oldest record", moved === 0, { group, moved });
     const replayed = await replayDeadLetter(page, client, look);
     report.check("a dead letter goes back to where it came from", replayed);
-    const queue = await inspectQueue(page, client, look);
-    report.check("a queue shows its records by state, and a delayed one is cancelled", queue);
+    await inspectQueue(page, client, { look, report });
     await inspectSchemas(page, client, { base, look });
     report.check(
       "schemas are compared; an Avro record is found, sent and shown as a dead letter",
@@ -259,6 +258,7 @@ async function replayDeadLetter(
   await page.getByText("gateway timeout").first().waitFor();
   await look();
   await page.getByRole("button", { name: "Replay 1" }).click();
+  await page.getByRole("button", { name: "Replay", exact: true }).click();
   await page.getByText("Nothing is waiting here").waitFor();
   const [end0] = await client.admin().listOffsets("payments", "latest");
   return end0?.offset === 2;

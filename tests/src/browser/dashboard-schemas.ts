@@ -73,6 +73,7 @@ async function showDeadLetter(page: Page, client: Millrace, base: string): Promi
   await page.goto(`${base}/#/dead-letters/parcels-dead`);
   await page.getByRole("link", { name: '{"id":7,"carrier":"rail"}' }).waitFor();
   await page.getByRole("button", { name: "Drop 1" }).click();
+  await page.getByRole("button", { name: "Drop", exact: true }).click();
   await page.getByText("Nothing is waiting here").waitFor();
 }
 

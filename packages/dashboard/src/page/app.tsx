@@ -21,7 +21,7 @@ const DeadLettersView = later(
 );
 const GroupView = later(async () => (await import("./views/group.js")).GroupView);
 const GroupsView = later(async () => (await import("./views/groups.js")).GroupsView);
-const QueuesView = later(async () => (await import("./views/queues.js")).QueuesView);
+const QueuesView = later(async () => (await import("./queues/queues.js")).QueuesView);
 const Login = later(async () => (await import("./views/login.js")).Login);
 const MirrorsView = later(async () => (await import("./views/mirrors.js")).MirrorsView);
 const SubjectsView = later(async () => (await import("./schemas/subjects.js")).SubjectsView);
@@ -57,7 +57,7 @@ function View(): JSX.Element {
     case "groups":
       return name === undefined ? <GroupsView /> : <GroupView key={name} groupId={name} />;
     case "queues":
-      return <QueuesView />;
+      return <QueuesView groupId={name} rest={rest} />;
     case "dead-letters":
       return <DeadLettersView key={name} topic={name} />;
     case "schemas":

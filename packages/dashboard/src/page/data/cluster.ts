@@ -42,6 +42,9 @@ const adminOf = (client: ClusterClient): Admin => new Admin({ client, timeoutMs:
 let present = connect();
 let presentAdmin = adminOf(present);
 
+/** The figures of a leader that does not respond for this long are left out. */
+export const LEADER_TIMEOUT_MS = 2_000;
+
 export const cluster = (): ClusterClient => present;
 
 /** Stands for the present one, so that everybody may keep it. */

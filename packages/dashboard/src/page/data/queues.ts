@@ -1,22 +1,26 @@
-// The figures of the queues view: each queue's records by state, and the next delayed records.
+// The figures of the queue views: each queue's jobs by state, and its settings.
 
-import type { QueuePartition, ScheduledRecords } from "millrace";
+import type { DeadLetterTopic, QueueSettings, ScheduledRecords } from "millrace";
 import { admin, reason } from "./cluster.js";
 import { client } from "./records.js";
 import { readWork } from "./work.js";
 
-export interface QueueRow {
-  readonly groupId: string;
-  readonly workers: number;
+export interface QueueFigures extends QueueSettings {
   readonly topics: readonly string[];
   readonly waiting: number;
   readonly running: number;
-  /** Records that wait for a retry, and delayed records that are on their way to its topics. */
+  readonly retrying: number;
+  /** The delayed records that are on their way to its topics. */
   readonly delayed: number;
   readonly oldestTimestamp: number | null;
   readonly isFull: boolean;
+}
+
+export interface QueueRow extends Partial<QueueFigures> {
+  readonly groupId: string;
+  readonly workers: number;
   /** Why the figures are unknown. */
-  readonly failure: string | null;
+  readonly failure?: string;
 }
 
 const QUEUES_MAX = 200;
@@ -27,38 +31,53 @@ const READ_LETTERS_MAX = 5_000;
 export async function readQueues(): Promise<{ queues: QueueRow[]; scheduled: ScheduledRecords }> {
   const [groups, scheduled] = await Promise.all([
     admin.listGroups(),
-    admin.scheduled.list({ limit: 50 }),
+    admin.scheduled.list({ limit: 0 }),
   ]);
   const shareGroups = groups.filter(({ type }) => type === "share").slice(0, QUEUES_MAX);
   const queues = shareGroups.map(async ({ groupId, memberCount: workers }): Promise<QueueRow> => {
     try {
-      const partitions = await admin.describeQueue(groupId, { timeoutMs: TIMEOUT_MS });
-      return { groupId, workers, ...figuresOf(partitions, scheduled), failure: null };
+      return { groupId, workers, ...(await readFigures(groupId, scheduled)) };
     } catch (error) {
-      return { groupId, workers, ...figuresOf([], scheduled), failure: reason(error) };
+      return { groupId, workers, failure: reason(error) };
     }
   });
   return { queues: await Promise.all(queues), scheduled };
 }
 
-function figuresOf(partitions: readonly QueuePartition[], { counts }: ScheduledRecords) {
+export async function readQueue(groupId: string): Promise<QueueRow & QueueFigures> {
+  const [{ members }, scheduled] = await Promise.all([
+    admin.describeGroup(groupId),
+    admin.scheduled.list({ limit: 0 }),
+  ]);
+  return { groupId, workers: members.length, ...(await readFigures(groupId, scheduled)) };
+}
+
+async function readFigures(groupId: string, { counts }: ScheduledRecords): Promise<QueueFigures> {
+  const options = { timeoutMs: TIMEOUT_MS };
+  const [partitions, settings] = await Promise.all([
+    admin.describeQueue(groupId, options),
+    admin.queues.settings(groupId, options),
+  ]);
   const sumOf = (state: "waiting" | "running" | "delayed"): number =>
     partitions.reduce((sum, each) => sum + each[state], 0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const times = partitions.flatMap(({ oldestTimestamp }) => oldestTimestamp ?? []);
   return {
+    ...settings,
     topics,
     waiting: sumOf("waiting"),
     running: sumOf("running"),
-    delayed: topics.reduce((sum, topic) => sum + (counts.get(topic) ?? 0), sumOf("delayed")),
+    retrying: sumOf("delayed"),
+    delayed: topics.reduce((sum, topic) => sum + (counts.get(topic) ?? 0), 0),
     oldestTimestamp: times.length === 0 ? null : Math.min(...times),
     isFull: partitions.some(({ isFull }) => isFull),
   };
 }
 
 export interface DeadCounts {
-  /** The open dead letters of each group, with a topic that has some of them. */
-  readonly byGroup: ReadonlyMap<string, { readonly open: number; readonly topic: string }>;
+  readonly topics: readonly DeadLetterTopic[];
+  /** The number of each group's open dead letters. */
+  readonly byGroup: ReadonlyMap<string, number>;
   /** False: some dead-letter topic could not be read, so the counts are lower bounds. */
   readonly isComplete: boolean;
 }
@@ -66,11 +85,13 @@ export interface DeadCounts {
 export async function readDeadCounts(): Promise<DeadCounts> {
   const filled = (await readWork()).deadLetters.filter(({ open }) => open !== 0);
   const readable = filled.filter(({ open }) => open !== null && open <= READ_LETTERS_MAX);
-  const byGroup = new Map<string, { open: number; topic: string }>();
+  const topics: DeadLetterTopic[] = [];
   for (const { topic } of readable) {
-    for (const { group } of (await client.deadLetters(topic)).open) {
-      byGroup.set(group ?? "", { open: (byGroup.get(group ?? "")?.open ?? 0) + 1, topic });
-    }
+    topics.push(await client.deadLetters(topic));
   }
-  return { byGroup, isComplete: readable.length === filled.length };
+  const byGroup = new Map<string, number>();
+  for (const { group } of topics.flatMap(({ open }) => open)) {
+    byGroup.set(group ?? "", (byGroup.get(group ?? "") ?? 0) + 1);
+  }
+  return { topics, byGroup, isComplete: readable.length === filled.length };
 }

@@ -1,18 +1,19 @@
 // Records that a consumer could not process: why, and sending them again when it can.
 
-import { type DeadLetterTopic, type FailedRecord, kindOfFailure, originalOf } from "millrace";
+import { type DeadLetterTopic, type FailedRecord, kindOfFailure } from "millrace";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { count, fullTime, plural, time } from "../data/format.js";
+import { count, fullTime, time } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { client, sharedProducer } from "../data/records.js";
+import { client } from "../data/records.js";
 import { link } from "../data/router.js";
 import { useWork } from "../data/use-work.js";
 import { BytesPreview } from "../records/bytes-preview.js";
 import { linkTo } from "../records/record-panel.js";
 import { loadSchemas, shownBytes } from "../schemas/decoded-records.js";
-import { Button, Empty, notify, Problem, Snippet, Waiting } from "../ui/bits.js";
+import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
+import { LetterActions } from "./letter-actions.js";
 
 const code = `await consumer.run(handle, {
   retry: { attempts: 5 },
@@ -111,7 +112,7 @@ export function DeadLettersOf({ topic }: { readonly topic: string }): JSX.Elemen
   return (
     <>
       <Causes letters={open} chosen={cause} onChoose={setCause} />
-      <Actions letters={data} chosen={chosen} onDone={reload} />
+      <LetterActions verb="Replay" letters={data} chosen={chosen} onDone={reload} />
       <Table
         class="tall letters"
         label="Records that could not be processed"
@@ -160,6 +161,7 @@ const columnsOf = (
       </a>
     ),
   },
+  { title: "Group", cell: ({ group }) => group ?? <em>none</em> },
   {
     title: "Key",
     class: "data key minor",
@@ -214,76 +216,5 @@ function Causes({
         </li>
       ))}
     </ul>
-  );
-}
-
-/** At most this many are sent twice when the page closes in the middle. */
-const STEP = 200;
-
-function Actions({
-  letters,
-  chosen,
-  onDone,
-}: {
-  readonly letters: DeadLetterTopic;
-  readonly chosen: readonly FailedRecord[];
-  readonly onDone: () => void;
-}): JSX.Element {
-  const [isBusy, setBusy] = useState(false);
-  const [error, setError] = useState<unknown>();
-  const withOrigin = chosen.filter(({ origin }) => origin !== undefined);
-  const run = async (work: () => Promise<string>): Promise<void> => {
-    setBusy(true);
-    setError(undefined);
-    try {
-      notify(await work());
-      onDone();
-    } catch (problem) {
-      setError(problem);
-    } finally {
-      setBusy(false);
-    }
-  };
-  const replay = async (): Promise<string> => {
-    letters.checkFinish(withOrigin);
-    for (let from = 0; from < withOrigin.length; from += STEP) {
-      const step = withOrigin.slice(from, from + STEP);
-      letters.checkFinish(step);
-      const outcomes = await Promise.allSettled(
-        step.map((letter) => sharedProducer().send(originalOf(letter, letter.origin?.topic ?? ""))),
-      );
-      // Letters that are stored get their marks even when others fail, so none is sent twice.
-      await letters.finish(step.filter((_, index) => outcomes[index]?.status === "fulfilled"));
-      const failure = outcomes.find((outcome) => outcome.status === "rejected");
-      if (failure !== undefined) {
-        throw failure.reason;
-      }
-    }
-    return `${plural(withOrigin.length, "record")} went back to the source topic.`;
-  };
-  const drop = async (): Promise<string> => {
-    await letters.finish(chosen);
-    return `${plural(chosen.length, "record")} dropped.`;
-  };
-  return (
-    <>
-      <div class="actions">
-        <Button
-          icon="again"
-          look="main"
-          disabled={isBusy || withOrigin.length === 0}
-          onClick={() => run(replay)}
-        >
-          Replay {count(withOrigin.length)}
-        </Button>
-        <Button disabled={isBusy || chosen.length === 0} onClick={() => run(drop)}>
-          Drop {count(chosen.length)}
-        </Button>
-        <span class="quiet">
-          Each goes once to the topic that it came from, for every group that reads it.
-        </span>
-      </div>
-      <Problem error={error} />
-    </>
   );
 }

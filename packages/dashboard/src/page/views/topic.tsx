@@ -3,17 +3,14 @@
 import { type ConsumerRecord, isMillraceError, type TopicDescription } from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { admin } from "../data/cluster.js";
+import { admin, LEADER_TIMEOUT_MS } from "../data/cluster.js";
 import { ago, bytes, count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
-import { client } from "../data/records.js";
 import { go, link } from "../data/router.js";
-import { failureTexts } from "../records/coverage.js";
-import { readRanges } from "../records/read-ranges.js";
+import { findRecord } from "../records/find-record.js";
 import { RecordPanel } from "../records/record-panel.js";
 import { RecordsView } from "../records/records.js";
 import { SendDialog } from "../records/send-dialog.js";
-import { loadSchemas } from "../schemas/decoded-records.js";
 import { Button, Empty, notify, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { later } from "../ui/later.js";
@@ -28,9 +25,6 @@ const tabs = [
   ["Groups", "groups"],
   ["Configuration", "config"],
 ] as const;
-
-/** The figures of a leader that does not respond for this long are left out. */
-const LEADER_TIMEOUT_MS = 2_000;
 
 export function TopicView({
   topic,
@@ -154,39 +148,6 @@ function MissingTopic({
       </p>
     </Empty>
   );
-}
-
-type Found = { readonly record: ConsumerRecord } | { readonly start: number; readonly end: number };
-
-/** That record, or where the partition begins and ends now. */
-async function findRecord(topic: string, partition: number, offset: number): Promise<Found> {
-  const partitions = [partition];
-  const timeoutMs = 2 * LEADER_TIMEOUT_MS;
-  const [[start], [end]] = await Promise.all([
-    admin.listOffsets(topic, "earliest", { partitions, timeoutMs }),
-    admin.listOffsets(topic, "latest", { partitions, timeoutMs }),
-  ]);
-  const range = { start: start?.offset ?? 0, end: end?.offset ?? 0 };
-  if (offset < range.start || offset >= range.end) {
-    return range;
-  }
-  let found: Found = range;
-  const { corruptRecords, failures } = await readRanges({
-    client,
-    topic,
-    ranges: [{ partition, from: offset, to: offset + 1 }],
-    prepare: loadSchemas,
-    onRecord: (record) => {
-      found = { record: record.copy() };
-    },
-  });
-  if (failures.length > 0) {
-    throw new Error(failureTexts(failures).join(" "));
-  }
-  if (corruptRecords > 0) {
-    throw new Error(`Could not read offset ${offset}: its record batch is corrupt.`);
-  }
-  return found;
 }
 
 function absenceOf(

@@ -1,0 +1,60 @@
+// Turns a list that the brokers give in steps into pages of the jobs that match a search.
+
+import type { FailedRecord, QueueJob, ScheduledRecord } from "millrace";
+
+export interface DeadJob extends Pick<QueueJob, "key" | "value"> {
+  readonly state: "dead";
+  readonly recordId: string | undefined;
+  readonly letter: FailedRecord;
+}
+
+export type DelayedJob = ScheduledRecord & { readonly state: "delayed" };
+export type Job = QueueJob | DelayedJob | DeadJob;
+
+/** Returns up to `limit` jobs behind `after`; fewer only at the end of the list. */
+export type JobSource<J> = (after: J | undefined, limit: number) => Promise<readonly J[]>;
+
+export interface JobPage<J> {
+  readonly jobs: readonly J[];
+  /** The job behind which the next page begins; undefined on the last page. */
+  readonly next: J | undefined;
+}
+
+export const PAGE_JOBS = 25;
+/** A page ends early after this many jobs, so that a search in a long queue responds. */
+export const SEARCHED_JOBS_MAX = 10_000;
+const STEP_JOBS = 1_000;
+
+const decoder = new TextDecoder();
+
+export function hasText(job: Job, text: string): boolean {
+  const parts = [job.key, job.value].map((bytes) => (bytes === null ? "" : decoder.decode(bytes)));
+  const cause = job.state === "dead" ? job.letter.cause : "";
+  return [job.recordId ?? "", cause, ...parts].some((part) =>
+    part.toLowerCase().includes(text.toLowerCase()),
+  );
+}
+
+export async function readPage<J>(
+  source: JobSource<J>,
+  after: J | undefined,
+  matches: (job: J) => boolean,
+): Promise<JobPage<J>> {
+  const jobs: J[] = [];
+  let last = after;
+  for (let searched = 0; searched < SEARCHED_JOBS_MAX; ) {
+    const limit =
+      searched === 0 ? PAGE_JOBS + 1 : Math.min(STEP_JOBS, SEARCHED_JOBS_MAX - searched);
+    const step = await source(last, limit);
+    jobs.push(...step.filter(matches));
+    if (jobs.length > PAGE_JOBS) {
+      return { jobs: jobs.slice(0, PAGE_JOBS), next: jobs[PAGE_JOBS - 1] };
+    }
+    if (step.length < limit) {
+      return { jobs, next: undefined };
+    }
+    searched += limit;
+    last = step.at(-1);
+  }
+  return { jobs, next: last };
+}

@@ -1,0 +1,246 @@
+// One job: its state, its record, its failure, and what can be done with it.
+
+import type { JobPosition, JobStatus, ScheduledRecord } from "millrace";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { admin } from "../data/cluster.js";
+import { count, fullTime } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
+import { readDeadCounts } from "../data/queues.js";
+import { link, route } from "../data/router.js";
+import { BytesPreview } from "../records/bytes-preview.js";
+import { findRecord } from "../records/find-record.js";
+import { RecordPanel } from "../records/record-panel.js";
+import { Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
+import { LetterActions } from "../views/letter-actions.js";
+import { DelayedButtons, type DelayedChange, DelayedDialog } from "./delayed-actions.js";
+import type { DelayedJob } from "./job-pages.js";
+
+const tones = {
+  waiting: "plain",
+  delayed: "plain",
+  unknown: "plain",
+  running: "good",
+  done: "good",
+  retrying: "warn",
+  failed: "bad",
+} as const;
+
+type Found = Exclude<JobStatus, { readonly state: "delayed" }> | DelayedJob | null;
+
+/** The brokers look up only record ids, so a record without one is sought among those of its time. */
+async function findDelayed(
+  topic: string,
+  id: string,
+  dueMs: number,
+): Promise<ScheduledRecord | undefined> {
+  let after: Pick<ScheduledRecord, "deliverAt" | "id"> | undefined = { id, deliverAt: dueMs - 1 };
+  while (after !== undefined && after.deliverAt <= dueMs) {
+    const records: readonly ScheduledRecord[] = (
+      await admin.scheduled.list({ topic, after, limit: 500 })
+    ).records;
+    const found = records.find((record) => record.id === id);
+    if (found !== undefined) {
+      return found;
+    }
+    after = records.at(-1);
+  }
+  return undefined;
+}
+
+async function findJob(
+  groupId: string,
+  [topic = "", partition, offset]: readonly string[],
+  query: URLSearchParams,
+): Promise<Found> {
+  const [recordId, delayedId] = [query.get("id"), query.get("delayed")];
+  const asJob = (record?: ScheduledRecord): Found =>
+    record ? { ...record, state: "delayed" } : null;
+  if (delayedId !== null) {
+    return asJob(await findDelayed(topic, delayedId, Number(query.get("due"))));
+  }
+  const name =
+    recordId === null
+      ? { topic, partition: Number(partition), offset: Number(offset) }
+      : { topic, recordId };
+  const job = await admin.queues.job(groupId, name);
+  if (job.state === "delayed") {
+    return asJob(await admin.scheduled.get({ topic, recordId: job.recordId }));
+  }
+  return job.offset === null ? null : job;
+}
+
+export function JobView({
+  groupId,
+  rest,
+}: {
+  readonly groupId: string;
+  readonly rest: readonly string[];
+}): JSX.Element {
+  const { query } = route.value;
+  const {
+    data: job,
+    error,
+    reload,
+  } = usePolling(() => findJob(groupId, rest, query), 2_000, location.hash);
+  if (job === undefined) {
+    return error === undefined ? <Waiting /> : <Problem error={error} />;
+  }
+  const recordId = job !== null && "recordId" in job ? job.recordId : query.get("id");
+  return (
+    <>
+      <div class="head job-head">
+        <h1>
+          <a href={link(["queues", groupId])}>{groupId}</a> <span>/</span>{" "}
+          {recordId ?? query.get("delayed") ?? rest.slice(1).join(":")}
+        </h1>
+        {job && <State tone={tones[job.state]}>{job.state}</State>}
+      </div>
+      <Problem error={error} />
+      {job === null ? (
+        <Empty title="The job was not found">
+          <p>
+            {query.has("delayed")
+              ? "The record was delivered, cancelled or rescheduled."
+              : "The job was cancelled, or is older than its topic's deduplication window."}
+          </p>
+        </Empty>
+      ) : (
+        <Details groupId={groupId} job={job} onChange={reload} />
+      )}
+    </>
+  );
+}
+
+function Details(props: {
+  readonly groupId: string;
+  readonly job: NonNullable<Found>;
+  readonly onChange: () => void;
+}): JSX.Element {
+  const { groupId, job, onChange } = props;
+  if (job.state === "delayed") {
+    return <Delayed record={job} onChange={onChange} />;
+  }
+  const position = { topic: job.topic, partition: job.partition ?? 0, offset: job.offset ?? 0 };
+  const { memberId, retryAt } = job.state === "unknown" ? {} : job;
+  return (
+    <>
+      <Facts
+        facts={[
+          ["Topic", job.topic],
+          ["Attempts", job.attempts],
+          ["Worker", memberId],
+          ["Next attempt", retryAt && fullTime(retryAt)],
+        ]}
+      />
+      {(job.state === "failed" || job.state === "unknown") && (
+        <Failure groupId={groupId} {...position} />
+      )}
+      <StoredRecord {...position} />
+    </>
+  );
+}
+
+type Fact = readonly [name: string, value: string | number | null | undefined];
+
+function Facts({ facts }: { readonly facts: readonly Fact[] }): JSX.Element {
+  return (
+    <dl class="numbers job-facts">
+      {facts
+        .filter(([, value]) => value !== null && value !== undefined)
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+function Delayed({
+  onChange,
+  record,
+}: {
+  readonly onChange: () => void;
+  readonly record: ScheduledRecord;
+}): JSX.Element {
+  const [change, setChange] = useState<DelayedChange>();
+  const { deliverAt, key, topic, value, valueBytes } = record;
+  const close = (): void => {
+    setChange(undefined);
+    onChange();
+  };
+  return (
+    <>
+      <Facts
+        facts={[
+          ["Topic", topic],
+          ["Due", fullTime(deliverAt)],
+        ]}
+      />
+      <DelayedButtons record={record} onChoose={setChange} />
+      <h2>
+        Value
+        {value !== null &&
+          value.length < valueBytes &&
+          `: the first ${value.length} of ${count(valueBytes)} bytes`}
+      </h2>
+      <p class="data job-text">
+        <BytesPreview bytes={value} length={1_000} absent="tombstone" />
+      </p>
+      <h2>Key</h2>
+      <p class="data job-text">
+        <BytesPreview bytes={key} length={1_000} absent="none" />
+      </p>
+      {change && <DelayedDialog {...change} onClose={close} />}
+    </>
+  );
+}
+
+function Failure({
+  groupId,
+  offset,
+  partition,
+  topic,
+}: JobPosition & { readonly groupId: string }): JSX.Element {
+  const { data, error, reload } = usePolling(readDeadCounts, 10_000);
+  if (data === undefined) {
+    return <Problem error={error} />;
+  }
+  for (const letters of data.topics) {
+    const letter = letters.open.find(
+      ({ group, origin }) =>
+        group === groupId &&
+        origin?.topic === topic &&
+        origin.partition === partition &&
+        origin.offset === offset,
+    );
+    if (letter !== undefined) {
+      return (
+        <>
+          <h2>Failed at {fullTime(letter.failedAtMs)}</h2>
+          <Snippet label="the error" code={letter.stack ?? letter.cause} />
+          <LetterActions verb="Retry" letters={letters} chosen={[letter]} onDone={reload} />
+        </>
+      );
+    }
+  }
+  return <p class="quiet">No open dead letter of this job was found. A retry is a new job.</p>;
+}
+
+function StoredRecord({ offset, partition, topic }: JobPosition): JSX.Element {
+  const { data, error } = usePolling(
+    () => findRecord(topic, partition, offset),
+    0,
+    `${topic} ${partition} ${offset}`,
+  );
+  if (data === undefined) {
+    return <Problem error={error} />;
+  }
+  return "record" in data ? (
+    <RecordPanel record={data.record} onSendAgain={undefined} />
+  ) : (
+    <p class="quiet">The topic does not have this record.</p>
+  );
+}

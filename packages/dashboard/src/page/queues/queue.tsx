@@ -1,0 +1,166 @@
+// One queue: its jobs by state, and its pause.
+
+import type { JSX } from "preact";
+import { admin, reason } from "../data/cluster.js";
+import { count, duration, plural } from "../data/format.js";
+import { type Polled, usePolling } from "../data/polling.js";
+import { type DeadCounts, type QueueFigures, readDeadCounts, readQueue } from "../data/queues.js";
+import { link, route } from "../data/router.js";
+import { Button, notify, Problem, State, Waiting } from "../ui/bits.js";
+import { LetterActions } from "../views/letter-actions.js";
+import { JobList, JobSearch, searchText } from "./job-list.js";
+import { deadJobs, delayedJobs, storedJobs } from "./job-sources.js";
+
+const tabs = {
+  waiting: "Waiting",
+  running: "Running",
+  retrying: "Retrying",
+  delayed: "Delayed",
+  dead: "Dead",
+} as const;
+const states = Object.keys(tabs) as (keyof typeof tabs)[];
+
+export function deadCountOf(groupId: string, dead: DeadCounts | undefined): string {
+  return dead === undefined
+    ? "–"
+    : `${count(dead.byGroup.get(groupId) ?? 0)}${dead.isComplete ? "" : "+"}`;
+}
+
+export function QueueView({ groupId }: { readonly groupId: string }): JSX.Element {
+  const { data: queue, error, reload } = usePolling(() => readQueue(groupId), 2_000);
+  const dead = usePolling(readDeadCounts, 10_000);
+  if (queue === undefined) {
+    return error === undefined ? <Waiting /> : <Problem error={error} />;
+  }
+  const state = states.find((each) => each === route.value.query.get("state")) ?? "waiting";
+  const { topics } = queue;
+  return (
+    <>
+      <Head groupId={groupId} queue={queue} onChange={reload} />
+      <Problem error={error} />
+      <nav class="tabs job-states" aria-label="States">
+        {states.map((each) => (
+          <a
+            key={each}
+            href={link(["queues", groupId], { state: each, q: searchText() })}
+            aria-current={each === state ? "page" : undefined}
+          >
+            {tabs[each]}{" "}
+            <b>{each === "dead" ? deadCountOf(groupId, dead.data) : count(queue[each])}</b>
+          </a>
+        ))}
+      </nav>
+      <JobSearch />
+      {searchText() !== "" &&
+        topics.map((topic) => <JobWithId key={topic} groupId={groupId} topic={topic} />)}
+      {state === "dead" && <DeadJobs groupId={groupId} dead={dead} />}
+      {state === "delayed" && (
+        <JobList
+          label="delayed jobs"
+          groupId={groupId}
+          source={delayedJobs(topics.length === 1 ? topics[0] : undefined)}
+          includes={({ topic }) => topics.includes(topic)}
+        />
+      )}
+      {state !== "dead" && state !== "delayed" && (
+        <JobList label={`${state} jobs`} groupId={groupId} source={storedJobs(groupId, state)} />
+      )}
+    </>
+  );
+}
+
+function Head(props: {
+  readonly groupId: string;
+  readonly queue: QueueFigures & { readonly workers: number };
+  readonly onChange: () => void;
+}): JSX.Element {
+  const { groupId, onChange } = props;
+  const { paused, rateLimit, topics, workers } = props.queue;
+  const action = paused ? "resume" : "pause";
+  const toggle = (): void => {
+    admin.queues[action](groupId).then(onChange, (error: unknown) =>
+      notify(`Could not ${action} ${groupId}: ${reason(error)}`),
+    );
+  };
+  return (
+    <div class="head">
+      <h1>
+        <a href={link(["queues"])}>Queues</a> <span>/</span> {groupId}
+      </h1>
+      {paused && <State tone="warn">paused</State>}
+      <span class="fill facts">
+        <a href={link(["groups", groupId])}>{plural(workers, "worker")}</a> on{" "}
+        {topics.join(", ") || "no topic"}
+        {rateLimit && `, at most ${plural(rateLimit.max, "job")} in ${duration(rateLimit.perMs)}`}
+      </span>
+
+      <Button onClick={toggle}>{paused ? "Resume" : "Pause"}</Button>
+    </div>
+  );
+}
+
+/** Links to the job whose id is the search's text, whatever its state. */
+function JobWithId({
+  groupId,
+  topic,
+}: {
+  readonly groupId: string;
+  readonly topic: string;
+}): JSX.Element {
+  const recordId = searchText();
+  const { data, error } = usePolling(
+    () => admin.queues.job(groupId, { topic, recordId }),
+    2_000,
+    recordId,
+  );
+  return data === undefined || data.partition === null ? (
+    <Problem error={error} />
+  ) : (
+    <p>
+      <a href={link(["queues", groupId, topic], { id: recordId })}>
+        The job {recordId} of {topic}: {data.state}
+      </a>
+    </p>
+  );
+}
+
+function DeadJobs({
+  dead,
+  groupId,
+}: {
+  readonly dead: Polled<DeadCounts>;
+  readonly groupId: string;
+}): JSX.Element {
+  const { data, error, reload } = dead;
+  if (data === undefined) {
+    return error === undefined ? <Waiting /> : <Problem error={error} />;
+  }
+  return (
+    <>
+      {!data.isComplete && (
+        <Problem error="Some dead-letter topics are too long or unreadable for this list. The view Dead letters has them." />
+      )}
+      {searchText() === "" &&
+        data.topics.map((letters) => {
+          const own = letters.open.filter(({ group }) => group === groupId);
+          return (
+            own[0] && (
+              <LetterActions
+                key={own[0].record.topic}
+                verb="Retry"
+                letters={letters}
+                chosen={own}
+                onDone={reload}
+              />
+            )
+          );
+        })}
+      <JobList
+        label="dead jobs"
+        groupId={groupId}
+        source={deadJobs(groupId, data.topics)}
+        revision={data}
+      />
+    </>
+  );
+}

@@ -1,0 +1,148 @@
+// All queues with their jobs by state, the schedules, and the delayed records.
+
+import type { ScheduleListing } from "millrace";
+import type { JSX } from "preact";
+import { admin } from "../data/cluster.js";
+import { count, duration, plural } from "../data/format.js";
+import { usePolling } from "../data/polling.js";
+import { type DeadCounts, type QueueRow, readDeadCounts, readQueues } from "../data/queues.js";
+import { link } from "../data/router.js";
+import { Empty, Problem, Snippet, State, Waiting } from "../ui/bits.js";
+import { type Column, Table } from "../ui/table.js";
+import { JobView } from "./job.js";
+import { JobList, JobSearch, When } from "./job-list.js";
+import { delayedJobs } from "./job-sources.js";
+import { deadCountOf, QueueView } from "./queue.js";
+
+const code = `await client
+  .consumer({ group: "mailers", topics: "emails", mode: "queue" })
+  .run(send, { concurrency: 20, retry: { attempts: 8 }, deadLetter: "emails-dead" });`;
+
+const figure = (
+  title: string,
+  state: "waiting" | "running" | "retrying" | "delayed",
+): Column<QueueRow> => ({
+  title,
+  isNumber: true,
+  class: state === "delayed" ? "minor" : "",
+  cell: (row) =>
+    row[state] === undefined ? <em title={row.failure}>unknown</em> : count(row[state]),
+});
+
+const queueColumns = (dead: DeadCounts | undefined): readonly Column<QueueRow>[] => [
+  {
+    title: "Name",
+    class: "name wide",
+    cell: ({ groupId, paused }) => (
+      <>
+        <a href={link(["queues", groupId])}>{groupId}</a>{" "}
+        {paused && <State tone="warn">paused</State>}
+      </>
+    ),
+  },
+  { title: "Topics", class: "minor", cell: ({ topics }) => topics?.join(", ") || "–" },
+  { title: "Workers", isNumber: true, class: "minor", cell: ({ workers }) => count(workers) },
+  figure("Waiting", "waiting"),
+  figure("Running", "running"),
+  figure("Retrying", "retrying"),
+  figure("Delayed", "delayed"),
+  { title: "Dead", isNumber: true, cell: ({ groupId }) => deadCountOf(groupId, dead) },
+  {
+    title: "Oldest",
+    isNumber: true,
+    class: "minor",
+    cell: ({ oldestTimestamp = null }) =>
+      oldestTimestamp === null ? "–" : duration(Math.max(0, Date.now() - oldestTimestamp)),
+  },
+];
+
+const scheduleColumns: readonly Column<ScheduleListing>[] = [
+  { title: "Id", class: "wide", cell: ({ id }) => id },
+  {
+    title: "Topic",
+    class: "name minor",
+    cell: ({ topic }) => <a href={link(["topics", topic])}>{topic}</a>,
+  },
+  {
+    title: "Runs",
+    cell: ({ cron, everyMs, timeZone }) =>
+      everyMs === undefined ? `${cron} (${timeZone})` : `every ${duration(everyMs)}`,
+  },
+  { title: "Next run", cell: ({ nextAt }) => <When atMs={nextAt} /> },
+];
+
+export function QueuesView({
+  groupId,
+  rest,
+}: {
+  readonly groupId: string | undefined;
+  readonly rest: readonly string[];
+}): JSX.Element {
+  if (groupId === undefined) {
+    return <AllQueues />;
+  }
+  return rest.length === 0 ? (
+    <QueueView key={groupId} groupId={groupId} />
+  ) : (
+    <JobView groupId={groupId} rest={rest} />
+  );
+}
+
+function Schedules(): JSX.Element {
+  const { data = [], error } = usePolling(() => admin.schedules.list(), 5_000);
+  return data.length === 0 ? (
+    <Problem error={error} />
+  ) : (
+    <>
+      <h2>Schedules</h2>
+      <Table label="Schedules" columns={scheduleColumns} rows={data} keyOf={({ id }) => id} />
+    </>
+  );
+}
+
+function AllQueues(): JSX.Element {
+  const { data, error } = usePolling(readQueues, 2_000);
+  const dead = usePolling(readDeadCounts, 10_000);
+  if (data === undefined) {
+    return error === undefined ? <Waiting /> : <Problem error={error} />;
+  }
+  const { queues, scheduled } = data;
+  const total = [...scheduled.counts.values()].reduce((sum, each) => sum + each, 0);
+  const full = queues.filter(({ isFull }) => isFull).map(({ groupId }) => groupId);
+  return (
+    <>
+      <div class="head">
+        <h1>Queues</h1>
+        <span class="fill">{plural(queues.length, "queue")}</span>
+      </div>
+      <Problem error={error ?? dead.error} />
+      {full.length === 0 ? null : (
+        <Problem
+          error={`${full.join(", ")}: no new records are handed out, because too many are running or wait for a retry.`}
+        />
+      )}
+      {queues.length === 0 ? (
+        <Empty title="No queues yet">
+          <p>Any number of workers share a queue, and each record is a job. This starts one:</p>
+          <Snippet label="the code" code={code} />
+        </Empty>
+      ) : (
+        <Table
+          label="Queues"
+          columns={queueColumns(dead.data)}
+          rows={queues}
+          keyOf={({ groupId }) => groupId}
+        />
+      )}
+      <Schedules />
+      <h2>Delayed records</h2>
+      <p class="quiet">{plural(total, "record")} waiting.</p>
+      {total > 0 && (
+        <>
+          <JobSearch />
+          <JobList label="delayed records" source={delayedJobs()} />
+        </>
+      )}
+    </>
+  );
+}

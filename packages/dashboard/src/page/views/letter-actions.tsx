@@ -1,0 +1,135 @@
+// Replays or drops dead letters, after a confirmation.
+
+import { type DeadLetterTopic, type FailedRecord, originalOf } from "millrace";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { count, plural } from "../data/format.js";
+import { sharedProducer } from "../data/records.js";
+import { Button, notify } from "../ui/bits.js";
+import { Dialog, Form } from "../ui/dialog.js";
+
+/** At most this many are sent twice when the page closes in the middle. */
+const STEP = 200;
+
+interface Choice {
+  /** The view's word for a replay. */
+  readonly verb: "Replay" | "Retry";
+  readonly letters: DeadLetterTopic;
+  readonly chosen: readonly FailedRecord[];
+}
+
+/** Removes each letter from `open` once it is sent, so that a second try sends only the others. */
+async function replay(
+  letters: DeadLetterTopic,
+  open: Set<FailedRecord>,
+  isForAll: boolean,
+): Promise<void> {
+  const all = [...open];
+  const send = async (letter: FailedRecord): Promise<void> => {
+    const group = isForAll ? undefined : (letter.group ?? undefined);
+    await sharedProducer().send(originalOf(letter, letter.origin?.topic ?? "", { group }));
+    open.delete(letter);
+  };
+  letters.checkFinish(all);
+  for (let from = 0; from < all.length; from += STEP) {
+    const step = all.slice(from, from + STEP);
+    letters.checkFinish(step);
+    const outcomes = await Promise.allSettled(step.map(send));
+    // Letters that are stored get their marks even when others fail, so none is sent twice.
+    await letters.finish(step.filter((letter) => !open.has(letter)));
+    const failure = outcomes.find((outcome) => outcome.status === "rejected");
+    if (failure !== undefined) {
+      throw failure.reason;
+    }
+  }
+}
+
+export function LetterActions({
+  onDone,
+  ...choice
+}: Choice & { readonly onDone: () => void }): JSX.Element {
+  // The dialog keeps the letters that it has asked about, while the list behind it changes.
+  const [asked, setAsked] = useState<Choice & { readonly drops: boolean }>();
+  const { chosen, verb } = choice;
+  const withOrigin = chosen.filter(({ origin }) => origin !== undefined);
+  const close = (): void => {
+    setAsked(undefined);
+    onDone();
+  };
+  const Confirmation = asked?.drops ? DropDialog : ReplayDialog;
+  return (
+    <div class="actions">
+      <Button
+        icon="again"
+        look="main"
+        disabled={withOrigin.length === 0}
+        onClick={() => setAsked({ ...choice, chosen: withOrigin, drops: false })}
+      >
+        {verb} {count(withOrigin.length)}…
+      </Button>
+      <Button disabled={chosen.length === 0} onClick={() => setAsked({ ...choice, drops: true })}>
+        Drop {count(chosen.length)}…
+      </Button>
+      {asked && <Confirmation {...asked} onClose={close} />}
+    </div>
+  );
+}
+
+function ReplayDialog({
+  chosen,
+  letters,
+  onClose,
+  verb,
+}: Choice & { readonly onClose: () => void }): JSX.Element {
+  const [isForAll, setForAll] = useState(false);
+  const [open] = useState(() => new Set(chosen));
+  const groups = [...new Set(chosen.flatMap(({ group }) => group ?? []))];
+  const withoutGroup = chosen.filter(({ group }) => group === null).length;
+  const records = plural(chosen.length, "record");
+  const submit = async (): Promise<void> => {
+    await replay(letters, open, isForAll);
+    notify(`${records} went back to the source topic.`);
+    onClose();
+  };
+  return (
+    <Dialog title={`${verb} ${records}`} onClose={onClose}>
+      <Form action={verb} onSubmit={submit}>
+        <p>
+          Each record goes back to its topic,{" "}
+          {isForAll || groups.length === 0
+            ? "for every group that reads it."
+            : `for the group that failed: ${groups.join(", ")}. Kafka's clients and consumers without a group get it too.`}
+        </p>
+        {groups.length > 0 && withoutGroup > 0 && (
+          <p>Every group gets the {plural(withoutGroup, "record")} that failed without a group.</p>
+        )}
+        {groups.length > 0 && (
+          <label class="check">
+            <input type="checkbox" checked={isForAll} onChange={() => setForAll(!isForAll)} />
+            Also for the groups that have succeeded
+          </label>
+        )}
+      </Form>
+    </Dialog>
+  );
+}
+
+function DropDialog({
+  chosen,
+  letters,
+  onClose,
+}: Choice & { readonly onClose: () => void }): JSX.Element {
+  const records = plural(chosen.length, "record");
+  const submit = async (): Promise<void> => {
+    await letters.finish(chosen);
+    notify(`${records} dropped.`);
+    onClose();
+  };
+  return (
+    <Dialog title={`Drop ${records}`} onClose={onClose}>
+      <Form action="Drop" look="danger" onSubmit={submit}>
+        <p>The dead letters leave this list, and no group gets their records again.</p>
+      </Form>
+    </Dialog>
+  );
+}
