@@ -49,6 +49,7 @@ const guides = [
   "tracing",
   "administration",
   "coming-from-kafkajs",
+  "coming-from-bullmq",
 ];
 const pages = ["../README.md", ...guides.map((name) => `../../../docs/${name}.md`)];
 const examples = pages.flatMap(examplesIn);

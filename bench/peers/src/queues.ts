@@ -1,6 +1,7 @@
 // npm run bench:peers -- --queues [--rounds 3] [--jobs 50000] [--concurrency 100] [--only NAME] [--json]
 //
-// A job queue beside BullMQ. Both servers sync every write. One process holds the producer and the
+// A job queue beside BullMQ. Both servers sync every write, and each job has an id.
+// One process holds the producer and the
 // workers, as in an application, and its CPU time is counted beside the server's.
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

@@ -1,5 +1,6 @@
 // The operations of a job queue, in the words of Millrace and of BullMQ.
 
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Queue, Worker } from "bullmq";
 import { Millrace } from "millrace";
@@ -26,7 +27,7 @@ async function millrace(address: string): Promise<JobQueue> {
   const [admin, producer] = [client.admin(), client.producer()];
   await admin.createTopic(NAME, { partitions: 1 });
   return {
-    send: (value) => producer.send({ topic: NAME, value }),
+    send: (value) => producer.send({ topic: NAME, value, recordId: randomUUID() }),
     async work(handler, concurrency) {
       const worker = client.consumer({ group: NAME, topics: NAME, mode: "queue" });
       await worker.ready();
@@ -48,7 +49,7 @@ async function bullmq(address: string): Promise<JobQueue> {
   const queue = new Queue(NAME, { connection, defaultJobOptions: { removeOnComplete: true } });
   await queue.waitUntilReady();
   return {
-    send: (payload) => queue.add(NAME, payload),
+    send: (payload) => queue.add(NAME, payload, { jobId: randomUUID() }),
     async work(handler, concurrency) {
       const worker = new Worker(NAME, async () => void (await handler()), {
         connection,
