@@ -24,6 +24,7 @@ const packages = [
   "client-schemas",
   "broker",
   "streams",
+  "nestjs",
   "dashboard",
   "cli",
   "testing",

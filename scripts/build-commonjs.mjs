@@ -19,7 +19,7 @@ const licences = new Map();
 
 /**
  * Returns whether an import stays a `require()`. Jest cannot require a dependency that has only ES
- * modules, so the output holds a copy of it.
+ * modules, so the output holds a copy of it. A peer dependency must stay the user's own.
  * @param {string} id
  */
 function isExternal(id) {
@@ -31,7 +31,7 @@ function isExternal(id) {
   }
   const file = require.resolve(id);
   const [folder, name] = /^.*node_modules[/]((?:@[^/]+[/])?[^/]+)/.exec(file);
-  if (!isModule(file)) {
+  if (!isModule(file) || name in peerDependencies) {
     return true;
   }
   licences.set(name, licenceOf(folder));
@@ -65,7 +65,7 @@ function entriesOf(exported, ending) {
 /** @param {string[]} names */
 const inputOf = (names) => Object.fromEntries(names.map((name) => [name, `./dist/${name}.js`]));
 
-const { exports, sideEffects } = manifestOf(".");
+const { exports, peerDependencies = {}, sideEffects } = manifestOf(".");
 /** These files stay outside the ES bundle, because the order of their imports matters. */
 const separate = Array.isArray(sideEffects) ? sideEffects.map((file) => resolve(file)) : [];
 const entries = entriesOf(exports, ".cjs");

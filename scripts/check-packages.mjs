@@ -162,6 +162,7 @@ const serverOnly = new Set([
   "@millrace/cli",
   "@millrace/testing",
   "@millrace/streams",
+  "@millrace/nestjs",
 ]);
 let failures = 0;
 try {

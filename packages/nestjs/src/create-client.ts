@@ -1,0 +1,16 @@
+import { Logger } from "@nestjs/common";
+import { type Duration, Millrace, type MillraceOptions } from "millrace";
+
+/** The options of `new Millrace()`. The default `logger` is NestJS'. */
+export type ClientOptions = Partial<MillraceOptions<Duration>>;
+
+export const logger: Logger = new Logger("Millrace");
+
+export function createClient(options: ClientOptions): Millrace {
+  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+    throw new TypeError(
+      'Millrace needs an object of options, such as { bootstrap: "ws://HOST:9092" }',
+    );
+  }
+  return new Millrace({ logger, ...options });
+}

@@ -1,0 +1,63 @@
+// The decorators only mark methods. `Handlers` finds the marks, and runs the consumers.
+
+import { SetMetadata } from "@nestjs/common";
+import type {
+  Consumer,
+  ConsumerOptions,
+  Duration,
+  Millrace,
+  QueueConsumerOptions,
+  QueueRunOptions,
+  RunOptions,
+} from "millrace";
+
+/** The options of `client.consumer()`, which must name a group. */
+export type GroupHandlerOptions = ConsumerOptions<Duration> & { readonly group: string };
+/** The options of `client.consumer()` for a queue. */
+export type QueueHandlerOptions = Omit<QueueConsumerOptions<Duration>, "mode">;
+
+export type Method = (...args: unknown[]) => unknown;
+
+export interface Started {
+  readonly consumer: Pick<Consumer, "close" | "health">;
+  readonly running: Promise<void>;
+}
+
+export type StartHandler = (client: Millrace, method: Method) => Started;
+
+const HANDLERS = "millrace:handlers";
+
+/** Returns one function for each of the method's decorators. */
+export const startsOf = (method: object): readonly StartHandler[] =>
+  Reflect.getMetadata(HANDLERS, method) ?? [];
+
+const mark =
+  (start: StartHandler): MethodDecorator =>
+  (target, name, descriptor) =>
+    SetMetadata(HANDLERS, [...startsOf(descriptor.value as object), start])(
+      target,
+      name,
+      descriptor,
+    );
+
+/** Runs the method as the handler of a consumer group, as `client.consumer(options).run(method, run)` does. */
+export function GroupHandler(
+  options: GroupHandlerOptions,
+  run?: RunOptions<Duration>,
+): MethodDecorator {
+  return mark((client, method) => {
+    const consumer = client.consumer(options);
+    return { consumer, running: consumer.run(method, run) };
+  });
+}
+
+/** Runs the method as a worker of a queue. */
+export function QueueHandler(
+  options: QueueHandlerOptions,
+  run?: QueueRunOptions<Duration>,
+): MethodDecorator {
+  return mark((client, method) => {
+    const consumer = client.consumer({ ...options, mode: "queue" });
+    return { consumer, running: consumer.run(method, run) };
+  });
+}

@@ -1,0 +1,14 @@
+/**
+ * Millrace for NestJS: the module, the decorators of handlers, and the health indicator.
+ * @packageDocumentation
+ */
+
+export type { ClientOptions } from "./create-client.js";
+export {
+  GroupHandler,
+  type GroupHandlerOptions,
+  QueueHandler,
+  type QueueHandlerOptions,
+} from "./decorators.js";
+export { type HealthOptions, type HealthResult, MillraceHealth } from "./millrace-health.js";
+export { MillraceModule, type MillraceModuleAsyncOptions } from "./millrace-module.js";

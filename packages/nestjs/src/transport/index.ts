@@ -1,0 +1,8 @@
+/**
+ * A transport for NestJS' microservices. Its records have the form of NestJS' Kafka transport, so
+ * services can move one by one.
+ * @packageDocumentation
+ */
+export { MillraceClientProxy } from "./client-proxy.js";
+export { MillraceContext } from "./context.js";
+export { MillraceTransport, type MillraceTransportOptions } from "./transport.js";
