@@ -1,4 +1,4 @@
-// npm run first-five-minutes [-- git | tarballs]
+// npm run first-five-minutes [-- git | tarballs | all-in-one]
 //
 // Installs Millrace as docs/install.md says, each way in an empty folder, and uses what was installed.
 // A broker takes the 200,000 flights of the demo through the SDK, is killed with `kill -9`, and returns
@@ -7,7 +7,16 @@
 // Needs a Chromium (`npm run test:browser` installs one).
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { launchChromium } from "../tests/dist/browser/chromium.js";
@@ -17,6 +26,7 @@ import { Shell } from "./newcomer/shell.js";
 import { packInto, root } from "./packing.js";
 
 const FLIGHTS = join(root, "node_modules/vega-datasets/data/flights-200k.json");
+const SDK_BYTES_MAX = 5_000_000;
 const MILLRACE = "npx --no-install millrace";
 const work = mkdtempSync(join(tmpdir(), "millrace-newcomer-"));
 
@@ -31,12 +41,23 @@ const ways = {
   tarballs: {
     install: 'npm install "$CLONE"/tarballs/*.tgz',
     testing: "@millrace/testing",
-    clone: () => {
-      packInto(join(work, "clone"));
-      return join(work, "clone");
-    },
+    clone: packed,
+  },
+  "all-in-one": {
+    install: 'npm install "$CLONE/deploy/millrace.tgz"',
+    testing: "millrace/testing",
+    clone: packed,
   },
 };
+
+/** Returns the folder with the tarballs, which the first call writes. */
+function packed() {
+  const clone = join(work, "clone");
+  if (!existsSync(clone)) {
+    packInto(clone);
+  }
+  return clone;
+}
 
 /**
  * Runs a step, checks its output, and prints how long it took.
@@ -151,10 +172,26 @@ async function useTools(shell, url) {
   }
 }
 
+/** Reads the flights with the SDK's own tarball. @param {string} url the broker's */
+async function useSdkAlone(url) {
+  const folder = mkdtempSync(join(work, "sdk-"));
+  writePrograms(folder, ways.tarballs);
+  const shell = new Shell(folder, { CLONE: packed(), FLIGHTS, MILLRACE_BOOTSTRAP: url });
+  await type(shell, 'npm install "$CLONE/deploy/millrace-sdk.tgz"');
+  const bytes = readdirSync(join(folder, "node_modules"), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .reduce((sum, { name, parentPath }) => sum + statSync(join(parentPath, name)).size, 0);
+  assert(bytes <= SDK_BYTES_MAX, `the SDK alone installs ${bytes} bytes`);
+  await type(shell, 'node flights.mjs check "$FLIGHTS"', "200000 flights read");
+}
+
 /** @param {string} name */
 async function follow(name) {
   const way = ways[name];
-  assert(way !== undefined, `cannot install from "${name}": name git or tarballs`);
+  assert(
+    way !== undefined,
+    `cannot install from "${name}": name one of ${Object.keys(ways).join(", ")}`,
+  );
   console.log(`\nFrom ${name}, in an empty folder:`);
   const folder = join(work, name);
   mkdirSync(folder);
@@ -167,6 +204,7 @@ async function follow(name) {
     assertRealCopies(folder);
     await useBroker(shell, port);
     await useTools(shell, url);
+    await useSdkAlone(url);
   } finally {
     await shell.interruptAll();
   }

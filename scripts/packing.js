@@ -1,5 +1,5 @@
-// Turns the built packages into what users install: one tarball for each package, and the
-// all-in-one package (see bundle/README.md).
+// Turns the built packages into what users install: one tarball for each package, the SDK alone,
+// and the all-in-one package (see bundle/README.md).
 
 import { execFileSync } from "node:child_process";
 import {
@@ -15,9 +15,13 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { copyReached, reachedFiles, withModules } from "./embedded-packages.js";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
+const SDK = "millrace";
+
+/** @typedef {import("./embedded-packages.js").Built} Built */
 /** @typedef {{ name: string, filename: string, files: { path: string }[] }} Packed */
 
 /**
@@ -71,35 +75,81 @@ function packSeparately(folder) {
   return packWorkspaces(["--pack-destination", folder]);
 }
 
+/** @param {Packed[]} packages @returns {Map<string, Built>} */
+function builtPackages(packages) {
+  const folders = packageFolders();
+  return new Map(
+    packages.map(({ name, files }) => {
+      const folder = folders.get(name);
+      return [
+        name,
+        { folder, manifest: manifestOf(folder), files: new Set(files.map(({ path }) => path)) },
+      ];
+    }),
+  );
+}
+
 /**
- * Copies the published files of every package into `bundle/node_modules`.
+ * Copies the packages into `bundle/node_modules`.
  * @param {string} bundle the path of a `bundle` folder
  * @param {Packed[]} packages
  */
 export function fillBundle(bundle, packages = packWorkspaces(["--dry-run"])) {
-  const folders = packageFolders();
+  const built = builtPackages(packages);
+  // Only browsers' bundlers use the separate files, and they load only the SDK.
+  const ofSdk = reachedFiles(built, [SDK]);
+  for (const [name, each] of built) {
+    built.set(name, ofSdk.has(name) ? each : withModules(each, ".mjs"));
+  }
   rmSync(join(bundle, "node_modules"), { recursive: true, force: true });
-  for (const { name, files } of packages) {
-    for (const { path } of files) {
-      cpSync(join(folders.get(name), path), join(bundle, "node_modules", name, path));
-    }
+  for (const [name, files] of reachedFiles(built, built.keys())) {
+    copyReached(built.get(name), files, join(bundle, "node_modules", name));
   }
 }
 
 /**
- * Writes the all-in-one package, with the same files as a git URL installs.
- * @param {string} tarball the path to write
- * @param {Packed[]} packages the result of `packSeparately`
+ * Fills a folder with the all-in-one package, which has the same files as a git URL installs.
+ * @param {string} staging @param {Packed[]} packages
  */
-function packAllInOne(tarball, packages) {
+function stageAllInOne(staging, packages) {
+  for (const name of ["bundle", "LICENSE", "README.md"]) {
+    cpSync(join(root, name), join(staging, name), { recursive: true });
+  }
+  const { scripts: _, workspaces: __, devDependencies: ___, ...manifest } = manifestOf(root);
+  writeFileSync(join(staging, "package.json"), JSON.stringify(manifest, null, 2));
+  fillBundle(join(staging, "bundle"), packages);
+}
+
+/**
+ * Fills a folder with the SDK, and with its own packages inside it.
+ * @param {string} staging @param {Packed[]} packages
+ */
+function stageSdk(staging, packages) {
+  const built = builtPackages(packages);
+  for (const [name, each] of built) {
+    built.set(name, withModules(each, ".js"));
+  }
+  const reached = reachedFiles(built, [SDK]);
+  for (const [name, files] of reached) {
+    copyReached(
+      built.get(name),
+      files,
+      name === SDK ? staging : join(staging, "dist/node_modules", name),
+    );
+  }
+  const thirdParty = [...reached.keys()]
+    .flatMap((name) => Object.entries(built.get(name).manifest.dependencies ?? {}))
+    .filter(([name]) => !built.has(name));
+  const { scripts: _, devDependencies: __, ...manifest } = built.get(SDK).manifest;
+  manifest.dependencies = Object.fromEntries(thirdParty);
+  writeFileSync(join(staging, "package.json"), JSON.stringify(manifest, null, 2));
+}
+
+/** @param {string} tarball the path to write @param {(staging: string) => void} fill */
+function packStaged(tarball, fill) {
   const staging = mkdtempSync(join(tmpdir(), "millrace-pack-"));
   try {
-    for (const name of ["bundle", "LICENSE", "README.md"]) {
-      cpSync(join(root, name), join(staging, name), { recursive: true });
-    }
-    const { scripts: _, workspaces: __, devDependencies: ___, ...manifest } = manifestOf(root);
-    writeFileSync(join(staging, "package.json"), JSON.stringify(manifest, null, 2));
-    fillBundle(join(staging, "bundle"), packages);
+    fill(staging);
     const [{ filename }] = npmPack(staging, []);
     mkdirSync(dirname(tarball), { recursive: true });
     copyFileSync(join(staging, filename), tarball);
@@ -109,7 +159,7 @@ function packAllInOne(tarball, packages) {
 }
 
 /**
- * Writes `tarballs/*.tgz` and `deploy/millrace.tgz` below a folder, and removes older tarballs.
+ * Writes `tarballs/*.tgz` and `deploy/*.tgz` below a folder, and removes older tarballs.
  * @param {string} folder
  * @returns {number} the number of separate packages
  */
@@ -118,6 +168,7 @@ export function packInto(folder) {
   rmSync(tarballs, { recursive: true, force: true });
   mkdirSync(tarballs, { recursive: true });
   const packages = packSeparately(tarballs);
-  packAllInOne(join(folder, "deploy", "millrace.tgz"), packages);
+  packStaged(join(folder, "deploy/millrace.tgz"), (staging) => stageAllInOne(staging, packages));
+  packStaged(join(folder, "deploy/millrace-sdk.tgz"), (staging) => stageSdk(staging, packages));
   return packages.length;
 }

@@ -13,6 +13,7 @@ const project = localPrefix ?? "";
 const isInClone = existsSync(project) && realpathSync(project) === realpathSync(root);
 
 if (!isInClone || command === "pack") {
+  console.error("millrace: building from source, which takes a minute or two");
   execFileSync(process.execPath, [join(root, "scripts", "setup.mjs"), "--packages-only"], {
     env: environment,
     stdio: ["ignore", 2, 2],

@@ -1,0 +1,102 @@
+// Copies built packages into another package, without the modules and declarations that no import
+// can reach from there.
+
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join, posix } from "node:path";
+import { minifySync } from "rolldown/utils";
+
+/** @typedef {{ folder: string, manifest: Record<string, any>, files: Set<string> }} Built */
+
+const CODE = /\.([cm]?js|d\.c?ts)$/;
+const DECLARATIONS = /\.d\.c?ts$/;
+/** Any quoted relative path counts, because workers and child processes are started by path. */
+const RELATIVE = /["'`](\.\.?\/[\w./-]+)["'`]/g;
+const IMPORTED = /(?:from |import ?\(?|require\()"((?:@[\w-]+\/)?[\w-]+)(\/[\w./-]+)?"/g;
+
+/** @param {unknown} target of `exports` or `bin` @returns {string[]} its files, for all conditions */
+const targetsOf = (target) =>
+  typeof target === "string"
+    ? [posix.normalize(target)]
+    : Object.values(target ?? {}).flatMap(targetsOf);
+
+/**
+ * Returns the package with one form of ES modules: the bundles, or the separate files.
+ * @param {Built} built @param {".mjs" | ".js"} ending
+ * @returns {Built}
+ */
+export function withModules(built, ending) {
+  const exports = JSON.parse(JSON.stringify(built.manifest.exports), (_, target) => {
+    const other = typeof target === "string" && target.replace(/\.m?js$/, ending);
+    return other && built.files.has(posix.normalize(other)) ? other : target;
+  });
+  return { ...built, manifest: { ...built.manifest, exports } };
+}
+
+/**
+ * Follows the imports from all entries and commands of the packages `roots`.
+ * @param {Map<string, Built>} packages @param {Iterable<string>} roots
+ * @returns {Map<string, Set<string>>} the reached files, by package
+ */
+export function reachedFiles(packages, roots) {
+  const reached = new Map();
+  /** @param {string} name @param {string} path */
+  function visit(name, path) {
+    const { files, folder } = packages.get(name);
+    const seen = reached.get(name) ?? new Set();
+    if (seen.has(path) || !files.has(path) || !CODE.test(path)) {
+      return;
+    }
+    reached.set(name, seen.add(path));
+    const text = readFileSync(join(folder, path), "utf8");
+    for (const [, relative] of text.matchAll(RELATIVE)) {
+      const next = posix.join(posix.dirname(path), relative);
+      visit(name, DECLARATIONS.test(path) ? next.replace(/\.js$/, ".d.ts") : next);
+    }
+    for (const [, other, entry = ""] of text.matchAll(IMPORTED)) {
+      for (const target of targetsOf(packages.get(other)?.manifest.exports[`.${entry}`])) {
+        if (DECLARATIONS.test(target) === DECLARATIONS.test(path)) {
+          visit(other, target);
+        }
+      }
+    }
+  }
+  for (const name of roots) {
+    const { bin, exports } = packages.get(name).manifest;
+    for (const target of targetsOf([exports, bin])) {
+      visit(name, target);
+    }
+  }
+  return reached;
+}
+
+/**
+ * Removes a module's comments, which the declarations repeat. Names and lines stay readable.
+ * @param {string} file
+ */
+function removeComments(file) {
+  const text = readFileSync(file, "utf8");
+  // Licences and notes for bundlers must stay.
+  if (!/\/\*!|__PURE__|webpackIgnore|@vite-ignore/.test(text)) {
+    const options = { compress: false, mangle: false, codegen: { removeWhitespace: false } };
+    const { code, errors } = minifySync(file, text, options);
+    writeFileSync(file, errors.length === 0 ? code : text);
+  }
+}
+
+/**
+ * Copies the reached code of a package, and its other files except the protocol's test vectors.
+ * @param {Built} built @param {Set<string>} reached @param {string} destination
+ */
+export function copyReached({ files, folder, manifest }, reached, destination) {
+  for (const path of files) {
+    // The dashboard's scripts have compressed copies. The broker serves them, and imports none.
+    const isAsset = !CODE.test(path) || files.has(`${path}.gz`);
+    if (reached.has(path) || (isAsset && !path.startsWith("vectors/"))) {
+      cpSync(join(folder, path), join(destination, path));
+    }
+    if (reached.has(path) && /\.[cm]?js$/.test(path)) {
+      removeComments(join(destination, path));
+    }
+  }
+  writeFileSync(join(destination, "package.json"), JSON.stringify(manifest, null, 2));
+}
