@@ -20,7 +20,7 @@ import { basename, join } from "node:path";
 import ts from "typescript";
 import { followDockerfile } from "./newcomer/dockerfile.js";
 import { stepsOf } from "./newcomer/document.js";
-import { freePort, isServing } from "./newcomer/port.js";
+import { freePort, freePortRange, isServing } from "./newcomer/port.js";
 import { Shell } from "./newcomer/shell.js";
 import { packInto, root } from "./packing.js";
 
@@ -35,6 +35,7 @@ const readers = [
   ],
   ["packages/cli/README.md", "docs/switch-over.md", "docs/backups.md", "docs/tiered-storage.md"],
   ["docs/deployment.md"],
+  ["docs/tutorial.md"],
 ];
 
 /** Sections for a clone, for several machines or for a damaged disk, and those that take minutes. */
@@ -51,8 +52,8 @@ class Reader {
   #shell;
   #port;
   #programs = 0;
-  /** Free ports for the further brokers of a page, by the ports from 9101 on that it names. */
-  #otherPorts = new Map();
+  /** The free ports from this one on stand for 9100 to 9109, the further brokers of a page. */
+  #otherPorts;
 
   constructor(folder, port, clone) {
     this.#port = port;
@@ -64,16 +65,14 @@ class Reader {
   }
 
   async follow({ isEndless = false, kind, name, prints = [], text }) {
-    for (const [port] of text.matchAll(/\b910\d\b/g)) {
-      this.#otherPorts.set(port, this.#otherPorts.get(port) ?? (await freePort()));
-    }
+    this.#otherPorts ??= await freePortRange();
     // The broker of the page, and hosts that stand for any broker.
     const local = text
       .replace(/\b[\w.-]+\.example\b/g, "127.0.0.1")
       .replace('npm run --prefix "$CLONE" pack', "true")
       .replace("git+file://$CLONE", "$CLONE/deploy/millrace.tgz")
       .replace(/\b9092\b/g, this.#port)
-      .replace(/\b910\d\b/g, (port) => this.#otherPorts.get(port));
+      .replace(/\b910\d\b/g, (port) => this.#otherPorts + (port - 9100));
     if (kind === "file") {
       await this.#write(basename(name), local);
       return;
@@ -119,6 +118,9 @@ class Reader {
   }
 
   #type(command, isEndless) {
+    if (/\bmillrace cluster start\b/.test(command)) {
+      return this.#shell.start(`${command} --json`, (output) => output.includes('"listening"'));
+    }
     if (/\bmillrace(?:-server| start)\b/.test(command)) {
       const port = Number(/--port (\d+)/.exec(command)?.[1] ?? this.#port);
       return this.#shell.start(command, () => isServing(port));
