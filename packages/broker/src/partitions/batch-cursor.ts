@@ -118,6 +118,20 @@ export class BatchCursor {
     }
   }
 
+  /** Returns the number of offsets without a record, from `offset` to `end` or the end of one read. */
+  async countGaps(offset: Offset, end: Offset, isolation: Isolation): Promise<number> {
+    const first = await this.get(offset, isolation);
+    let countedTo = Math.min(first.header.lastOffset + 1, end);
+    let records = first.indexOf(countedTo) - first.indexOf(offset);
+    for (const { header } of this.#batches) {
+      if (header.baseOffset >= countedTo && header.lastOffset < end) {
+        countedTo = header.lastOffset + 1;
+        records += header.recordCount;
+      }
+    }
+    return countedTo - offset - records;
+  }
+
   /** Frees the memory if all of it lies before the offset. */
   dropBefore(offset: Offset): void {
     if ((this.#batches.at(-1)?.header.lastOffset ?? -1) < offset) {

@@ -11,12 +11,13 @@ import {
 import { jobClock } from "@millrace/runtime/internal";
 import { openRecords } from "../../coordinators/group-lags.js";
 import { BatchCursor } from "../../partitions/batch-cursor.js";
-import { COMMITTED, type Partition } from "../../partitions/partition.js";
+import { COMMITTED, type Isolation, type Partition } from "../../partitions/partition.js";
 import { wireErrorOf } from "../../util/wire-error.js";
 import { within } from "../../util/within.js";
 import type { QueueHolder } from "./queue-holder.js";
 import { windowOf } from "./queue-progress.js";
 import type { QueueDefaults } from "./queue-settings.js";
+import { QueueSettings } from "./queue-settings.js";
 import { QueueStore } from "./queue-store.js";
 import { lengthOf, type QueueWindow, UNFINISHED_MAX } from "./queue-window.js";
 import type { QueuePlace } from "./queues.js";
@@ -29,6 +30,7 @@ const LEADER_TIMEOUT_MS = 2_000;
 const DOWNLOAD_MS = 500;
 /** The most batches without records that the search for the oldest record passes. */
 const GAPS_MAX = 16;
+const COUNTED_BYTES = 512 * 1024;
 
 const nothing = {
   errorCode: 0,
@@ -106,11 +108,12 @@ async function describe(
   place: QueuePlace,
   partition: Partition,
 ): Promise<QueueFigures> {
-  const { window } = await currentState(broker, groupId, partition);
+  const { defaults, window } = await currentState(broker, groupId, partition);
   if (window === undefined) {
     return { ...nameOf(broker, place), ...nothing };
   }
   const { lockedCount, next, ranges, releasedCount, start } = window;
+  const isolation = new QueueSettings(groupId, broker).isolation(defaults);
   const nowMs = jobClock(broker.runtime.clock).monotonicMs();
   const delayed = ranges
     .filter(({ holder, untilMs }) => holder === undefined && untilMs > nowMs)
@@ -119,12 +122,31 @@ async function describe(
     ...nameOf(broker, place),
     ...nothing,
     startOffset: Math.max(start, partition.logStartOffset),
-    waiting: openRecords(partition, next).count + releasedCount - delayed,
+    waiting: (await countUndelivered(broker, partition, next, isolation)) + releasedCount - delayed,
     running: lockedCount,
     delayed,
     isFull: lockedCount + releasedCount >= UNFINISHED_MAX,
     oldestTimestamp: await oldestTimestamp(broker, partition, start),
   };
+}
+
+/**
+ * Dropped duplicates, transactions and compaction leave offsets without a job. Only a read shows
+ * them, so the count of a long or tiered backlog is an upper bound.
+ */
+async function countUndelivered(
+  { runtime }: QueueBroker,
+  partition: Partition,
+  next: number,
+  isolation: Isolation,
+): Promise<number> {
+  const { count, end, from } = openRecords(partition, next);
+  if (count === 0 || partition.wholeLog.isRemote(from)) {
+    return count;
+  }
+  const cursor = new BatchCursor(partition, runtime.compute, COUNTED_BYTES);
+  // The workers' own reads report a log that cannot be read.
+  return count - (await cursor.countGaps(from, end, isolation).catch(() => 0));
 }
 
 /** Returns the state in memory while members use it, and else the stored one. */
