@@ -7,17 +7,21 @@ import type { Random } from "@millrace/runtime";
 export interface BackoffOptions {
   /** Upper bound of the first delay. */
   readonly initialMs: number;
+  /** No delay is shorter. Default 0. */
+  readonly minMs?: number;
   readonly maxMs: number;
   readonly random: Random;
 }
 
 export class Backoff {
   readonly #initialMs: number;
+  readonly #minMs: number;
   readonly #maxMs: number;
   readonly #random: Random;
 
   constructor(options: BackoffOptions) {
     this.#initialMs = options.initialMs;
+    this.#minMs = options.minMs ?? 0;
     this.#maxMs = options.maxMs;
     this.#random = options.random;
   }
@@ -30,6 +34,6 @@ export class Backoff {
     // 2^52 times anything is beyond every cap; a larger exponent would only reach Infinity.
     const uncappedMs = this.#initialMs * 2 ** Math.min(attempt, 52);
     const capMs = Math.min(this.#maxMs, uncappedMs);
-    return capMs / 2 + (capMs / 2) * this.#random.float();
+    return Math.max(this.#minMs, capMs / 2 + (capMs / 2) * this.#random.float());
   }
 }

@@ -169,3 +169,25 @@ it("refuses bad input", async () => {
     client.consumer({ group: topic, topics: topic, mode: "queue", priority: true }),
   ).toThrow("priority");
 });
+
+it("counts neither dropped duplicates nor the markers of transactions as waiting", async () => {
+  await join();
+  await send("a", "a", "b");
+  await send("a", "b");
+  await client.transaction((tx) => tx.send({ topic, value: "c" }));
+  await send("b", "d");
+  await expect.poll(() => queues.jobs(topic, { state: "waiting" })).toHaveLength(4);
+  expect(await client.admin().describeQueue(topic)).toMatchObject([{ waiting: 4 }]);
+});
+
+it("waits for a backoffMs that exceeds the default backoffMaxMs", async () => {
+  const sentMs = Date.now();
+  await send("a", "b", "c");
+  const retry = { attempts: 2, backoffMs: 600_000 };
+  void (await join()).run(() => Promise.reject(new Error("later")), { retry });
+  const retrying = () => queues.jobs(topic, { state: "retrying" });
+  await expect.poll(retrying).toHaveLength(3);
+  for (const { retryAt } of await retrying()) {
+    expect(retryAt).toBeGreaterThan(sentMs + 599_000);
+  }
+});

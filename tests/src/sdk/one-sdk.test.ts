@@ -145,6 +145,7 @@ describe("every reader", () => {
       for (const reader of [plain, group, queue, table]) {
         expect(reader.health().partitions).toMatchObject([{ state: "stalled", code: gone.code }]);
       }
+      expect(app.health().stalledMs).toBeGreaterThan(10_000);
       await Promise.all([group.close(), queue.close()]);
       expect(await ends).toMatchObject([
         { reason: gone },

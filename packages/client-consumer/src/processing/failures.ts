@@ -13,6 +13,7 @@ export const attemptBackoff = ({ backoffMaxMs, backoffMs }: Retry, random: Rando
   new Backoff({
     // The delay before an attempt is half of it at least.
     initialMs: 2 * backoffMs,
+    minMs: backoffMs,
     maxMs: Math.max(backoffMs, backoffMaxMs),
     random,
   });

@@ -95,7 +95,7 @@ export class Streams implements AsyncDisposable {
   #isPaused = false;
   #worker: Worker | undefined;
   #warnings: Warnings | undefined;
-  #error: string | null = null;
+  #failure: { readonly message: string; readonly atMs: number } | undefined;
 
   /** @throws MillraceError `INVALID_CONFIG_VALUE` */
   constructor(options: StreamsOptions<Duration>) {
@@ -280,7 +280,7 @@ export class Streams implements AsyncDisposable {
     const warnings = new Warnings(name, client.runtime.logger);
     this.#clock = client.runtime.clock;
     this.#warnings = warnings;
-    this.#error = null;
+    this.#failure = undefined;
     try {
       const deployment = await persist(
         client.runtime,
@@ -303,7 +303,8 @@ export class Streams implements AsyncDisposable {
         await this.#worker.run(signal);
       }
     } catch (error) {
-      this.#error = error instanceof Error ? error.message : String(error);
+      const message = error instanceof Error ? error.message : String(error);
+      this.#failure = { message, atMs: client.runtime.clock.monotonicMs() };
       const deletion = [error, Object(error).cause].find(isTopicGone);
       if (deletion !== undefined && this.#worker !== undefined) {
         this.#events?.tell("topicDeleted", deletion);
@@ -319,11 +320,12 @@ export class Streams implements AsyncDisposable {
     const tasks = this.#worker?.tasks ?? [];
     const working = tasks.some(({ state }) => state === "restoring") ? "restoring" : "running";
     const waiting = this.#running === undefined ? "stopped" : "starting";
+    const nowMs = this.#clock?.monotonicMs() ?? 0;
     return {
       state: this.#worker === undefined ? waiting : working,
       isPaused: this.#isPaused,
-      stalledMs: this.#worker?.stalledMs ?? 0,
-      error: this.#error,
+      stalledMs: this.#worker?.stalledMs ?? Math.ceil(nowMs - (this.#failure?.atMs ?? nowMs)),
+      error: this.#failure?.message ?? null,
       warnings: this.#warnings?.texts ?? [],
       ...this.#counters,
       tasks,

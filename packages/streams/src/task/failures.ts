@@ -57,7 +57,12 @@ export class Failures {
     this.#config = config;
     this.#runtime = runtime;
     this.#onFailed = onFailed;
-    this.#backoff = new Backoff({ initialMs, maxMs, random: runtime.random });
+    this.#backoff = new Backoff({
+      initialMs,
+      minMs: Math.min(initialMs, maxMs),
+      maxMs,
+      random: runtime.random,
+    });
   }
 
   /**
