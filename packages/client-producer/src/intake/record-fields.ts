@@ -26,7 +26,7 @@ const fieldsOfReadRecords: ReadonlySet<string> = new Set(["attempt", "offset", "
 const ofWorker = "the worker sets that: run(handler, { retry: { attempts, backoffMs } })";
 const ofRetention = "a record stays for its topic's retention.ms";
 const ofRecordId = "an id is a field of the record: send({ topic, value, recordId })";
-const noPriorities = "there are no priorities; use one topic for each";
+const noPriorities = "use one topic for each priority, and give the worker priority: true";
 
 /** The job options of BullMQ, each with the advice what to do instead. */
 export const jobHabits: Readonly<Record<string, string>> = {

@@ -104,7 +104,7 @@ export function schedulesUpsertCommand(context: CommandContext): Command {
     .action((id: string, options: UpsertOptions) => upsert(context, id, options));
   addClientOptions(command, context);
   return addExamples(command, [
-    "millrace schedules upsert digest --topic emails --cron '0 8 * * 1' --time-zone Europe/Berlin",
+    "millrace schedules upsert digest --topic emails --cron '0 8 * * 1'",
     "millrace schedules upsert sweep --topic chores --every 15m --value carts",
   ]);
 }

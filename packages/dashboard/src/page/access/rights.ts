@@ -15,7 +15,7 @@ export const operationsOn: Readonly<Record<AclResourceType, readonly AclOperatio
     "alterConfigs",
     "all",
   ],
-  group: ["read", "describe", "delete", "all"],
+  group: ["read", "describe", "delete", "describeConfigs", "alterConfigs", "all"],
   transactionalId: ["write", "describe", "all"],
   subject: ["read", "write", "describe", "delete", "alterConfigs", "all"],
   cluster: ["describe", "alter", "create", "describeConfigs", "alterConfigs", "all"],
