@@ -32,7 +32,7 @@ afterEach(async () => {
 });
 
 /** Returns a class whose decorated method `handle` calls `work`. */
-function classWith(decorators, work = () => {}) {
+function classWith(decorators, work: (...args) => unknown = () => {}) {
   class Service {
     handle(...args) {
       return work(...args);
