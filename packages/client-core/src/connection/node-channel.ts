@@ -318,7 +318,7 @@ function refusalOf(
     const feature =
       lacking === "findRecord"
         ? "record ids: upgrade all brokers"
-        : `${lacking} as this client speaks it`;
+        : `${lacking} as this client speaks it: upgrade all brokers`;
     return new MillraceError(
       "UNSUPPORTED_VERSION",
       `${connection.url} does not support ${feature}`,
