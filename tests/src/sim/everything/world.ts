@@ -206,7 +206,10 @@ export class World {
     const topic = subject.replace(/-\d+$/, "");
     const isReset = topic.startsWith(`${COUNTS}.`) && this.#counts.resetAtMs > 0;
     if (["trimmed", "deleted", "recreated"].includes(cause) && (topic === EVENTS || isReset)) {
-      await this.clusters.standby.admin.deleteTopics([topic]);
+      const { admin } = this.clusters.standby;
+      // A reset has replaced all topics of the application, and the mirror names them one by one.
+      const all = isReset ? (await admin.listTopics()).map(({ name }) => name) : [];
+      await admin.deleteTopics(isReset ? all.filter((it) => it.startsWith(`${COUNTS}.`)) : [topic]);
     }
   }
 }
