@@ -280,7 +280,10 @@ export class MirrorAdmin {
     const given = readCallOptions(this.#context(), options, reverseOptions);
     const change = { ...connectionOf(given), action: "reverse", address: given.from } as const;
     await this.#change(name, given, change);
-    const mirror = await this.#waitWhile(name, given, ({ state }) => state === "reversing");
+    // A broker that cannot reach the controller may still describe the state before the reversal.
+    const mirror = await this.#waitWhile(name, given, ({ state }) =>
+      ["promoted", "blocked", "reversing"].includes(state),
+    );
     if (mirror === undefined) {
       throw new MillraceError("RESOURCE_NOT_FOUND", `the mirror ${name} was deleted meanwhile`);
     }

@@ -117,7 +117,7 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
       (isAway ? demandSoon : demand)("The cluster heals", false, `the reversal fails: ${error}`);
     });
   await storms.during(() => checker.eventually(reverse));
-  const { topics } = await old.mirror(() => true);
+  const { topics } = await old.mirror(({ state }) => state === "running");
   for (const { lostRecords, lostTopic, name } of topics) {
     const isLossless = fork.safeBeforeMs === Infinity;
     demand(fork.guarantee, !isLossless || lostRecords === 0, `${name} lost ${lostRecords} records`);
