@@ -1,9 +1,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { nodeFileSystem } from "./node-file-system.js";
+import { probeSocket } from "./unix-socket.js";
 
 let root = "";
 const children: ChildProcess[] = [];
@@ -81,6 +83,14 @@ describe.runIf(process.platform !== "win32")("the lock on a directory", () => {
     const work = nodeFileSystem.lockDirectory(`${root}/../${root.split("/").at(-1)}`);
     await expect(work).rejects.toMatchObject({ code: "LOCKED" });
     await lock.release();
+  });
+
+  it("does not count a contender that withdraws during a probe's connection", async () => {
+    const server = createServer().listen(`${root}/socket`);
+    await once(server, "listening");
+    const probe = probeSocket(`${root}/socket`, 60_000);
+    server.close();
+    expect(await probe).toBe("gone");
   });
 
   it("goes to exactly one of many, over a dead socket, again and again", async () => {

@@ -71,7 +71,8 @@ export function probeSocket(path: string, answerTimeoutMs: number): Promise<Prob
       if (errno === "ECONNREFUSED" || errno === "ENOTSOCK") {
         finish("dead");
       } else {
-        finish(errno === "ENOENT" || isConnected ? "gone" : "alive");
+        // A listener that closes resets the connections that it has not accepted yet.
+        finish(errno === "ENOENT" || errno === "ECONNRESET" || isConnected ? "gone" : "alive");
       }
     });
   });
