@@ -50,7 +50,7 @@ export function judgeRecords(
   return { holder, losers };
 }
 
-/** Of the schedules with one id and one topic, the newest stays. */
+/** The newest of the schedules with one id and one topic stays. */
 export function judgeSchedules(entries: readonly EntryHead[]): Verdict {
   const isReplaced = ({ offset, topicId }: EntryHead): boolean =>
     entries.some((other) => other.topicId === topicId && other.offset > offset);

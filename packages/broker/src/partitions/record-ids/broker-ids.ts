@@ -1,4 +1,4 @@
-// What the partitions of a broker share for record ids: the hash function, the budget and the counts.
+// The hash function, the budget and the counts of record ids, which a broker's partitions share.
 
 import type { ClusterMetadata } from "@millrace/controller";
 import { MillraceError } from "@millrace/protocol";
