@@ -36,6 +36,7 @@ const BACKUPS = 8;
 const TIERING = 9;
 const ONE_HISTORY = 10;
 export const JOBS_VERSION = 11;
+export const OPERATIONS_VERSION = 12;
 
 const SCHEMA_VALIDATION_KEY = /^confluent\.(key|value)\.schema\.validation$/;
 

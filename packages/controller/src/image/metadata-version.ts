@@ -22,10 +22,11 @@ export const METADATA_VERSION_FEATURE = "metadata.version";
  * 8: backups in object storage. 9: tiered topics.
  * 10: one history through restores and switch-overs, and topics that enforce their schemas.
  * 11: record ids, schedules, and the pause and rate limit of queues.
+ * 12: cluster settings, the balancer, and sealed passwords of mirrors.
  *
  * Stored data can raise the version, too (required-version.ts). A single node at 4 has no voters.
  */
-export const NEWEST_KNOWN = 11;
+export const NEWEST_KNOWN = 12;
 /**
  * The version assumed for a broker that reports none; releases that know 3 are the first to report
  * it.
