@@ -1,5 +1,5 @@
 // npm run bench:peers -- --sustained [--rounds 1] [--seconds 30] [--brokers 1,3] [--only millrace,kafka]
-//   [--rates 0,5000,500] [--against CHECKOUT] [--json]
+//   [--rates 0,5000,500] [--partitions 48] [--against CHECKOUT] [--json]
 //
 // The shape of a service: keyed records of 1 KiB over 48 partitions, acks=all, with a producer and a group member at once.
 // Each server is warmed up until its rate stops rising, and then runs saturated, and paced at two rates.
@@ -39,20 +39,22 @@ const contenders: readonly Contender[] = [
   { name: "nats", server: "nats", durability: "default", load: "nats" },
 ];
 
-const shape = { topic: "orders", partitions: 48, recordBytes: 1024, keys: 100_000, window: 20_000 };
+const shape = { topic: "orders", recordBytes: 1024, keys: 100_000, window: 20_000 };
 /** A JVM's rate can rest on a plateau while its compiler is busy. */
 const LEAST_WARM_UP_SECONDS = { java: 60, other: 30 };
-const PACED_WARM_UP_SECONDS = 5;
+/** Small batches take other paths than a saturated warm-up, and those need compiling too. */
+const PACED_WARM_UP_SECONDS = { first: 15, later: 2 };
 const BARE_DISK_SECONDS = 5;
 
 const { values } = parseArgs({
   options: {
     sustained: { type: "boolean" },
+    partitions: { type: "string", default: "48" },
     rounds: { type: "string", default: "1" },
     seconds: { type: "string", default: "30" },
     brokers: { type: "string", default: "1,3" },
     only: { type: "string", default: contenders.map(({ name }) => name).join() },
-    /** 0 stands for saturation. */
+    /** 0 stands for saturation. A repeated rate is reported with its range. */
     rates: { type: "string", default: "0,5000,500" },
     /** Each Millrace contender takes turns with the same of this checkout. */
     against: { type: "string" },
@@ -91,11 +93,11 @@ async function warmUp(load: LoadProcess, leastSeconds: number): Promise<void> {
 async function measureStretch(
   load: LoadProcess,
   pids: readonly number[],
-  rate: number,
+  { rate, warmUpSeconds }: { readonly rate: number; readonly warmUpSeconds: number },
 ): Promise<Record<string, number>> {
   if (rate > 0) {
     spawnSync("sync");
-    await load.run({ rate, seconds: values.quick ? 1 : PACED_WARM_UP_SECONDS });
+    await load.run({ rate, seconds: values.quick ? 1 : warmUpSeconds });
   }
   // Bytes count for the stretch that wrote them, whenever they reach the disk.
   spawnSync("sync");
@@ -131,6 +133,7 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
       : [process.execPath, join(builtDirectory, "sustained", `${contender.load}.js`)],
     {
       ...shape,
+      partitions: Number(values.partitions),
       address: isJava ? server.address.replace("ws://", "") : server.address,
       replicas: brokers,
       root,
@@ -139,9 +142,12 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
   );
   try {
     await warmUp(load, LEAST_WARM_UP_SECONDS[isJava ? "java" : "other"]);
-    for (const rate of values.rates.split(",").map(Number)) {
+    const rates = values.rates.split(",").map(Number);
+    const firstPaced = rates.findIndex((rate) => rate > 0);
+    for (const [index, rate] of rates.entries()) {
+      const warmUpSeconds = PACED_WARM_UP_SECONDS[index === firstPaced ? "first" : "later"];
       const title = `${name} ×${brokers}, ${rate === 0 ? "saturated" : `${rate}/s`}`;
-      const figures = await measureStretch(load, server.pids, rate);
+      const figures = await measureStretch(load, server.pids, { rate, warmUpSeconds });
       say(`  ${title}: ${JSON.stringify(figures)}`);
       medians.add(title, figures);
     }

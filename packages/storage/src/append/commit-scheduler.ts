@@ -1,9 +1,10 @@
 // Decides which logs of a data directory write and sync, how many at once, and which way: each log
-// syncs its own file, or, while more than a few logs wait, small rounds share the commit journal.
+// syncs its own file, or, while many logs are busy, small rounds share the commit journal.
 // Fair: a log that is still busy after its round goes to the back of the queue. Only urgent logs
 // never wait. Knows nothing about files: a round is the log's own.
 
 import type { Clock } from "@millrace/runtime";
+import { RecentLogs } from "./recent-logs.js";
 
 /** How a round becomes durable: by a sync of the log's own file, or in the commit journal. */
 export type CommitWay = "file" | "journal";
@@ -54,6 +55,8 @@ const JOURNAL_ROUNDS_MAX = 4_096;
 const JOURNAL_THREADS = 2;
 /** Up to this many logs sync their own files for less than the journal costs. */
 const FEW_LOGS = 3;
+/** The same for logs that commit one after the other. */
+const FEW_RECENT_LOGS = 7;
 
 export class CommitScheduler {
   readonly #options: CommitSchedulerOptions;
@@ -67,6 +70,7 @@ export class CommitScheduler {
   readonly #forFile = new Set<CommitTarget>();
   readonly #inFile = new Set<CommitTarget>();
   readonly #inJournal = new Set<CommitTarget>();
+  readonly #recent = new RecentLogs(FEW_RECENT_LOGS);
   #isWoken = false;
   /** The log whose commit began last. */
   #last: CommitTarget | undefined;
@@ -132,12 +136,13 @@ export class CommitScheduler {
     if (this.#urgent.size + this.#forFile.size + this.#queue.size === 0) {
       return;
     }
+    const nowMs = this.#options.clock.monotonicMs();
     for (const target of this.#urgent) {
       this.#urgent.delete(target);
-      this.#run(target, "file");
+      this.#run(target, "file", nowMs);
     }
-    if (this.#mayJournal && this.#isCrowded) {
-      this.#divide();
+    if (this.#mayJournal && (this.#isCrowded || this.#recent.areMany(nowMs))) {
+      this.#divide(nowMs);
     }
     for (const queue of [this.#forFile, this.#queue]) {
       for (const target of queue) {
@@ -145,31 +150,31 @@ export class CommitScheduler {
           return;
         }
         queue.delete(target);
-        this.#run(target, "file");
+        this.#run(target, "file", nowMs);
       }
     }
   }
 
   /** All that may go through the journal do so now; the others keep their order. */
-  #divide(): void {
+  #divide(nowMs: number): void {
     for (const target of this.#queue) {
       if (!this.#mayJournal) {
         return;
       }
       this.#queue.delete(target);
       if (target.fitsJournal) {
-        this.#run(target, "journal");
+        this.#run(target, "journal", nowMs);
       } else {
         this.#forFile.add(target);
       }
     }
   }
 
-  #run(target: CommitTarget, way: CommitWay): void {
+  #run(target: CommitTarget, way: CommitWay, startedAtMs: number): void {
     const running = way === "file" ? this.#inFile : this.#inJournal;
     running.add(target);
     const { clock, onRound } = this.#options;
-    const startedAtMs = onRound === undefined ? 0 : clock.monotonicMs();
+    this.#recent.add(target, startedAtMs);
     const isAlone =
       this.#last === target &&
       this.runningCount === 1 &&
