@@ -6,6 +6,7 @@ import { type Compute, type Random, randomUuid, type ServerRuntime } from "@mill
 import type { LogManager } from "@millrace/storage";
 import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";
+import { noteCopiedIds } from "./commands/record-ids.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
 import { freezeImage, imageRecords } from "./image/image-records.js";
 import { copyImage, emptyImage, type MetadataImage } from "./image/metadata-image.js";
@@ -22,6 +23,7 @@ import {
   isMirrorRecord,
   type MirroredTopic,
   mirroredTopicRecord,
+  mirroredTopics,
 } from "./mirrors/mirror-entries.js";
 import { schemaIdRangeRecord } from "./mirrors/schema-id-range.js";
 import { isTokenRecord } from "./security/tokens.js";
@@ -142,6 +144,9 @@ export async function restoreMetadata(
   const records = [
     ...restoredRecords(image, { nodeId: logs.nodeId, random }),
     ...Array.from(histories, ([topicId, entry]) => mirroredTopicRecord(topicId, entry)),
+    ...[...mirroredTopics(image)]
+      .filter(([, { phase }]) => phase !== "writable")
+      .flatMap(([topicId]) => noteCopiedIds(image, topicId, clock.nowMs())),
   ];
   const log = await openMetadataLog(logs);
   const outcome = log.append(inBatches(records, clock.nowMs(), compute), { leaderEpoch: 0 });

@@ -209,6 +209,31 @@ it("follows a mirror and its promotion", () =>
     expect(again).toMatchObject({ duplicate: true, offset: 3 });
   }));
 
+it("finds the ids from before added partitions in a mirror that began later", () =>
+  withSites(async ({ eu, us }) => {
+    const all = records(numbered(12));
+    await new Producer({ client: eu.client }).send(all);
+    await eu.admin.createPartitions(topic, 3);
+    await us.admin.mirrors.create(topic, { from: eu.address });
+    await us.caughtUp();
+    await us.admin.mirrors.promote(topic);
+    await new Producer({ client: us.client }).send(all);
+    expect(await us.records(topic)).toHaveLength(12);
+  }));
+
+it("finds the ids from before added partitions in a restored topic", () =>
+  simulated(async (scene) => {
+    const [admin, all] = [scene.client.admin(), records(numbered(12))];
+    await create(scene);
+    await scene.client.producer().send(all);
+    await admin.createPartitions(topic, 3);
+    await admin.backups.create();
+    await admin.deleteTopic(topic);
+    await admin.restoreTopic(topic);
+    await scene.connect().producer().send(all);
+    expect(await stored(scene)).toHaveLength(12);
+  }, quick()));
+
 it("refuses ids beside an older broker, but takes an Idempotency-Key and a mirror of ids", () =>
   simulated(async ({ client, world: { prod, simulation } }) => {
     const changeBroker = submitting("registerBroker", (request: object) => ({

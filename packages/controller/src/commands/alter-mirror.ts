@@ -18,6 +18,7 @@ import { schemaIdRangeRecord } from "../mirrors/schema-id-range.js";
 import { partitionChanges } from "../partitions/partition-state.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 import { createTopics } from "./create-topics.js";
+import { noteCopiedIds } from "./record-ids.js";
 
 export interface AlterMirrorRequest {
   readonly name: string;
@@ -56,10 +57,7 @@ export function alterMirror(
     records.push(schemaIdRangeRecord(context.randomUuid()));
   }
   for (const { entry, topicId } of topics) {
-    records.push(mirroredTopicRecord(topicId, entry));
-    if (mirroredTopics(image).get(topicId)?.phase === "cutting" && entry.phase !== "cutting") {
-      records.push(...newLeaderEpochs(image, topicId));
-    }
+    records.push(...topicRecords(image, { entry, topicId }, context.nowMs));
   }
   if (newTopic !== null) {
     const { config, entry, partitions, topicId: wanted } = newTopic;
@@ -82,6 +80,21 @@ export function alterMirror(
     records.push(...forgotten.slice(0, FORGOTTEN_MAX).map((id) => mirroredTopicRecord(id, null)));
   }
   return { ok: true, records, response: context.offset };
+}
+
+/** Returns a topic's new entry, with the records that its change of phase needs. */
+function topicRecords(
+  image: MetadataImage,
+  { entry, topicId }: AlterMirrorRequest["topics"][number],
+  nowMs: number,
+): MetadataRecord[] {
+  const before = mirroredTopics(image).get(topicId)?.phase ?? "writable";
+  const endsCopy = entry.phase === "writable" && before !== "writable" && before !== "blocked";
+  return [
+    ...(endsCopy ? noteCopiedIds(image, topicId, nowMs) : []),
+    mirroredTopicRecord(topicId, entry),
+    ...(before === "cutting" && entry.phase !== "cutting" ? newLeaderEpochs(image, topicId) : []),
+  ];
 }
 
 /** The records that replace truncated ones need a new epoch, so that readers notice the cut. */

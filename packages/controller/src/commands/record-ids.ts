@@ -8,7 +8,8 @@ import {
   topicConfig,
 } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
-import { type CommandOutcome, refusal } from "./command.js";
+import { mirroredTopics } from "../mirrors/mirror-entries.js";
+import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 
 export const DEDUPLICATION_KEY = "deduplication.window.ms";
 /** The resource of the cluster's configuration that has a time for each topic id. */
@@ -21,8 +22,9 @@ const GROWTH_RESOURCE = "partitions-added";
 export function enableRecordIds(
   image: MetadataImage,
   { topicId }: { readonly topicId: string },
+  { nowMs }: CommandContext,
 ): CommandOutcome<Record<string, never>> {
-  const resourceName = image.topicsById.get(topicId)?.name;
+  const { name: resourceName, partitions = [] } = image.topicsById.get(topicId) ?? {};
   if (resourceName === undefined) {
     return refusal("UNKNOWN_TOPIC_ID", "the topic was deleted");
   }
@@ -31,6 +33,10 @@ export function enableRecordIds(
   const records: MetadataRecord[] = topicConfig(image, resourceName).has(key)
     ? []
     : [{ kind: "config", body: { resourceType: "topic", resourceName, key, value } }];
+  // A mirror can be promoted with the source's ids and without its window.
+  if (records.length > 0 && partitions.length > 1 && mirroredTopics(image).has(topicId)) {
+    records.push(growthEntry(topicId, String(nowMs)));
+  }
   return { ok: true, records, response: {} };
 }
 
@@ -51,6 +57,21 @@ export const notePartitionsAdded = (
   nowMs: number,
 ): MetadataRecord[] =>
   topicConfig(image, name).has(DEDUPLICATION_KEY) ? [growthEntry(topicId, String(nowMs))] : [];
+
+/**
+ * Returns the records for a copy or a restored topic that begins to take writes. Its source may have
+ * got partitions at any time, so the topic counts as grown now.
+ */
+export function noteCopiedIds(
+  image: MetadataImage,
+  topicId: string,
+  nowMs: number,
+): MetadataRecord[] {
+  const topic = image.topicsById.get(topicId);
+  return topic === undefined || topic.partitions.length === 1
+    ? []
+    : notePartitionsAdded(image, topic, nowMs);
+}
 
 export const forgetPartitionsAdded = (image: MetadataImage, topicId: string): MetadataRecord[] =>
   partitionsAddedAtMs(image, topicId) === undefined ? [] : [growthEntry(topicId, null)];

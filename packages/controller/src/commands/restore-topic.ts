@@ -23,6 +23,7 @@ import {
 import { replicasMax } from "../partitions/placement.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
 import { createTopics } from "./create-topics.js";
+import { noteCopiedIds } from "./record-ids.js";
 
 /** The metadata keeps the outcomes of this many restores, for the clients that wait for them. */
 const ENDED_MAX = 100;
@@ -78,6 +79,7 @@ export interface ReportRestoreRequest {
 export function reportRestore(
   image: MetadataImage,
   request: ReportRestoreRequest,
+  { nowMs }: CommandContext,
 ): CommandOutcome<null> {
   const { isFatal, leaderEpoch, name, part, restoreId } = request;
   const restore = restoresOf(image).get(restoreId);
@@ -102,6 +104,7 @@ export function reportRestore(
       ]
     : [
         ...branchRecords(image, request),
+        ...noteCopiedIds(image, restoreId, nowMs),
         restoreRecord(restoreId, { ...restore, openParts, state: "done" }),
       ];
   const records = [...ending, ...partRemovals(image, restoreId), ...leftovers(image)];
