@@ -251,6 +251,8 @@ export async function deleteTopics(
   names: readonly string[],
   options: CallOptions<Duration>,
 ): Promise<ReadonlyMap<string, Outcome<DeletedTopic>>> {
+  // A full disk fails an attempt that has deleted the topic, and not yet its files.
+  const found = new Set<string | null>();
   const outcomes = await callForEach<string, DeletedTopic>(context, {
     items: names,
     options,
@@ -260,23 +262,24 @@ export async function deleteTopics(
       const answer = await context.client.request("controller", "deleteTopics", body, attempt);
       const value = (name: string, topicId: TopicId | null): DeletedTopic => ({ name, topicId });
       const answered = topicOutcomes(items, answer.body.topics, value);
-      return attempt.isRepeated ? goneIsDeleted(answered) : answered;
+      for (const { name } of answer.body.topics.filter(({ topicId }) => topicId !== null)) {
+        found.add(name);
+      }
+      return goneIsDeleted(answered, (name) => attempt.isRepeated || found.has(name));
     },
   });
   await refreshMetadata(context, names, options);
   return outcomes;
 }
 
-/**
- * A topic that a repeated attempt does not find was deleted by the one before, whose answer got
- * lost.
- */
+/** A missing topic counts as deleted if an earlier attempt may have deleted it. */
 function goneIsDeleted(
   answered: ReadonlyMap<string, Outcome<DeletedTopic>>,
+  wasAttempted: (name: string) => boolean,
 ): ReadonlyMap<string, Outcome<DeletedTopic>> {
   const outcomes = new Map(answered);
   for (const [name, outcome] of answered) {
-    if (!outcome.ok && outcome.error.code === "UNKNOWN_TOPIC_OR_PARTITION") {
+    if (!outcome.ok && outcome.error.code === "UNKNOWN_TOPIC_OR_PARTITION" && wasAttempted(name)) {
       outcomes.set(name, { ok: true, value: { name, topicId: null } });
     }
   }
