@@ -96,6 +96,10 @@ export async function promoteConsistently(world: World): Promise<void> {
   await switchOver(world, { guarantee, safeBeforeMs, isOneMoment: true });
 }
 
+/** Returns the start of the one partition that the step `trim` shortens. */
+const startAt = async ({ admin }: Site): Promise<number> =>
+  (await admin.listOffsets(EVENTS, "earliest"))[0]?.offset ?? 0;
+
 /** Moves the applications to the promoted standby, and makes the old source follow it. */
 async function switchOver(world: World, fork: Fork): Promise<void> {
   const { checker, clusters, storms } = world;
@@ -103,9 +107,12 @@ async function switchOver(world: World, fork: Fork): Promise<void> {
   const stranded = new Map<string, string[]>();
   for (const topic of STILL) {
     const arrived = new Set(await next.read(topic));
+    // A promotion can undo a trim on one side. Those records had arrived, and were deleted.
+    const trimmedTo = topic === EVENTS ? await startAt(next) : 0;
+    const isTrimmed = (line: string): boolean => Number(/^0@(\d+)/.exec(line)?.[1]) < trimmedTo;
     stranded.set(
       topic,
-      (await old.read(topic)).filter((line) => !arrived.has(line)),
+      (await old.read(topic)).filter((line) => !arrived.has(line) && !isTrimmed(line)),
     );
   }
   clusters.standby = old;
