@@ -3,12 +3,13 @@
 
 import { commandOptions, refuse } from "../command/options.js";
 import { type Client, clients } from "./clients.js";
+import { engineChecks } from "./engines/checks.js";
 import { toolChecks } from "./tools.js";
 import { allCodecs, runTrial } from "./trial.js";
 
 const { only, jobs } = commandOptions(
   "test:kafka-clients",
-  "Installs Kafka's clients and tools from their registries, and runs each against a broker on this machine.\nIt needs Java 17, Maven, Python 3 and Go.",
+  "Installs Kafka's clients and tools from their registries, and runs each against a broker on this machine.\nIt needs Java 17, Maven, Python 3, Go and PostgreSQL.",
   {
     only: { kind: "list", help: "names or NAME@VERSION, such as java@3.4.1,sarama,mirror-maker" },
     jobs: { kind: "count", default: 2, help: "clients at a time" },
@@ -42,7 +43,7 @@ const checkOf = (client: Client): Check => ({
 
 const all: readonly Check[] = [
   ...clients.map(checkOf),
-  ...toolChecks.map(({ name, version, about, run }) => ({
+  ...[...toolChecks, ...engineChecks].map(({ name, version, about, run }) => ({
     names: [name],
     cells: [name, version, about],
     run,

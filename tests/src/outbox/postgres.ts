@@ -1,4 +1,4 @@
-// A PostgreSQL server of our own, in a temporary directory. It listens only on a socket in there.
+// A PostgreSQL server of our own, in a temporary directory. It listens on a socket in there.
 
 import { execFileSync } from "node:child_process";
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -21,8 +21,11 @@ function pathOf(program: string): string {
   return join(folders.find((folder) => existsSync(join(folder, "initdb"))) ?? "", program);
 }
 
-/** Starts the server, and points the `PG*` variables of this process and its children to it. */
-export function startPostgres(): Postgres {
+/**
+ * Starts the server, and points the `PG*` variables of this process and its children to it.
+ * With `replicationPort` it also serves logical replication on that port of loopback.
+ */
+export function startPostgres({ replicationPort }: { replicationPort?: number } = {}): Postgres {
   const directory = mkdtempSync(join(tmpdir(), "millrace-postgres-"));
   const user = process.getuid?.() === 0 ? UNPRIVILEGED : undefined;
   if (user !== undefined) {
@@ -35,7 +38,11 @@ export function startPostgres(): Postgres {
   const run = (program: string, ...args: readonly string[]): string =>
     execFileSync(pathOf(program), args, { ...user, cwd: directory, encoding: "utf8" });
   run("initdb", "--username=postgres", "--auth=trust", "--no-sync", "--no-locale");
-  run("pg_ctl", "start", "--log=server.log", "-o", `-h '' -k '${directory}'`);
+  if (replicationPort !== undefined) {
+    process.env["PGPORT"] = String(replicationPort);
+  }
+  const network = replicationPort === undefined ? "-h ''" : "-h 127.0.0.1 -c wal_level=logical";
+  run("pg_ctl", "start", "--log=server.log", "-o", `${network} -k '${directory}'`);
   return {
     query: (sql) => run("psql", "-XAt", "-c", sql).split("\n").slice(0, -1),
     [Symbol.dispose]() {
