@@ -265,3 +265,20 @@ describe("the commit scheduler", () => {
     expect(waits).toEqual([...waits].sort((left, right) => left - right));
   });
 });
+
+it.each([
+  { logs: 48, gapMs: 2, way: "journal" },
+  { logs: 48, gapMs: 20, way: "file" },
+  { logs: 3, gapMs: 2, way: "file" },
+])("commits $logs logs in turn, one every $gapMs ms, by $way", async ({ gapMs, logs, way }) => {
+  const simulation = new Simulation({ seed: 3 });
+  const { clock } = simulation.node("broker").runtime();
+  const world = new World(clock, fair(true)(clock), logs);
+  await simulation.run(async () => {
+    for (let index = 0; index < 200; index++) {
+      world.logs[index % logs]?.append(1024);
+      await clock.sleep(gapMs);
+    }
+  });
+  expect(new Set(world.logs.flatMap(({ ways }) => ways.slice(1)))).toEqual(new Set([way]));
+});
