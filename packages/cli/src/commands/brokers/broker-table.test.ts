@@ -12,6 +12,7 @@ const broker = (nodeId: number, state: string) => ({
   isDraining: false,
   leaderCount: 1,
   replicaCount: 2,
+  softwareVersion: "0.4.0",
 });
 
 test("a controller that is not heard of is neither running nor active", () => {
@@ -22,6 +23,6 @@ test("a controller that is not heard of is neither running nor active", () => {
     cluster as unknown as ClusterDescription,
   );
   expect(table).toMatch(/ws:\/\/node-0:9092 +down .* down/);
-  expect(table).toMatch(/ws:\/\/node-1:9092 +running/);
+  expect(table).toMatch(/ws:\/\/node-1:9092 +running .* 0\.4\.0/);
   expect(table).not.toContain("active");
 });

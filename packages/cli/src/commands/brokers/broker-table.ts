@@ -31,6 +31,11 @@ export function brokerTable(context: CommandContext, cluster: ClusterDescription
         nodeId !== cluster.controllerId ? "" : state === "fenced" ? "down" : "active",
       paint: (text) => (text === "down" ? colors.red(text) : colors.green(text)),
     },
+    {
+      title: "Version",
+      value: (broker) => escapeControls(broker.softwareVersion),
+      isOptional: true,
+    },
   ];
   return renderTable(cluster.brokers, columns, { colors, width });
 }
