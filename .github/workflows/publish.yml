@@ -29,6 +29,8 @@ jobs:
       - uses: changesets/action@v1
         with:
           publish: npx changeset publish
+          # The packages share the changelog at the root.
+          createGithubReleases: false
         env:
           GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
