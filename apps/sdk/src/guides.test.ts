@@ -51,14 +51,15 @@ const guides = [
   "coming-from-kafkajs",
   "coming-from-bullmq",
 ];
-const pages = ["../README.md", ...guides.map((name) => `../../../docs/${name}.md`)];
+const pathOf = (guide: string) => `../../../docs/${guide}.md`;
+const pages = ["../README.md", ...guides.map(pathOf)];
 const examples = pages.flatMap(examplesIn);
 
 const modules: Record<string, unknown> = {
   "millrace/avro": avro,
   "millrace/protobuf": protobuf,
   "millrace/opentelemetry": opentelemetry,
-  "@millrace/streams": streams,
+  "millrace/streams": streams,
   "@opentelemetry/sdk-trace-node": sdkTraceNode,
   zod,
 };
@@ -107,6 +108,28 @@ describe("the guides", () => {
     expect(pages.filter((page) => examplesIn(page).length === 0)).toEqual([]);
   });
 
+  it.each(guides)("begin with a whole program for an empty broker: %s", async (guide) => {
+    const dataDirectory = mkdtempSync(join(tmpdir(), "millrace-guide-"));
+    const empty = await startServer({ port: 0, dataDirectory, logger: silentLogger });
+    const close = vi.spyOn(millrace.Millrace.prototype, "close");
+    const once = vi.fn();
+    // A service ends at its signal, which comes with its first output.
+    const log = vi.fn(() => once.mock.lastCall?.[1]());
+    const dir = vi.spyOn(console, "dir").mockImplementation(() => {});
+    try {
+      const code = examplesIn(pathOf(guide))[0]?.code.replaceAll("ws://127.0.0.1:9092", empty.url);
+      const names = { modules: { ...modules, millrace }, process: { once }, console: { log } };
+      await execute(code ?? "", names);
+      expect(log).toHaveBeenCalled();
+    } finally {
+      dir.mockRestore();
+      await Promise.all(close.mock.results.map(({ value }) => value));
+      close.mockRestore();
+      await empty.stop();
+      rmSync(dataDirectory, { recursive: true });
+    }
+  });
+
   it.each(examples)("run as written: $section", async ({ code }) => {
     const log = vi.spyOn(console, "log").mockImplementation(() => {});
     const dir = vi.spyOn(console, "dir").mockImplementation(() => {});
@@ -126,6 +149,9 @@ describe("the guides", () => {
       }
       return "an invoice";
     };
+    if (code.includes("SIGTERM")) {
+      log.mockImplementation(handle);
+    }
     try {
       await execute(code, {
         ...(code.includes("const client =") ? {} : { client: new Millrace(server.url) }),
