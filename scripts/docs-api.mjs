@@ -2,22 +2,30 @@
 //
 // Writes the reference of the public packages to docs/api (Markdown, made from the docstrings), and fails when
 // a public name of theirs has no docstring, or a link in one leads nowhere. It also fails when
-// docs/sdk.md, the committed summary, is out of date; `--update` writes that page.
+// a package's committed page is out of date or lacks a description; `--update` writes those pages.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Application, ReflectionKind } from "typedoc";
-import { sdkPage } from "./sdk-page.js";
+import { sdkPage, undescribed } from "./sdk-page.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const output = join(root, "docs", "api");
 
 /** What users install, and what of it they see. */
 const documented = [
-  { name: "millrace", source: "apps/sdk/src/index.ts" },
-  { name: "@millrace/testing", source: "packages/testing/src/index.ts" },
-  { name: "@millrace/streams", source: "packages/streams/src/index.ts" },
+  { name: "millrace", source: "apps/sdk/src/index.ts", page: "docs/sdk.md" },
+  {
+    name: "@millrace/testing",
+    source: "packages/testing/src/index.ts",
+    page: "docs/sdk-testing.md",
+  },
+  {
+    name: "@millrace/streams",
+    source: "packages/streams/src/index.ts",
+    page: "docs/sdk-streams.md",
+  },
 ];
 
 /** The sources, not the built declarations: docstrings and lines as they are written. */
@@ -66,6 +74,8 @@ async function convert({ name, source }, tsconfig) {
     tsconfig,
     plugin: ["typedoc-plugin-markdown"],
     readme: "none",
+    // `npm run types` checks them.
+    skipErrorChecking: true,
     githubPages: false,
     disableSources: true,
     excludePrivate: true,
@@ -122,12 +132,10 @@ function undocumented(project) {
 }
 
 /**
- * @param {import("typedoc").ProjectReflection} project
- * @returns {boolean} whether docs/sdk.md is current
+ * @param {string} path @param {string} page
+ * @returns {boolean} whether the file has the page
  */
-function checkSdkPage(project) {
-  const path = join(root, "docs", "sdk.md");
-  const page = sdkPage(project);
+function checkPage(path, page) {
   if (process.argv.includes("--update")) {
     writeFileSync(path, page);
   }
@@ -141,13 +149,14 @@ if (existsSync(output)) {
 let problems = 0;
 for (const entry of documented) {
   const { app, project } = await convert(entry, tsconfig);
-  const missing = undocumented(project);
+  const page = sdkPage(project);
+  const missing = [...undocumented(project), ...undescribed(page)];
   for (const name of missing) {
     console.error(`docs: ${entry.name}: ${name} has no docstring`);
   }
   problems += missing.length + app.logger.errorCount + app.logger.warningCount;
-  if (entry.name === "millrace" && !checkSdkPage(project)) {
-    console.error("docs: docs/sdk.md is out of date; run npm run docs:update");
+  if (!checkPage(join(root, entry.page), page)) {
+    console.error(`docs: ${entry.page} is out of date; run npm run docs:update`);
     problems += 1;
   }
   const folder = join(output, entry.name.replace("@millrace/", ""));

@@ -1,27 +1,28 @@
-// Renders docs/sdk.md, the one-page reference of the SDK, from TypeDoc's model of its doc comments.
+// Renders the one-page reference of a package, from TypeDoc's model of its doc comments.
 
 import { ReflectionKind } from "typedoc";
 
 /** @typedef {import("typedoc").DeclarationReflection} Declaration */
 /** @typedef {import("typedoc").Comment} Comment */
 
-/** The classes and interfaces of the page, in its order. */
-const sections = [
+/** These sections come first, in this order. The others follow by name. */
+const leading = [
   ...["Millrace", "MillraceOptions", "TlsOptions"],
   ...["Producer", "ProducerOptions", "ProducerRecord", "Transaction", "TransactionOptions"],
-  ...["Consumer", "ConsumerOptions", "RunOptions", "RetryOptions", "ConsumerRecord"],
-  ...["Admin", "SchemaRegistry", "Tracing"],
+  ...["Consumer", "ConsumerOptions", "RunOptions", "RetryOptions", "ConsumerRecord", "Admin"],
+  ...["Streams", "StreamsOptions", "Stream"],
 ];
 
-/** Properties of `Admin` that hold further methods. */
-const adminAreas = ["users", "tokens", "acls", "quotas", "transactions", "quorum"];
+/** These interfaces describe the platform's objects. */
+const platform = new Set(["AbortSignalLike", "ConsoleLike", "LineLogger", "Logger"]);
 
-const introduction = `# SDK reference
+/** @param {string} name the package's */
+const introduction = (name) => `# Reference: \`${name}\`
 
 <!-- Generated from the doc comments by \`npm run docs:update\`. -->
 
-This page lists the main classes and options of \`millrace\`. In a clone, \`npm run docs:api\` writes
-the complete reference, with every type, to \`docs/api\`. [Errors](errors.md) lists the error codes.
+The [SDK](sdk.md), [streams](sdk-streams.md) and the [test broker](sdk-testing.md) each have a page with all their classes, methods, options and functions.
+In a clone, \`npm run docs:api\` adds the types of results, in \`docs/api\`. [Errors](errors.md) lists the error codes.
 `;
 
 /**
@@ -51,7 +52,9 @@ function rowsOf(member) {
       const names = parameters.map(({ defaultValue, flags, name }) =>
         flags.isOptional || defaultValue !== undefined ? `${name}?` : name,
       );
-      return `| \`${member.name}(${names.join(", ")})\` | ${cell(summaryOf(comment))} |`;
+      // An overload without a comment shares that of another.
+      const summary = [comment, ...member.signatures.map((each) => each.comment)].map(summaryOf);
+      return `| \`${member.name}(${names.join(", ")})\` | ${cell(summary.find(Boolean) ?? "")} |`;
     });
   }
   const { comment, type } = member.getSignature ?? member;
@@ -61,7 +64,8 @@ function rowsOf(member) {
     // Methods fill this type parameter with `Duration`.
     .replace(/^Time$/, "Duration");
   const declaration = `${member.name}${member.flags.isOptional ? "?" : ""}: ${typeName}`;
-  return [`| \`${cell(declaration)}\` | ${cell(summaryOf(comment))} |`];
+  const summary = summaryOf(comment) || summaryOf(type?.reflection?.comment);
+  return [`| \`${cell(declaration)}\` | ${cell(summary)} |`];
 }
 
 /**
@@ -78,33 +82,43 @@ function sectionOf(title, declaration) {
   return `${paragraphs.filter((paragraph) => paragraph !== "").join("\n\n")}\n`;
 }
 
-/**
- * @param {Declaration} admin
- * @returns {string[]}
- */
-function adminAreaSections(admin) {
-  return adminAreas.map((name) => {
-    const property = admin.getChildByName(name);
-    const declaration = (property?.getSignature ?? property)?.type?.reflection;
-    if (declaration === undefined) {
-      throw new Error(`docs/sdk.md lists admin.${name}, whose type the SDK does not export`);
-    }
-    return sectionOf(`### admin.${name}`, declaration);
-  });
+/** @param {Declaration} declaration @returns {boolean} */
+function hasSection({ children = [], kind, name }) {
+  const hasMethods = children.some((member) => member.kindOf(ReflectionKind.Method));
+  const isUsed = hasMethods || name.endsWith("Options") || leading.includes(name);
+  return (
+    kind === ReflectionKind.Class ||
+    (kind === ReflectionKind.Interface && isUsed && !platform.has(name))
+  );
 }
+
+/** @param {Declaration} declaration @returns {number} */
+const rankOf = ({ name }) => (leading.includes(name) ? leading.indexOf(name) : leading.length);
 
 /**
  * @param {import("typedoc").ProjectReflection} project
- * @returns {string} the content of docs/sdk.md
+ * @returns {string} the content of the package's page
  */
-export function sdkPage(project) {
-  const parts = sections.flatMap((name) => {
-    const declaration = project.getChildByName(name);
-    if (declaration === undefined) {
-      throw new Error(`docs/sdk.md lists ${name}, which the SDK does not export`);
-    }
-    const section = sectionOf(`## ${name}`, declaration);
-    return name === "Admin" ? [section, ...adminAreaSections(declaration)] : [section];
-  });
-  return [introduction, ...parts].join("\n");
+export function sdkPage({ children = [], name }) {
+  const sections = children
+    .filter(hasSection)
+    .sort((one, other) => rankOf(one) - rankOf(other) || one.name.localeCompare(other.name, "en"))
+    .map((declaration) => sectionOf(`## ${declaration.name}`, declaration));
+  const functions = children.filter((child) => child.kindOf(ReflectionKind.Function));
+  const last = sectionOf("## Functions", { children: functions });
+  return [introduction(name), ...sections, last].join("\n");
 }
+
+/**
+ * @param {string} page
+ * @returns {string[]} the members whose description is empty, as `Section.member`
+ */
+export const undescribed = (page) =>
+  page
+    .split(/^## /m)
+    .flatMap((section) =>
+      Array.from(
+        section.matchAll(/^\| `(\w+).*\| {2}\|$/gm),
+        ([, member]) => `${section.split("\n", 1)[0]}.${member}`,
+      ),
+    );
