@@ -58,8 +58,9 @@ public final class Load {
     load.createTopic();
     new Thread(load::consume).start();
     // Full batches need a longer linger than low latency allows.
-    KafkaProducer<byte[], byte[]> saturating = load.producer(5);
-    KafkaProducer<byte[], byte[]> paced = load.producer(1);
+    KafkaProducer<byte[], byte[]> saturating = load.producer(5, 131_072);
+    // Each batch reserves its full size. Large ones with a record each would exhaust buffer.memory, and block the sender.
+    KafkaProducer<byte[], byte[]> paced = load.producer(1, 16_384);
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
       JsonNode stretch = json.readTree(line);
@@ -104,8 +105,8 @@ public final class Load {
     return new KafkaConsumer<>(settings(own), new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
-  private KafkaProducer<byte[], byte[]> producer(int lingerMs) {
-    Map<String, Object> own = Map.of("acks", "all", "batch.size", 131_072, "linger.ms", lingerMs);
+  private KafkaProducer<byte[], byte[]> producer(int lingerMs, int batchBytes) {
+    Map<String, Object> own = Map.of("acks", "all", "batch.size", batchBytes, "linger.ms", lingerMs);
     return new KafkaProducer<>(settings(own), new ByteArraySerializer(), new ByteArraySerializer());
   }
 
