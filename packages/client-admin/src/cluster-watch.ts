@@ -20,7 +20,9 @@ export interface ClusterTraffic {
   readonly cluster: ClusterDescription;
   /** In the order of `cluster.brokers`; undefined: it did not answer. */
   readonly nodes: readonly (NodeStats | undefined)[];
+  /** The traffic of each topic. */
   readonly topics: readonly TopicTraffic[];
+  /** The figures of each group. */
   readonly groups: readonly GroupStats[];
   /**
    * A series of all nodes: sums of rates and sizes, the worst of latencies (`...Us`). `NaN` where

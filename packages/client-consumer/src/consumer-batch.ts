@@ -35,7 +35,9 @@ export interface RecordFilter {
  * they are read.
  */
 export class ConsumerBatch implements Iterable<ConsumerRecord> {
+  /** The topic's name. */
   readonly topic: string;
+  /** The partition of all its records. */
   readonly partition: number;
   /** The first record handed out: those below the position asked for are left out. */
   readonly firstOffset: Offset;

@@ -54,6 +54,7 @@ export interface ConsumerOptions<Time = number> extends GroupOptions<Time> {
    * `"orders-*"`. Topics that match are read as soon as they exist.
    */
   readonly topics?: string | readonly string[] | undefined;
+  /** Single partitions to read, each with an optional start. */
   readonly partitions?: readonly AssignedPartition[] | undefined;
   /**
    * Where to begin, looked up once, at the start: `"earliest"`, `"latest"` (records that arrive

@@ -25,8 +25,11 @@ type RecordPlace = Pick<
 
 /** A consumed record. Its key and value are views into the fetch response. */
 export class ConsumerRecord {
+  /** The topic's name. */
   readonly topic: string;
+  /** The partition's number, from 0. */
   readonly partition: number;
+  /** The record's position in its partition. */
   readonly offset: Offset;
   /** Milliseconds since 1970; -1 for none. */
   readonly timestamp: TimestampMs;

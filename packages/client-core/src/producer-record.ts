@@ -7,6 +7,7 @@ import type { TimestampMs } from "@millrace/protocol";
  * because they are copied only when the record enters a batch.
  */
 export interface ProducerRecord<Time = number> {
+  /** The name of an existing topic. */
   readonly topic: string;
   /** Records of one key share a partition, and so keep their order. Default null. */
   readonly key?: Uint8Array | string | null | undefined;
@@ -19,6 +20,7 @@ export interface ProducerRecord<Time = number> {
   readonly recordId?: string | undefined;
   /** Overrides the partitioner. */
   readonly partition?: number | undefined;
+  /** Headers keep their order, and a key may repeat. */
   readonly headers?:
     | readonly { readonly key: string; readonly value: Uint8Array | string | null }[]
     | undefined;

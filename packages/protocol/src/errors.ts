@@ -281,10 +281,7 @@ export interface MillraceErrorOptions {
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/**
- * Every error Millrace throws. `code` is from a closed set; `retriable`: the same call may succeed
- * later; `fatal`: the producer, consumer or iterator that threw it cannot go on.
- */
+/** Every error that Millrace throws. Its `code` is from a closed set. */
 export class MillraceError extends Error {
   /**
    * `"AbortError"` where the caller's signal ended the wait, as platforms name it; else
@@ -292,8 +289,11 @@ export class MillraceError extends Error {
    */
   override readonly name: string;
   readonly code: ErrorName;
+  /** Whether the same call may succeed later. */
   readonly retriable: boolean;
+  /** Whether the producer, consumer or iterator that threw it cannot go on. */
   readonly fatal: boolean;
+  /** Facts for programs, such as the topic and the partition. */
   readonly details: Readonly<Record<string, unknown>>;
 
   constructor(code: ErrorName, message?: string, options: MillraceErrorOptions = {}) {

@@ -54,6 +54,7 @@ interface Parts {
 export class TestBroker implements AsyncDisposable {
   /** `ws://127.0.0.1:PORT`; the same for as long as this object lives. */
   readonly url: string;
+  /** The port of both protocols. */
   readonly port: number;
   /**
    * `127.0.0.1:PORT`: for clients that speak Kafka's protocol. Topics come into being when such a
@@ -133,6 +134,7 @@ export class TestBroker implements AsyncDisposable {
   }
 
   /**
+   * Creates a topic.
    * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ...
    */
   async createTopic(name: string, settings: TopicSettings = {}): Promise<void> {

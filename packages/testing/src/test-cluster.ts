@@ -26,6 +26,7 @@ const LOOK_MS = 20;
 
 /** Brokers of one cluster in this process; `createTestCluster` makes one. */
 export class TestCluster implements AsyncDisposable {
+  /** The cluster's brokers, also the stopped ones. */
   readonly brokers: readonly TestBroker[];
   /** The addresses of all brokers: a client may bootstrap from any of them. */
   readonly urls: readonly string[];
@@ -96,6 +97,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
+   * Creates a topic.
    * @throws MillraceError `TOPIC_ALREADY_EXISTS`, `INVALID_TOPIC_EXCEPTION`, `INVALID_CONFIG`, ...
    */
   async createTopic(name: string, settings: TopicSettings = {}): Promise<void> {

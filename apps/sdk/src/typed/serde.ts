@@ -8,7 +8,9 @@ import type { Issue, StandardSchema } from "./standard-schema.js";
 
 /** Data does not fit: `issues` say why. */
 export class InvalidDataError extends Error {
+  /** The name in stack traces. */
   override readonly name = "InvalidDataError";
+  /** The validator's findings. */
   readonly issues: readonly Issue[];
 
   constructor(issues: readonly Issue[], options?: { cause?: unknown }) {

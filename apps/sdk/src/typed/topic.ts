@@ -92,6 +92,7 @@ const topicTypes = {
  * of a name.
  */
 export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
+  /** The topic's name. */
   readonly name: string;
   readonly #client: TopicClient;
   readonly #serdes: TopicSerdes<KeyIn, KeyOut, ValueIn, ValueOut>;
@@ -201,7 +202,10 @@ export class Topic<KeyIn, KeyOut, ValueIn, ValueOut> {
     return made;
   }
 
-  /** @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED` */
+  /**
+   * Creates a producer for this topic, with options of its own.
+   * @throws MillraceError `INVALID_CONFIG_VALUE`, `CLOSED`
+   */
   producer(options: ProducerOptions<Duration> = {}): TypedProducer<KeyIn, ValueIn> {
     return new TypedProducer(this.name, this.#serdes, this.#client.producer(options), this.#ids);
   }

@@ -109,6 +109,7 @@ export class TypedConsumer<Key, Value>
   }
 
   /**
+   * Yields the decoded records one by one.
    * @throws MillraceError `INVALID_RECORD` (with `onInvalid: "fail"`), and what ends a loop of
    *   `Consumer`
    */

@@ -41,14 +41,22 @@ export type TypedProducerRecord<Key, Value, Time = number> = Omit<
 
 /** A record read from a typed topic. */
 export interface TypedRecord<Key, Value>
-  extends Pick<ConsumerRecord, "expiresAt" | "header" | "json" | "keyText" | "text" | "toJSON"> {
+  extends Pick<ConsumerRecord, "header" | "json" | "keyText" | "text" | "toJSON"> {
+  /** The topic's name. */
   readonly topic: string;
+  /** The partition's number, from 0. */
   readonly partition: number;
+  /** The record's position in its partition. */
   readonly offset: Offset;
   /** Milliseconds since 1970; -1 for none. */
   readonly timestamp: TimestampMs;
+  /** The end of its `ttlMs`, in milliseconds since 1970. */
+  readonly expiresAt: ConsumerRecord["expiresAt"];
+  /** The headers, in the sender's order. */
   readonly headers: readonly RecordHeader[];
+  /** The decoded key. */
   readonly key: Key;
+  /** The decoded value. */
   readonly value: Value;
   /** The `recordId` of its `send`; undefined if it has none. */
   readonly recordId?: string | undefined;

@@ -74,6 +74,7 @@ export type JobStatus = QueueJob | DelayedJob | UnknownJob;
 
 /** Options of `queues.jobs()`. */
 export interface ListJobsOptions<Time = number> extends CallOptions<Time> {
+  /** The list has only jobs in this state. */
   readonly state: "waiting" | "running" | "retrying";
   /** Default: all topics of the queue. */
   readonly topic?: string | undefined;

@@ -19,6 +19,7 @@ interface Places {
 
 /** Metadata of the records, in the order in which they were given. */
 export class SentRecords implements Iterable<RecordMetadata> {
+  /** The number of records. */
   readonly length: number;
   readonly #runs: readonly SettledRun[];
   readonly #timestamps: readonly number[];
