@@ -209,6 +209,17 @@ it("follows a mirror and its promotion", () =>
     expect(again).toMatchObject({ duplicate: true, offset: 3 });
   }));
 
+it("finds a topic's first ids that a producer placed by the former partition count", () =>
+  simulated(async (scene) => {
+    await create(scene);
+    const [stale, all] = [scene.client.producer(), records(numbered(12))];
+    await stale.send({ topic, value: "plain" });
+    await scene.world.prod.admin.createPartitions(topic, 3);
+    expect([...(await stale.send(all))].every(({ partition }) => partition === 0)).toBe(true);
+    await scene.connect().producer().send(all);
+    expect(await stored(scene)).toHaveLength(13);
+  }));
+
 it("finds the ids from before added partitions in a mirror that began later", () =>
   withSites(async ({ eu, us }) => {
     const all = records(numbered(12));

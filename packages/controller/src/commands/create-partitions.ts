@@ -85,7 +85,7 @@ export function createPartitions(
     if (!request.validateOnly) {
       placement.beginTopic(partitions.map(goalOf));
       records.push(
-        ...notePartitionsAdded(image, topic, context.nowMs),
+        notePartitionsAdded(topic.topicId, context.nowMs),
         ...partitionRecords(image, placement, {
           topicId,
           firstPartition: partitions.length,

@@ -1,12 +1,7 @@
-// The metadata of record ids: which topics have them, and when such a topic last got partitions.
+// The metadata of record ids: which topics have them, and when a topic last got partitions.
 
 import { topicConfigKeys } from "@millrace/storage";
-import {
-  configResourceKey,
-  type MetadataImage,
-  type TopicImage,
-  topicConfig,
-} from "../image/metadata-image.js";
+import { configResourceKey, type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { mirroredTopics } from "../mirrors/mirror-entries.js";
 import { type CommandContext, type CommandOutcome, refusal } from "./command.js";
@@ -35,12 +30,12 @@ export function enableRecordIds(
     : [{ kind: "config", body: { resourceType: "topic", resourceName, key, value } }];
   // A mirror can be promoted with the source's ids and without its window.
   if (records.length > 0 && partitions.length > 1 && mirroredTopics(image).has(topicId)) {
-    records.push(growthEntry(topicId, String(nowMs)));
+    records.push(notePartitionsAdded(topicId, nowMs));
   }
   return { ok: true, records, response: {} };
 }
 
-/** Returns when a topic with record ids last got partitions; undefined if it never did. */
+/** Returns when a topic last got partitions; undefined if it never did. */
 export function partitionsAddedAtMs(image: MetadataImage, topicId: string): number | undefined {
   const time = image.configs.get(configResourceKey("cluster", GROWTH_RESOURCE))?.get(topicId);
   return time === undefined ? undefined : Number(time);
@@ -51,12 +46,9 @@ const growthEntry = (key: string, value: string | null): MetadataRecord => ({
   body: { resourceType: "cluster", resourceName: GROWTH_RESOURCE, key, value },
 });
 
-export const notePartitionsAdded = (
-  image: MetadataImage,
-  { name, topicId }: TopicImage,
-  nowMs: number,
-): MetadataRecord[] =>
-  topicConfig(image, name).has(DEDUPLICATION_KEY) ? [growthEntry(topicId, String(nowMs))] : [];
+/** A topic without ids needs the entry too: its first id may be placed by the former count. */
+export const notePartitionsAdded = (topicId: string, nowMs: number): MetadataRecord =>
+  growthEntry(topicId, String(nowMs));
 
 /**
  * Returns the records for a copy or a restored topic that begins to take writes. Its source may have
@@ -67,10 +59,9 @@ export function noteCopiedIds(
   topicId: string,
   nowMs: number,
 ): MetadataRecord[] {
-  const topic = image.topicsById.get(topicId);
-  return topic === undefined || topic.partitions.length === 1
-    ? []
-    : notePartitionsAdded(image, topic, nowMs);
+  const { name = "", partitions = [] } = image.topicsById.get(topicId) ?? {};
+  const hasIds = topicConfig(image, name).has(DEDUPLICATION_KEY);
+  return hasIds && partitions.length > 1 ? [notePartitionsAdded(topicId, nowMs)] : [];
 }
 
 export const forgetPartitionsAdded = (image: MetadataImage, topicId: string): MetadataRecord[] =>
