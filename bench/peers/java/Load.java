@@ -6,12 +6,13 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Random;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
@@ -27,11 +28,10 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 public final class Load {
   private static final long TICK_NANOS = 1_000_000;
-  private static final int PAYLOADS = 4_096;
 
   private final JsonNode task;
   private final String topic;
-  private final byte[][] payloads = new byte[PAYLOADS][];
+  private final byte[][] payloads;
   private final byte[][] keys;
   private final AtomicLong received = new AtomicLong();
   private long sent;
@@ -39,14 +39,13 @@ public final class Load {
   private volatile double[] latencies;
   private volatile long before;
 
-  private Load(JsonNode task) {
+  private Load(JsonNode task) throws Exception {
     this.task = task;
     topic = task.get("topic").asText();
-    Random random = new Random(1);
-    for (int index = 0; index < PAYLOADS; index++) {
-      payloads[index] = new byte[task.get("recordBytes").asInt()];
-      random.nextBytes(payloads[index]);
-    }
+    byte[] bytes = Files.readAllBytes(Path.of(task.get("payloadFile").asText()));
+    int size = task.get("recordBytes").asInt();
+    payloads = new byte[bytes.length / size][];
+    Arrays.setAll(payloads, index -> Arrays.copyOfRange(bytes, index * size, (index + 1) * size));
     keys = new byte[task.get("keys").asInt()][];
     Arrays.setAll(keys, index -> String.format("%8d", index).replace(' ', 'k').getBytes(StandardCharsets.UTF_8));
   }
@@ -58,8 +57,9 @@ public final class Load {
     load.createTopic();
     new Thread(load::consume).start();
     // Full batches need a longer linger than low latency allows.
-    KafkaProducer<byte[], byte[]> saturating = load.producer(5, 131_072);
-    // Each batch reserves its full size. Large ones with a record each would exhaust buffer.memory, and block the sender.
+    // Each batch reserves its full size, so many large ones with few records would exhaust buffer.memory.
+    boolean hasFewPartitions = load.task.get("partitions").asInt() <= 100;
+    KafkaProducer<byte[], byte[]> saturating = load.producer(5, hasFewPartitions ? 131_072 : 16_384);
     KafkaProducer<byte[], byte[]> paced = load.producer(1, 16_384);
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
@@ -106,7 +106,8 @@ public final class Load {
   }
 
   private KafkaProducer<byte[], byte[]> producer(int lingerMs, int batchBytes) {
-    Map<String, Object> own = Map.of("acks", "all", "batch.size", batchBytes, "linger.ms", lingerMs);
+    Map<String, Object> own = Map.of(
+        "acks", "all", "batch.size", batchBytes, "linger.ms", lingerMs, "compression.type", task.get("compression").asText());
     return new KafkaProducer<>(settings(own), new ByteArraySerializer(), new ByteArraySerializer());
   }
 
@@ -151,7 +152,7 @@ public final class Load {
     int window = task.get("window").asInt();
     while (System.nanoTime() < until) {
       for (long room = window - (sent - received.get()); room > 0; room--) {
-        send(producer, payloads[(int) (sent % PAYLOADS)]);
+        send(producer, payloads[(int) (sent % payloads.length)]);
       }
       LockSupport.parkNanos(TICK_NANOS);
     }
@@ -163,7 +164,7 @@ public final class Load {
       while (System.nanoTime() < due) {
         LockSupport.parkNanos(TICK_NANOS);
       }
-      send(producer, ByteBuffer.wrap(payloads[(int) (sent % PAYLOADS)].clone()).putLong(due).array());
+      send(producer, ByteBuffer.wrap(payloads[(int) (sent % payloads.length)].clone()).putLong(due).array());
     }
   }
 

@@ -1,11 +1,11 @@
 // npm run bench:peers -- --sustained [--rounds 1] [--seconds 30] [--brokers 1,3] [--only millrace,kafka]
-//   [--rates 0,5000,500] [--partitions 48] [--against CHECKOUT] [--json]
+//   [--rates 0,5000,500] [--partitions 48] [--lz4] [--against CHECKOUT] [--json]
 //
 // The shape of a service: keyed records of 1 KiB over 48 partitions, acks=all, with a producer and a group member at once.
 // Each server is warmed up until its rate stops rising, and then runs saturated, and paced at two rates.
 
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -13,6 +13,7 @@ import { clients, type ServerKind } from "./clients.js";
 import { diskMegabytesPerSecond } from "./disk.js";
 import { kafkaClassPath, prepare } from "./fetch.js";
 import { Medians } from "./medians.js";
+import { createPayloads } from "./payload.js";
 import { builtDirectory, checkout } from "./places.js";
 import { cpuSeconds, deviceWrittenBytes, peakBytes } from "./proc.js";
 import { clientJvm } from "./run-process.js";
@@ -50,6 +51,8 @@ const { values } = parseArgs({
   options: {
     sustained: { type: "boolean" },
     partitions: { type: "string", default: "48" },
+    /** Sends JSON-like records with lz4, in place of random ones. */
+    lz4: { type: "boolean", default: false },
     rounds: { type: "string", default: "1" },
     seconds: { type: "string", default: "30" },
     brokers: { type: "string", default: "1,3" },
@@ -127,6 +130,9 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
   const logFile = join(directory, "server.log");
   const server = await startServer({ kind, durability, brokers, directory, logFile, root });
   const isJava = contender.load === "java";
+  const payloadFile = join(directory, "payloads");
+  const payloads = createPayloads(values.lz4 ? "json" : "random", shape.recordBytes);
+  writeFileSync(payloadFile, Buffer.concat(payloads));
   const load = startLoad(
     isJava
       ? ["java", ...clientJvm, "-cp", kafkaClassPath(), "Load"]
@@ -135,6 +141,8 @@ async function measure(contender: Contender, brokers: number, medians: Medians):
       ...shape,
       partitions: Number(values.partitions),
       address: isJava ? server.address.replace("ws://", "") : server.address,
+      payloadFile,
+      compression: values.lz4 ? "lz4" : "none",
       replicas: brokers,
       root,
       topicConfig: server.topicConfig,

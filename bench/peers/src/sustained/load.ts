@@ -1,8 +1,9 @@
 // The load of one application: a producer and a group member in one process. `java/Load.java` is
 // the same for Kafka's Java client. Each line of input is a `Stretch`, and gets a line of `Outcome`.
 
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { createKeys, createPayloads, markPayload, readMark } from "../payload.js";
+import { createKeys, markPayload, readMark } from "../payload.js";
 import { summarise } from "../statistics.js";
 
 export interface LoadTask {
@@ -14,6 +15,10 @@ export interface LoadTask {
   readonly replicas: number;
   readonly topicConfig: Readonly<Record<string, string>>;
   readonly recordBytes: number;
+  /** The values that take turns, back to back. */
+  readonly payloadFile: string;
+  /** NATS' client has none. */
+  readonly compression: "none" | "lz4";
   readonly keys: number;
   /** A saturating producer waits while this many records have not reached the consumer. */
   readonly window: number;
@@ -52,7 +57,10 @@ const tick = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 1
 /** A failed send ends the process, as an unhandled rejection. */
 export async function serveLoad(connect: Connect): Promise<void> {
   const task = JSON.parse(process.argv[2] ?? "") as LoadTask;
-  const payloads = createPayloads("random", task.recordBytes);
+  const bytes = new Uint8Array(readFileSync(task.payloadFile));
+  const payloads = Array.from({ length: bytes.length / task.recordBytes }, (_, index) =>
+    bytes.slice(index * task.recordBytes, (index + 1) * task.recordBytes),
+  );
   const nextKey = createKeys(task.keys);
   let [sent, received] = [0, 0];
   let latencies: number[] | undefined;

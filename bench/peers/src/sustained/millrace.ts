@@ -5,7 +5,8 @@ import { join } from "node:path";
 import type * as Sdk from "millrace";
 import { serveLoad } from "./load.js";
 
-await serveLoad(async ({ address, partitions, replicas, root, topic, topicConfig }, onValue) => {
+await serveLoad(async (task, onValue) => {
+  const { address, compression, partitions, replicas, root, topic, topicConfig } = task;
   const { Millrace } = createRequire(join(root, "package.json"))("millrace") as typeof Sdk;
   const client = new Millrace(address);
   const admin = client.admin();
@@ -21,6 +22,6 @@ await serveLoad(async ({ address, partitions, replicas, root, topic, topicConfig
       }
     }
   })();
-  const producer = client.producer();
+  const producer = client.producer({ compression });
   return (records) => producer.send(records.map(({ key, value }) => ({ topic, key, value })));
 });
