@@ -34,8 +34,15 @@ export interface StartNodeOptions {
   readonly identityProvider?: BrokerOptions["identityProvider"];
   /** Answers with files of the dashboard. Default: no dashboard. */
   readonly page?: BrokerListenerOptions["page"];
-  /** The other nodes of `--nodes`. The configured topics wait for them, to spread over all. */
-  readonly siblings?: (BrokerOptions["siblings"] & { whenStarted(): Promise<void> }) | undefined;
+  /** The other nodes of `--nodes`. */
+  readonly siblings?:
+    | (BrokerOptions["siblings"] & {
+        /** The configured topics wait for this, to spread over all nodes. */
+        whenStarted(): Promise<void>;
+        /** Receives this node's parts at the end of its start. */
+        onServing?(controller: Controller, runtime: ServerRuntime): void;
+      })
+    | undefined;
   /** Another producer state than storage's own: for tests that show what depends on it. */
   readonly createProducerState?: LogManagerOptions["createProducerState"];
   /** Other parts than the broker's own: the same. */
@@ -135,6 +142,7 @@ async function assemble(options: StartNodeOptions, closings: Closing[]): Promise
     controller,
     whenReady: (topicId) => broker.whenTopicReady(topicId),
   });
+  options.siblings?.onServing?.(controller, runtime);
   let stopped: Promise<void> | undefined;
   const stop: Node["stop"] = (stopOptions) => {
     timeoutMs ??= stopOptions?.timeoutMs;

@@ -9,7 +9,7 @@ import type { Logger, ServerRuntime } from "@millrace/runtime";
 import { createNodeRuntime } from "@millrace/runtime/node";
 import { storageConfigDefaults } from "@millrace/storage";
 import { loadDashboard } from "./dashboard-files.js";
-import { refuseFewerNodes } from "./host/host-directory.js";
+import { storedNodeCount } from "./host/host-directory.js";
 import { syncsAtOnceFor } from "./host/thread-pool.js";
 import { rememberOwner } from "./internal/directory-owner.js";
 import { EventLoopWatch } from "./monitoring/event-loop-watch.js";
@@ -56,10 +56,17 @@ async function startChecked(given: ServerOptions): Promise<RunningServer> {
     nodes = 1,
     port = serverDefaults.port,
   } = options;
-  await refuseFewerNodes(dataDirectory, nodes);
+  const storedNodes = await storedNodeCount(dataDirectory);
+  // A forgotten flag must not move any data.
+  if (options.nodes === undefined && storedNodes > 1) {
+    throw new MillraceError(
+      "INVALID_CONFIG_VALUE",
+      `${dataDirectory} holds the data of ${storedNodes} nodes: start with --nodes ${storedNodes}. A lower number, such as --nodes 1, moves the partitions of the other nodes and removes them`,
+    );
+  }
   const logger = options.logger ?? loggerOf(options);
   const fingerprint = authority?.fingerprint;
-  if (nodes === 1) {
+  if (nodes === 1 && storedNodes === 1) {
     return await startServerNode(options, { logger, fingerprint });
   }
   // These checks fail before any process starts.
@@ -75,6 +82,7 @@ async function startChecked(given: ServerOptions): Promise<RunningServer> {
     },
     {
       logger,
+      storedNodes,
       program: new URL("../dist/main.cjs", import.meta.url),
       startFirst: (first, siblings) => startServerNode(first, { logger, fingerprint, siblings }),
     },

@@ -1,12 +1,12 @@
 // `--nodes N` with real processes.
 
 import { fork } from "node:child_process";
-import { once } from "node:events";
-import { readFile, rm } from "node:fs/promises";
+import { on, once } from "node:events";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { serverExitCodeOf, serverExitCodes } from "@millrace/server";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { millrace } from "../cli/millrace.js";
 import { clientOf, closings, directory, start } from "../security/scene.js";
 
@@ -75,13 +75,13 @@ describe("--nodes", () => {
     const [victim] = (await children()).filter((pid) => !before.includes(pid));
     process.kill(Number(victim), "SIGKILL");
     await expect.poll(async () => (await get("/readyz")).status, { interval: 10 }).toBe(503);
+    expect(await (await get("/readyz")).text()).toContain("1 of its 3 nodes");
     expect((await sendToAll()).map(({ offset }) => offset)).toEqual([1, 1, 1]);
     await expect.poll(async () => (await get("/health")).status).toBe(200);
 
     await server.stop();
     expect(await children()).toEqual(before);
-    await expect(start({ port, nodes: 2 })).rejects.toThrow("brokers drain");
-    await expect(start({ port })).rejects.toThrow(join(directory, "data", "nodes", "2"));
+    await expect(start({ port })).rejects.toThrow("--nodes 3");
     const again = clientOf(await start({ port, nodes: 3 }));
     expect((await again.producer().send({ topic: "old", value: "next" })).offset).toBe(1);
   });
@@ -104,27 +104,52 @@ describe("--nodes", () => {
     expect(sent.toArray().map(({ offset }) => offset)).toEqual([1, 1, 1, 1]);
   });
 
-  it("shrinks two nodes to one by the steps that the refusal names", async () => {
+  it("shrinks three nodes to one under load", async () => {
+    const { free, port } = await occupy(3);
+    await free();
+    const topics = [{ name: "orders", partitions: 3, replicationFactor: 1, config: {} }];
+    const records = [0, 1, 2].map((partition) => ({ topic: "orders", partition, value: "a" }));
+    const three = await start({ port, nodes: 3, topics });
+    await clientOf(three).producer().send(records);
+    await three.stop();
+
+    const shrinking = await start({ port, nodes: 1 });
+    const producer = clientOf(shrinking).producer();
+    let sent = 1;
+    const folders = async () => {
+      await producer.send(records);
+      sent += 1;
+      return await readdir(join(directory, "data", "nodes"));
+    };
+    await expect.poll(folders, { timeout: 50_000 }).toEqual(["cluster-secret", "host-id"]);
+    expect((await fetch(`http://127.0.0.1:${port}/readyz`)).status).toBe(200);
+    await shrinking.stop();
+
+    const alone = clientOf(await start({ port })).admin();
+    expect(await alone.describeCluster()).toMatchObject({ brokers: [{ nodeId: 0 }], problems: [] });
+    expect((await alone.describeTopic("orders")).partitions).toMatchObject(
+      records.map(() => ({ replicas: [0], highWatermark: sent })),
+    );
+  });
+
+  it("cancels an interrupted removal, and removes a node that is the only voter", async () => {
     const { free, port } = await occupy(2);
     await free();
     const both = await start({ port, nodes: 2 });
     await clientOf(both).admin().drainBroker(1);
+    await writeFile(join(directory, "data", "nodes", "1.leaving"), "");
     await both.stop();
 
-    const { message } = await start({ port }).catch((reason) => reason);
-    const [, lastNode] = /delete ([^,]+),/.exec(message) ?? [];
-    const [, clusterSecretFile] = /--cluster-secret-file ([^`]+)/.exec(message) ?? [];
-    const [, recovered] = /cluster recover (.+) --apply/.exec(message) ?? [];
-    await rm(lastNode, { recursive: true });
-    await millrace(["cluster", "recover", recovered, "--apply", "--yes"]);
-    const first = await start({ port, clusterSecretFile });
-    const admin = clientOf(first).admin();
-    await vi.waitFor(() => admin.unregisterBroker(1), { timeout: 20_000, interval: 100 });
-    await first.stop();
+    const again = await start({ port, nodes: 2 });
+    const admin = clientOf(again).admin();
+    const draining = async () => (await admin.describeCluster()).brokers.map((it) => it.isDraining);
+    await expect.poll(draining).toEqual([false, false]);
+    await admin.quorum.alterVoters([1]);
+    await again.stop();
 
-    const alone = clientOf(await start({ port })).admin();
-    await alone.createTopic("orders");
-    expect((await alone.describeTopic("orders")).partitions).toMatchObject([{ replicas: [0] }]);
+    await start({ port, nodes: 1 });
+    await expect.poll(draining, { timeout: 50_000 }).toEqual([false]);
+    await admin.createTopic("orders");
   });
 
   it("ends a node at once when its supervisor is gone", async () => {
@@ -132,7 +157,12 @@ describe("--nodes", () => {
     const node = fork(program, ["supervised-node"], { execArgv: [], stdio: "ignore" });
     closings.push(async () => node.kill("SIGKILL"));
     node.send({ kind: "start", settings: { port: 0, dataDirectory: join(directory, "node") } });
-    expect(await once(node, "message")).toContainEqual(expect.objectContaining({ kind: "health" }));
+    for await (const [{ kind }] of on(node, "message")) {
+      if (kind !== "starting") {
+        expect(kind).toBe("health");
+        break;
+      }
+    }
     node.disconnect();
     expect(await once(node, "exit")).toEqual([serverExitCodes.FAILURE, null]);
   });

@@ -2,15 +2,22 @@
 
 import type { Health } from "@millrace/broker";
 
+interface OtherNode {
+  readonly port: number | undefined;
+  /** Undefined while the node is down. */
+  readonly health: Health | undefined;
+}
+
 /** A host with a node that is down has the status `starting`, which fails the readiness probe. */
-export function combinedHealth(own: Health, others: readonly (Health | undefined)[]): Health {
-  const all = [own, ...others.filter((health) => health !== undefined)];
+export function combinedHealth(own: Health, others: readonly OtherNode[]): Health {
+  const all = [own, ...others.flatMap(({ health }) => health ?? [])];
   const sum = (count: (health: Health) => number): number =>
     all.reduce((total, health) => total + count(health), 0);
-  const isWhole = others.every((health) => health?.status === "running");
+  const down = others.filter(({ health }) => health?.status !== "running");
   return {
     ...own,
-    status: own.status === "running" && !isWhole ? "starting" : own.status,
+    status: own.status === "running" && down.length > 0 ? "starting" : own.status,
+    host: { nodes: others.length + 1, downPorts: down.flatMap(({ port }) => port ?? []) },
     disk: all.some(({ disk }) => disk === "full") ? "full" : "ok",
     quarantined: all.flatMap(({ quarantined }) => quarantined),
     uncleanable: all.flatMap(({ uncleanable }) => uncleanable),

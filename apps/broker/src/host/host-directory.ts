@@ -2,9 +2,9 @@
 // data directory for each node but the first.
 
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { MillraceError } from "@millrace/protocol";
 
 const FOLDER = "nodes";
 export const SECRET_FILE = "cluster-secret";
@@ -21,27 +21,35 @@ const orIfMissing =
     return value;
   };
 
-/** @throws MillraceError `INVALID_CONFIG_VALUE` if a node with data would not start */
-export async function refuseFewerNodes(dataDirectory: string, count: number): Promise<void> {
+/** Returns the number of nodes whose data the directory holds. */
+export async function storedNodeCount(dataDirectory: string): Promise<number> {
   // The first node reports a data directory that cannot be read.
   const names = await readdir(join(dataDirectory, FOLDER)).catch(() => []);
-  const last = Math.max(0, ...names.filter((name) => /^\d+$/.test(name)).map(Number));
-  if (last >= count) {
-    // A start without `--nodes` does not read the generated secret.
-    const secret =
-      last === 1 && names.some((name) => name === SECRET_FILE)
-        ? ` and \`--cluster-secret-file ${join(dataDirectory, FOLDER, SECRET_FILE)}\``
-        : "";
-    // The only voter of two brokers does not start until the other one responds.
-    const recovery =
-      last === 1
-        ? `, run \`millrace cluster recover ${dataDirectory} --apply\` if the cluster has only these two nodes`
-        : "";
-    throw new MillraceError(
-      "INVALID_CONFIG_VALUE",
-      `${dataDirectory} holds the data of ${last + 1} nodes: start with --nodes ${last + 1}. To run fewer, empty the last node with \`millrace brokers drain\`, stop, delete ${nodeDirectory(dataDirectory, last)}${recovery}, start with one node less${secret}, and run \`millrace brokers remove\``,
-    );
-  }
+  return 1 + Math.max(0, ...names.filter((name) => /^\d+$/.test(name)).map(Number));
+}
+
+const leavingMark = (dataDirectory: string, index: number): string =>
+  join(dataDirectory, FOLDER, `${index}.leaving`);
+
+export const isMarkedLeaving = (dataDirectory: string, index: number): boolean =>
+  existsSync(leavingMark(dataDirectory, index));
+
+export function markLeaving(
+  dataDirectory: string,
+  index: number,
+  isLeaving: boolean,
+): Promise<void> {
+  const path = leavingMark(dataDirectory, index);
+  return isLeaving ? writeFile(path, "", { flush: true }) : rm(path, { force: true });
+}
+
+/** The folder loses its name first, so that no start finds half a node. */
+export async function deleteNodeDirectory(dataDirectory: string, index: number): Promise<void> {
+  const removed = join(dataDirectory, FOLDER, "removed");
+  await rm(removed, { recursive: true, force: true });
+  await rename(join(dataDirectory, FOLDER, String(index)), removed).catch(orIfMissing(undefined));
+  await markLeaving(dataDirectory, index, false);
+  await rm(removed, { recursive: true, force: true });
 }
 
 /** Returns the content of a file, which is random at the first start and then stays. */

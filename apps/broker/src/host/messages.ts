@@ -11,6 +11,8 @@ export type ToNode =
   | { readonly kind: "metrics"; readonly id: number; readonly withPartitions: boolean };
 
 export type FromNode =
+  /** The node is not serving yet, but its event loop runs. */
+  | { readonly kind: "starting" }
   | { readonly kind: "health"; readonly health: Health }
   | { readonly kind: "metrics"; readonly id: number; readonly text: string }
   | { readonly kind: "failure"; readonly reason: string };

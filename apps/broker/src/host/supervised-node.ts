@@ -10,6 +10,8 @@ import { type FromNode, SUPERVISED_ARGUMENT, type ToNode } from "./messages.js";
 
 /** A node that reports nothing for this long counts as down. */
 const SILENCE_MS = 5_000;
+/** A node that reports nothing for this long is killed and restarted. */
+export const HUNG_SECONDS = 15;
 const STOP_TIMEOUT_MS = 60_000;
 
 export class SupervisedNode {
@@ -23,6 +25,7 @@ export class SupervisedNode {
   readonly #ended: Promise<void>;
   #process: ChildProcess | undefined;
   #report: { readonly health: Health; readonly atMs: number } | undefined;
+  #nodeId = -1;
   #nextId = 0;
   #onStarted: (() => void) | undefined;
 
@@ -45,6 +48,11 @@ export class SupervisedNode {
     });
     this.started = Promise.race([served, kept]);
     this.#ended = kept.catch(() => undefined);
+  }
+
+  /** Known once the node has started. */
+  get nodeId(): number {
+    return this.#nodeId;
   }
 
   /** Undefined while the node is down. */
@@ -90,14 +98,25 @@ export class SupervisedNode {
     this.#process = child;
     this.#send({ kind: "start", settings: this.#settings });
     let reason: string | undefined;
+    // Ticks are counted instead of time, so a pause of this process or of the machine kills no node.
+    let silentSeconds = 0;
+    const watchdog = setInterval(() => {
+      silentSeconds += 1;
+      if (silentSeconds >= HUNG_SECONDS) {
+        reason = `it hung for ${HUNG_SECONDS} seconds, and was killed`;
+        child.kill("SIGKILL");
+      }
+    }, 1_000);
     child.on("message", (message: FromNode) => {
+      silentSeconds = 0;
       if (message.kind === "health") {
         this.#report = { health: message.health, atMs: performance.now() };
+        this.#nodeId = message.health.nodeId;
         this.#onStarted?.();
         this.#onStarted = undefined;
       } else if (message.kind === "metrics") {
         this.#metricsWaits.get(message.id)?.(message.text);
-      } else {
+      } else if (message.kind === "failure") {
         reason = message.reason;
       }
     });
@@ -106,6 +125,7 @@ export class SupervisedNode {
         reason = error.message;
       });
       child.once("close", (code, signal) => {
+        clearInterval(watchdog);
         this.#report = undefined;
         const cause = reason ?? `its process ended with ${signal ?? code}`;
         resolve(new NodeExitedError(`the node on port ${this.port}: ${cause}`, code));

@@ -27,6 +27,7 @@ export async function runSupervised(): Promise<number> {
   if (!("settings" in first)) {
     return serverExitCodes.OK;
   }
+  const starting = setInterval(() => void send({ kind: "starting" }), HEALTH_INTERVAL_MS);
   try {
     const { settings } = first;
     const node = await startServerNode({ ...settings, signal }, { logger: loggerOf(settings) });
@@ -36,6 +37,7 @@ export async function runSupervised(): Promise<number> {
       }
     });
     const report = (): void => void send({ kind: "health", health: node.health() });
+    clearInterval(starting);
     report();
     setInterval(report, HEALTH_INTERVAL_MS);
     const ended = await Promise.race([stopped, node.failed]);

@@ -40,7 +40,7 @@ const metricsResponse = (body: string): HttpResponse =>
 /** `/readyz` and `/health` respond with 200 while the broker serves, also on a full disk. */
 export const monitoringRoutes: readonly Route[] = [
   { method: "GET", path: "/livez", access: "public", respond: () => text(200, "alive\n") },
-  probe("/readyz", ({ status }) => text(status === "running" ? 200 : 503, `${status}\n`)),
+  probe("/readyz", (health) => text(health.status === "running" ? 200 : 503, statusLine(health))),
   probe("/caughtupz", caughtUp),
   probe("/health", (health) => json(health.status === "running" ? 200 : 503, health)),
   operationRoute({
@@ -64,9 +64,16 @@ export const monitoringRoutes: readonly Route[] = [
   }),
 ];
 
-function caughtUp({ status, replicasBehind = 0 }: Health): HttpResponse {
+function statusLine({ host, status }: Health): string {
+  return status === "starting" && host !== undefined && host.downPorts.length > 0
+    ? `this host waits for ${host.downPorts.length} of its ${host.nodes} nodes (port ${host.downPorts.join(", ")})\n`
+    : `${status}\n`;
+}
+
+function caughtUp(health: Health): HttpResponse {
+  const { status, replicasBehind = 0 } = health;
   if (status !== "running") {
-    return text(503, `${status}\n`);
+    return text(503, statusLine(health));
   }
   return replicasBehind === 0
     ? text(200, "caught up\n")

@@ -29,6 +29,8 @@ export interface Health {
   readonly problems?: readonly ClusterProblem[];
   /** Replicas here that have not caught up since the start. Absent while the broker starts. */
   readonly replicasBehind?: number;
+  /** With `--nodes`: the number of this host's nodes, and the ports of those that do not serve. */
+  readonly host?: { readonly nodes: number; readonly downPorts: readonly number[] };
   readonly connections: number;
   /** The log cleaner's totals since the start. */
   readonly cleaner: CleanerTotals;
