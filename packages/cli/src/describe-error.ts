@@ -34,7 +34,7 @@ const hints: Partial<Record<ErrorName, string>> = {
     "`millrace topics list` shows what there is; `millrace topics create NAME` creates one.",
   TOPIC_ALREADY_EXISTS: "Add --if-not-exists to accept the topic that is there.",
   INVALID_REPLICATION_FACTOR:
-    "Each replica of a partition needs a broker of its own: `millrace brokers list` shows them.",
+    "Each replica of a partition needs a host of its own. The nodes of one `--nodes` share a host.",
   OFFSET_OUT_OF_RANGE:
     "`millrace topics describe NAME` shows each partition's first and last offset.",
   CORRUPT_RECORD: "`millrace consume --skip-corrupt` leaves out what cannot be read.",

@@ -20,7 +20,7 @@ describe("what is wrong with a cluster", () => {
     cluster.create("t", { partitions: 4 });
     cluster.fence(2);
     expect(problemsOf(cluster)).toEqual([
-      "warning: Broker 2 (ws://node-2:9092) is down, so 4 partitions have one replica less: start it again, or give it up (millrace brokers drain 2).",
+      "warning: Broker 2 (ws://node-2:9092) is down, so 4 partitions have one replica less: start it again, or add a host that can take its replicas.",
     ]);
     cluster.fence(1);
     expect(problemsOf(cluster)[0]).toBe(
@@ -69,6 +69,32 @@ describe("what is wrong with a cluster", () => {
           "Broker 0 (ws://node-0:9092), which alone holds the cluster's metadata, was stopped: start it again. Until then no broker takes over from another, and no topic can be created.",
       },
     ]);
+  });
+
+  it("speaks of hosts, and advises no command that needs another one", () => {
+    const cluster = new TestCluster();
+    for (const nodeId of [0, 1, 2]) {
+      cluster.register(nodeId, { hostId: "a" });
+    }
+    cluster.create("t", { partitions: 3 });
+    expect(problemsOf(cluster)).toEqual([expect.stringContaining("3 nodes share one host")]);
+    expect(clusterProblems(cluster.image, { hasBackups: true })).toEqual([]);
+    cluster.fence(2);
+    expect(problemsOf(cluster)[1]).toMatch(/without its broker 2.*1 partition has no running/);
+    expect(problemsOf(cluster).join()).not.toContain("millrace");
+  });
+
+  it("advises no command without a controller, and no drain of a partition's only copy", () => {
+    const cluster = TestCluster.of(4);
+    cluster.create("t", { partitions: 4 });
+    cluster.fence(3);
+    expect(problemsOf(cluster).join()).toContain("millrace brokers drain 3");
+    const outage = { controllerId: -1, nodeId: 2, voters: [0, 1, 2] };
+    expect(JSON.stringify(clusterProblems(cluster.image, { outage }))).not.toContain("millrace");
+    cluster.heartbeat(3);
+    cluster.create("single", { partitions: 4, replicas: 1 });
+    cluster.fence(3);
+    expect(problemsOf(cluster).join()).not.toContain("drain");
   });
 
   it("says how many voters are needed when none of several decides", () => {

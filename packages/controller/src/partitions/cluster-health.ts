@@ -1,13 +1,16 @@
 // A cluster's problems and their remedies, as text, worst first. Pure.
 
 import type { NodeId } from "@millrace/protocol";
+import { hostCount } from "../image/hosts.js";
 import {
   type BrokerImage,
   type MetadataImage,
   minInsyncReplicas,
-  type PartitionImage,
 } from "../image/metadata-image.js";
+import { brokersDown } from "./brokers-down.js";
+import { brokerNames, counted, examples, type Found } from "./health-text.js";
 import { goalOf, takesRecords } from "./partition-state.js";
+import { replicasMax } from "./placement.js";
 
 export interface ClusterProblem {
   /**
@@ -17,13 +20,6 @@ export interface ClusterProblem {
   readonly severity: "error" | "warning" | "notice";
   /** The problem and its remedy. */
   readonly message: string;
-}
-
-interface Found {
-  /** `orders-0` */
-  readonly name: string;
-  readonly topic: string;
-  readonly partition: PartitionImage;
 }
 
 /** The image is frozen then, and may still show the controller as running and in sync. */
@@ -36,9 +32,6 @@ export interface ControllerOutage {
   readonly nodeId: NodeId;
 }
 
-/** Names that a message has room for. */
-const EXAMPLES_MAX = 3;
-
 /**
  * @param refusals why nodes were not let in, with what to do
  * @param stalls background work of the brokers that keeps failing
@@ -49,10 +42,12 @@ export function clusterProblems(
     outage,
     refusals = [],
     stalls = [],
+    hasBackups = false,
   }: {
     readonly outage?: ControllerOutage | undefined;
     readonly refusals?: readonly string[];
     readonly stalls?: readonly ClusterProblem[];
+    readonly hasBackups?: boolean;
   } = {},
 ): readonly ClusterProblem[] {
   const partitions = [...image.topicsById.values()].flatMap((topic) =>
@@ -64,39 +59,25 @@ export function clusterProblems(
       }),
     ),
   );
+  // Every command that changes the metadata needs a controller.
+  const takesCommands = outage === undefined;
   return [
     ...controllerGone(image, partitions, outage),
-    ...leaderless(image, partitions),
+    ...leaderless(image, partitions, takesCommands),
     ...belowMinimum(image, partitions),
     ...disksFull(image, partitions),
-    ...brokersDown(image, partitions),
-    ...refusals.map((message) => ({ severity: "warning", message }) as const),
+    ...brokersDown(image, partitions, takesCommands).map(warning),
+    ...refusals.map(warning),
     ...stalls,
     ...catchingUp(image, partitions, outage),
     ...missingListeners(image),
-    ...withoutSpare(image, partitions),
+    ...(takesCommands ? withoutSpare(image, partitions) : []),
     ...moving(partitions, stalls.length > 0),
-    ...single(image, partitions),
+    ...(takesCommands ? single(image, partitions, hasBackups) : []),
   ];
 }
 
-/** `1 partition`, `2 partitions` */
-const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? "" : "s"}`;
-
-function examples(found: readonly Found[]): string {
-  const names = found.slice(0, EXAMPLES_MAX).map(({ name }) => name);
-  return found.length > EXAMPLES_MAX ? `${names.join(", ")}, ...` : names.join(", ");
-}
-
-const brokerNames = (nodes: readonly NodeId[], word: "and" | "or"): string => {
-  const sorted = [...new Set(nodes)].sort((one, other) => one - other);
-  const last = sorted.pop();
-  if (sorted.length === 0) {
-    return `broker ${last}`;
-  }
-  return `${word === "and" ? "brokers" : "broker"} ${sorted.join(", ")} ${word} ${last}`;
-};
+const warning = (message: string): ClusterProblem => ({ severity: "warning", message });
 
 function* controllerGone(
   image: MetadataImage,
@@ -131,7 +112,11 @@ function* controllerGone(
   yield { severity: "error", message };
 }
 
-function* leaderless(image: MetadataImage, partitions: readonly Found[]): Iterable<ClusterProblem> {
+function* leaderless(
+  image: MetadataImage,
+  partitions: readonly Found[],
+  takesCommands: boolean,
+): Iterable<ClusterProblem> {
   const found = partitions.filter(({ partition }) => partition.leader === -1);
   const canReturn = ({ partition }: Found): boolean =>
     partition.eligibleLeaderReplicas.some((node) => image.brokers.has(node));
@@ -145,7 +130,12 @@ function* leaderless(image: MetadataImage, partitions: readonly Found[]): Iterab
     yield { severity: "error", message };
   }
   if (lost.length > 0) {
-    const message = `${what(lost)}, because every complete replica is lost: restore a broker's disk, or let another replica lead and lose what it lacks (millrace partitions elect --unclean).`;
+    const replicas = lost.flatMap(({ partition }) => partition.replicas);
+    const command = takesCommands ? " (millrace partitions elect --unclean)" : "";
+    const advice = replicas.some((node) => image.brokers.get(node)?.isFenced === false)
+      ? `let another replica lead and lose what it lacks${command}`
+      : `start ${brokerNames(replicas, "or")} for an unclean election`;
+    const message = `${what(lost)}, because every complete replica is lost: restore a broker's disk, or ${advice}.`;
     yield { severity: "error", message };
   }
 }
@@ -183,29 +173,6 @@ function* disksFull(image: MetadataImage, partitions: readonly Found[]): Iterabl
       const at = nodeUrl === null ? "" : ` (${nodeUrl})`;
       const message = `The disk of broker ${nodeId}${at} is full, and ${effect}: free space there, or give it a larger disk. It recovers automatically.`;
       yield { severity: led.length === 0 ? "warning" : "error", message };
-    }
-  }
-}
-
-function* brokersDown(
-  image: MetadataImage,
-  partitions: readonly Found[],
-): Iterable<ClusterProblem> {
-  for (const { nodeId, isFenced, nodeUrl } of image.brokers.values()) {
-    if (isFenced) {
-      const count = partitions.filter(({ partition }) =>
-        partition.replicas.includes(nodeId),
-      ).length;
-      const at = nodeUrl === null ? "" : ` (${nodeUrl})`;
-      const [effect, farewell] =
-        count === 0
-          ? ["", `millrace brokers remove ${nodeId}`]
-          : [
-              `, so ${counted(count, "partition")} ${count === 1 ? "has" : "have"} one replica less`,
-              `millrace brokers drain ${nodeId}`,
-            ];
-      const message = `Broker ${nodeId}${at} is down${effect}: start it again, or give it up (${farewell}).`;
-      yield { severity: "warning", message };
     }
   }
 }
@@ -266,7 +233,11 @@ function* withoutSpare(
     const topics = new Set(found.map(({ topic }) => topic)).size;
     const [subject, whose] =
       topics === 1 ? [`Topic ${first.topic} takes`, "its"] : [`${topics} topics take`, "their"];
-    const message = `${subject} no records with acks=all as soon as one of ${whose} brokers stops, because min.insync.replicas asks for all replicas: add one (millrace topics alter ${first.topic} --replication-factor ${count + 1}), or ask for one less (millrace topics alter ${first.topic} --set min.insync.replicas=${count - 1}).`;
+    const more =
+      replicasMax(image) > count
+        ? `add one (millrace topics alter ${first.topic} --replication-factor ${count + 1})`
+        : "add a host for one more";
+    const message = `${subject} no records with acks=all as soon as one of ${whose} brokers stops, because min.insync.replicas asks for all replicas: ${more}, or ask for one less (millrace topics alter ${first.topic} --set min.insync.replicas=${count - 1}).`;
     yield { severity: "warning", message };
   }
 }
@@ -282,15 +253,28 @@ function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Clu
   }
 }
 
-/** In a cluster that could keep more. */
-function* single(image: MetadataImage, partitions: readonly Found[]): Iterable<ClusterProblem> {
+/** In a cluster whose number of brokers suggests that it keeps more. */
+function* single(
+  image: MetadataImage,
+  partitions: readonly Found[],
+  hasBackups: boolean,
+): Iterable<ClusterProblem> {
   const topics = new Set(
     partitions.filter(({ partition }) => partition.replicas.length === 1).map(({ topic }) => topic),
   );
-  if (image.brokers.size > 2 && topics.size > 0) {
-    const [first] = topics;
-    const names = topics.size === 1 ? `Topic ${first} has` : `${topics.size} topics have`;
-    const message = `${names} a single replica, and would be lost with its disk: ask for more (millrace topics alter ${first} --replication-factor 3).`;
+  const { brokers } = image;
+  if (brokers.size <= 2 || topics.size === 0) {
+    return;
+  }
+  const [first] = topics;
+  const names = topics.size === 1 ? `Topic ${first} has` : `${topics.size} topics have`;
+  const risk = `${names} a single replica, and would be lost with its disk`;
+  const possible = Math.min(3, replicasMax(image));
+  if (possible > 1) {
+    const message = `${risk}: ask for more (millrace topics alter ${first} --replication-factor ${possible}).`;
+    yield { severity: "notice", message };
+  } else if (hostCount(brokers.values()) === 1 && !hasBackups) {
+    const message = `${risk}. The ${brokers.size} nodes share one host, which holds one replica of a partition: add hosts, or turn on backups with remote.storage.url.`;
     yield { severity: "notice", message };
   }
 }

@@ -7,6 +7,7 @@ import {
   type MetadataImage,
   type QuorumStatus,
 } from "@millrace/controller";
+import { roundsOf } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -82,6 +83,7 @@ export function problemsOf(broker: Services): readonly ClusterProblem[] {
   const { refusedNodes, stalls } = broker;
   return clusterProblems(image, {
     outage,
+    hasBackups: roundsOf(image).completeMs >= 0,
     refusals: refusedNodes.reasons,
     stalls: stalls.problems(),
   });
