@@ -156,7 +156,8 @@ describe("a token", () => {
   it("opens no way to outlast it", async () => {
     const server = await startWithAlice();
     const admin = clientOf(server, { auth: alice }).admin({ timeoutMs: 20_000 });
-    const { token, tokenId } = await admin.tokens.create({ lifetimeMs: 60_000 });
+    const { token } = await admin.tokens.create({ lifetimeMs: 60_000 });
+    const { tokenId } = await admin.tokens.create();
     const thief = clientOf(server, { auth: { token } }).admin({ timeoutMs: 20_000 });
     const refused = "CLUSTER_AUTHORIZATION_FAILED";
     expect(await outcome(thief.tokens.create())).toBe(refused);
@@ -164,6 +165,16 @@ describe("a token", () => {
     expect(await outcome(thief.users.create("mallory", PASSWORD))).toBe(refused);
     expect(await outcome(thief.users.setPassword("alice", PASSWORD))).toBe(refused);
     expect(await outcome(admin.tokens.create({ owner: "bob" }))).toBe("RESOURCE_NOT_FOUND");
+  });
+
+  it("revokes itself, unless it is restricted", async () => {
+    const server = await startWithAlice();
+    const { tokens } = clientOf(server, { auth: alice }).admin();
+    const restricted = await tokens.create({ rights: [] });
+    for (const { token, tokenId } of [restricted, await tokens.create()]) {
+      await outcome(clientOf(server, { auth: { token } }).admin().tokens.revoke(tokenId));
+    }
+    expect(await tokens.list()).toMatchObject([{ tokenId: restricted.tokenId }]);
   });
 
   it("is checked for its shape before anything is sent, and the error does not show it", () => {

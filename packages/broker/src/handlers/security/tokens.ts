@@ -56,7 +56,12 @@ export const revokeToken: NativeOperation<"revokeToken", Services> = {
   audit: ({ tokenId }) => [tokenId],
   quota: "time",
   async handle(broker, request, { access, caller }) {
-    assertNoToken(caller);
+    const { user } = caller.credentials;
+    // A restricted token may be shared by visitors, who must not end it for each other.
+    const isLogout = user?.loginName === request.tokenId && user.rights === null;
+    if (!isLogout) {
+      assertNoToken(caller);
+    }
     if (findToken(broker.controller.image, request.tokenId)?.owner !== access.principal) {
       access.demand([{ type: "cluster", name: "" }]);
     }
