@@ -277,6 +277,7 @@ export const apis = {
     backups.describeBackupsRequest,
     backups.describeBackupsResponse,
   ),
+  listBackups: forClients(1150, backups.listBackupsRequest, backups.listBackupsResponse),
   startBackup: forClients(1071, backups.startBackupRequest, backups.startBackupResponse),
   restoreTopic: forClients(1078, backups.restoreTopicRequest, backups.restoreTopicResponse),
   describeRestore: forClients(

@@ -270,6 +270,7 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   describeQuorum: () => ({}),
   describeCluster: () => ({}),
   describeBackups: () => ({}),
+  listBackups: () => ({ atMs: null }),
   startBackup: () => ({ isFull: false }),
   restoreTopic: () => ({ requestId: "r", topic: TOPIC, name: TOPIC, atMs: null }),
   describeRestore: () => ({ topicId: "00000000-0000-4000-8000-000000000000" }),

@@ -31,6 +31,27 @@ export const describeBackupsResponse = map({
   served: integer(0),
 });
 
+export const listBackupsRequest = map({
+  /** Selects the newest backup up to this time; null: the newest of all. */
+  atMs: nullable(safeInteger),
+});
+
+export const listBackupsResponse = map({
+  /** The times of the newest 10,000 backups, oldest first. */
+  timesMs: array(safeInteger),
+  /** The selected backup; null: there is none. */
+  backup: nullable(
+    map({
+      timeMs: safeInteger,
+      state: oneOf("complete", "incomplete", "damaged"),
+      /** All partitions end at one moment. */
+      isOneMoment: boolean,
+      /** The topics that the caller may describe, without internal ones. */
+      topics: array(map({ name: topicName, partitions: count, sizeBytes: safeInteger })),
+    }),
+  ),
+});
+
 export const startBackupRequest = map({
   /** Uploads all records again, which replaces damaged objects. */
   isFull: optional(boolean, false),

@@ -1,7 +1,18 @@
 // The statistics of a running node: current and past traffic, by topic and by client. Each node
 // answers for itself.
 
-import { array, boolean, map, nullable, optional, text, tuple, uuid } from "../schema.js";
+import {
+  array,
+  boolean,
+  map,
+  nullable,
+  optional,
+  sparse,
+  text,
+  tuple,
+  uuid,
+  withOptional,
+} from "../schema.js";
 import { count, int32, safeInteger } from "./fields.js";
 
 export const describeStatsRequest = map({
@@ -51,7 +62,7 @@ export const topicStats = tuple({
   /** All of the topic, led here or not. */
   partitionCount: count,
   ledCount: count,
-  /** From log start to high watermark: what a compacted topic holds at most. */
+  /** Committed records, without transaction markers. A compacted topic may hold fewer. */
   records: safeInteger,
   sizeBytes: safeInteger,
   appendedRecords: safeInteger,
@@ -65,18 +76,23 @@ export const topicStats = tuple({
   state: text(64),
 });
 
-export const describeStatsResponse = map({
-  nodeId: int32,
-  softwareVersion: text(249),
-  startedAtMs: safeInteger,
-  /** When this was measured, by the node's clock. */
-  nowMs: safeInteger,
-  /** When the last point of each series ended. */
-  endMs: safeInteger,
-  intervalSeconds: count,
-  series: array(statsSeries),
-  /** The newest 1,000. */
-  clients: array(clientStats),
-  groups: array(groupStats),
-  topics: array(topicStats),
-});
+export const describeStatsResponse = withOptional(
+  map({
+    nodeId: int32,
+    softwareVersion: text(249),
+    startedAtMs: safeInteger,
+    /** When this was measured, by the node's clock. */
+    nowMs: safeInteger,
+    /** When the last point of each series ended. */
+    endMs: safeInteger,
+    intervalSeconds: count,
+    series: array(statsSeries),
+    /** The newest 1,000. */
+    clients: array(clientStats),
+    groups: array(groupStats),
+    /** The topics whose `records` is an upper bound, because their transactions are not counted yet. */
+    estimatedTopics: sparse<readonly string[] | undefined>(array(text(249)), undefined),
+    topics: array(topicStats),
+  }),
+  "estimatedTopics",
+);

@@ -1,13 +1,14 @@
 // Backups on one broker: it uploads on request, and runs the rounds while it is the controller.
 
 import { readBarrier, roundsOf } from "@millrace/controller/internal";
-import { MillraceError } from "@millrace/protocol";
+import { MillraceError, type ResponseOf } from "@millrace/protocol";
 import { createAbortController } from "@millrace/runtime";
 import type { Work } from "@millrace/runtime/internal";
 import { backupAgeMs } from "./backup-age.js";
 import { Archive } from "./backups/archive.js";
 import { collectGarbage } from "./backups/collect-garbage.js";
 import { hasSlept } from "./backups/has-slept.js";
+import { listBackups } from "./backups/list-backups.js";
 import { Round } from "./backups/round.js";
 import { type BackupContext, problemText, Uploader } from "./backups/uploader.js";
 import type { StorageBroker } from "./services.js";
@@ -81,6 +82,10 @@ export class BackupService {
     const isOverdue = Math.min(this.ageMs, runtime.clock.nowMs() - this.#startedMs) > overdueMs;
     const overdue = `no complete backup for ${Math.round(this.ageMs / 1000)} s: the object store is slow, or the controller lacks remote.storage.url`;
     return roundsOf(controller.image).problem ?? (isOverdue ? overdue : undefined);
+  }
+
+  list(atMs: number | null): Promise<ResponseOf<"listBackups">> {
+    return listBackups(this.#context, atMs);
   }
 
   async close(): Promise<void> {

@@ -37,6 +37,17 @@ export const describeBackups: NativeOperation<"describeBackups", Services> = {
   },
 };
 
+export const listBackups: NativeOperation<"listBackups", Services> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  async handle(broker, { atMs }, { access }) {
+    const { backup, timesMs } = await (await demandBackups(broker)).list(atMs);
+    const topics = backup?.topics.filter(({ name }) => access.may("describe", "topic", name)) ?? [];
+    return { body: { timesMs, backup: backup && { ...backup, topics } } };
+  },
+};
+
 export const startBackup: NativeOperation<"startBackup", Services> = {
   authorize: onCluster("alter"),
   audit: ({ isFull }) => [isFull ? "backup full" : "backup"],

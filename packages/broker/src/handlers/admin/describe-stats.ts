@@ -8,6 +8,7 @@ import { lagOf } from "../../coordinators/group-lags.js";
 import { statsSeriesNames } from "../../monitoring/node-stats.js";
 import { isStatsInterval } from "../../monitoring/stats-history.js";
 import type { Partition } from "../../partitions/partition.js";
+import { type CountBudget, countRecords } from "../../partitions/record-count.js";
 import { onCluster } from "../../requests/authorization.js";
 import type { Access } from "../../security/access.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -28,6 +29,9 @@ type Services = Needs<
 type Answer = ResponseOf<"describeStats">;
 
 const CLIENTS_MAX = 1_000;
+/** One request reads this much, for this long, to count the records of transactions. */
+const COUNTED_BYTES_MAX = 4 * 2 ** 20;
+const COUNTING_MS_MAX = 200;
 const statesByHarm: readonly LogStatus[] = ["online", "quarantined", "offline"];
 
 export const describeStats: NativeOperation<"describeStats", Services> = {
@@ -44,8 +48,19 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
     const items: Uint8Array[] = [];
     const steps = call.caller.steps();
     const topics = request.topics ? [...broker.controller.image.topicsById.values()] : [];
+    const budget = countBudget(broker);
+    const estimated = new Set<string>();
     for (const topic of topics.filter(({ name }) => call.access.shows("topic", name))) {
-      items.push(encodeCbor(describeTopic(broker, topic), topicStats));
+      const led = ledPartitions(broker, topic);
+      let records = 0;
+      for (const partition of led) {
+        const count = await countRecords(partition, budget);
+        records += count.records;
+        if (!count.isExact) {
+          estimated.add(topic.name);
+        }
+      }
+      items.push(encodeCbor(describeTopic(topic, led, records), topicStats));
       await steps.next();
     }
     return {
@@ -60,6 +75,7 @@ export const describeStats: NativeOperation<"describeStats", Services> = {
         clients: request.clients ? describeClients(broker) : [],
         groups: request.groups ? describeGroups(broker, call.access) : [],
         topics: [],
+        ...(estimated.size > 0 && { estimatedTopics: [...estimated] }),
       },
       items,
     };
@@ -99,12 +115,23 @@ function lastAppendOf(led: readonly Partition[]): number {
   return seenMs >= 0 ? seenMs : Math.max(-1, ...led.map(({ log }) => log.newestTimestamp));
 }
 
-function describeTopic(broker: Services, topic: TopicImage): Answer["topics"][number] {
-  const { isInternal, name, partitions, topicId } = topic;
-  const led = partitions.flatMap(({ partition }) => {
+function countBudget({ runtime: { clock } }: Services): CountBudget {
+  const endMs = clock.monotonicMs() + COUNTING_MS_MAX;
+  return { bytes: COUNTED_BYTES_MAX, isOverdue: () => clock.monotonicMs() > endMs };
+}
+
+const ledPartitions = (broker: Services, { partitions, topicId }: TopicImage): Partition[] =>
+  partitions.flatMap(({ partition }) => {
     const found = broker.partitions.find(topicId, partition);
     return found.ok ? [found.partition] : [];
   });
+
+function describeTopic(
+  topic: TopicImage,
+  led: readonly Partition[],
+  records: number,
+): Answer["topics"][number] {
+  const { isInternal, name, partitions, topicId } = topic;
   const sum = (of: (partition: (typeof led)[number]) => number): number =>
     led.reduce((total, partition) => total + of(partition), 0);
   const traffic = led[0]?.traffic;
@@ -115,9 +142,7 @@ function describeTopic(broker: Services, topic: TopicImage): Answer["topics"][nu
     isInternal,
     partitionCount: partitions.length,
     ledCount: led.length,
-    records: sum(({ highWatermark, logStartOffset }) =>
-      Math.max(0, highWatermark - logStartOffset),
-    ),
+    records,
     sizeBytes: sum(({ log }) => log.sizeBytes),
     appendedRecords: traffic?.appendedRecords ?? 0,
     appendedBytes: traffic?.appendedBytes ?? 0,
