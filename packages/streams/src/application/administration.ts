@@ -58,7 +58,7 @@ export async function describeApplication(
     throw new MillraceError("GROUP_ID_NOT_FOUND", message);
   }
   const admin = new Admin({ client });
-  const { stores, topics } = manifest;
+  const { edges, stores, topics } = manifest;
   const group = await ifExists(admin.describeGroup(name, { signal }));
   return {
     name,
@@ -66,6 +66,7 @@ export async function describeApplication(
     members: group?.members.length ?? 0,
     topics,
     stores,
+    edges,
     offsets: (await ifExists(admin.groupLag(name, { signal }))) ?? [],
   };
 }

@@ -1,11 +1,12 @@
 // The manifest records an application's topics and stores at its first start. It is the first
-// record of the topic `NAME.topology`. A later record changes only its `encodings`.
+// record of the topic `NAME.topology`. A later record changes only its `encodings` and `edges`.
 
 import { topicDeletedError } from "@millrace/client-consumer/internal";
 import { type ClusterClient, refusal } from "@millrace/client-core";
 import { Producer } from "@millrace/client-producer";
 import { isMillraceError } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
+import type { Edge } from "../topology/edges.js";
 import { readToEnd } from "./read-to-end.js";
 
 /** Also the version of the changelog's entries and of the watermarks. */
@@ -36,6 +37,8 @@ export interface Manifest {
   readonly stores: readonly ManifestStore[];
   /** An earlier release keeps none. */
   readonly encodings?: Encodings | undefined;
+  /** For display only. An earlier release keeps none. */
+  readonly edges?: readonly Edge[] | undefined;
 }
 
 export const changelogOf = (application: string): string => `${application}.changelog`;
@@ -75,7 +78,11 @@ export async function readManifest(
       }
       const stored = record.json<Manifest>() ?? undefined;
       manifest = manifest
-        ? { ...manifest, encodings: stored?.encodings ?? manifest.encodings }
+        ? {
+            ...manifest,
+            encodings: stored?.encodings ?? manifest.encodings,
+            edges: stored?.edges ?? manifest.edges,
+          }
         : stored;
     },
   });

@@ -2,10 +2,12 @@
 // internal topics and the manifest at the first start.
 
 import type { TopicDescription } from "@millrace/client-admin";
-import { type ClusterClient, refusal } from "@millrace/client-core";
+import { type ClusterClient, refusal, throwIfAborted } from "@millrace/client-core";
+import { reasonOf } from "@millrace/protocol";
 import type { AbortSignalLike } from "@millrace/runtime";
 import type { StreamsConfig } from "../streams-options.js";
 import { INTERNAL_MESSAGE_BYTES } from "../task/pending-work.js";
+import { edgesOf } from "../topology/edges.js";
 import { type Graph, topicsOf } from "../topology/graph.js";
 import { type Layout, layoutOf } from "../topology/layout.js";
 import { checkEncodings, encodingsOf } from "./encodings.js";
@@ -95,6 +97,7 @@ export async function provision(
 
   checkEventTimes(internal, catalog);
   await checkEncodings(client, graph, stored, signal);
+  await recordEdges(client, graph, stored, signal);
 
   if (deadLetter !== undefined) {
     const bytes = Math.max(...catalog.settings(LIMIT).values()) + LETTER_HEADER_BYTES;
@@ -109,6 +112,31 @@ export async function provision(
     topics: [...catalog.found.values()],
     tombstoneMs: catalog.settings("delete.retention.ms").get(changelogOf(application)) as number,
   };
+}
+
+/** Outputs may change between starts. Only the dashboard reads the edges, so a failure stops no run. */
+async function recordEdges(
+  client: ClusterClient,
+  graph: Graph,
+  stored: Manifest,
+  signal: AbortSignalLike,
+): Promise<void> {
+  const edges = edgesOf(graph);
+  if (JSON.stringify(edges) === JSON.stringify(stored.edges)) {
+    return;
+  }
+  try {
+    await writeManifest(
+      client,
+      graph.name,
+      { ...stored, encodings: encodingsOf(graph), edges },
+      signal,
+    );
+  } catch (error) {
+    throwIfAborted(signal);
+    const fields = { application: graph.name, reason: reasonOf(error) };
+    client.runtime.logger.warn(fields, "cannot update the topology that the dashboard shows");
+  }
 }
 
 /** @throws MillraceError for a `keyBy` topic that would replace event times, as an earlier release made it */
@@ -156,6 +184,7 @@ function manifestOf(graph: Graph, layout: Layout, { found }: TopicCatalog): Mani
       node.store ? { ...node.store, topics: topicsOf(node) } : [],
     ),
     encodings: encodingsOf(graph),
+    edges: edgesOf(graph),
   };
 }
 

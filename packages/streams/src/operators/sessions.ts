@@ -23,6 +23,7 @@ export function sessionOutput(
   const merge = aggregation.merge as (earlier: Untyped, later: Untyped) => unknown;
   const node: Node = {
     parents: [parent],
+    sinks: [aggregation.late],
     store: { name, kind: `${kind}, gapMs ${gapMs}, graceMs ${graceMs}` },
     create(task, emit, emitFinal) {
       const state = task.state(name);

@@ -38,6 +38,7 @@ export function streamJoinOutput(join: StreamJoin): Output {
   const kind = `${isLeftJoin ? "left join" : "join"}, withinMs ${withinMs}, graceMs ${graceMs}`;
   const node: Node = {
     parents: [left.output, right.output],
+    sinks: [left.late, right.late],
     store: { name, kind },
     create(task, emit) {
       const state = task.state(name);

@@ -16,6 +16,7 @@ export function timeWindowOutput(
   const { codec, kind, name, readKey } = aggregation;
   const node: Node = {
     parents: [parent],
+    sinks: [aggregation.late],
     store: { name, kind: `${kind}, sizeMs ${sizeMs}, advanceMs ${advanceMs}, graceMs ${graceMs}` },
     create(task, emit, emitFinal) {
       const state = task.state(name);

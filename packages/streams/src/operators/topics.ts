@@ -153,6 +153,7 @@ export function sendStamped(
 
 export const sinkNode = (parent: Output, sink: Sink): Node => ({
   parents: [parent],
+  sinks: [sink],
   create: (task) => ({ inputs: [writerOf(task, sink)] }),
 });
 

@@ -100,6 +100,8 @@ export interface Node {
   readonly table?: Node;
   /** The `keyBy` topic that this node writes. */
   readonly repartitionsTo?: string;
+  /** The output topics that this node writes, if they are set. */
+  readonly sinks?: readonly ({ readonly topic: string } | undefined)[];
   /** `emit` and `emitFinal` are the ports 0 and 1. */
   create(task: TaskContext, emit: Push, emitFinal: Push): Operator;
 }
