@@ -8,6 +8,7 @@ describe("the kind of a failure", () => {
     ["orders-2@17 costs 12.50, not 9", "# costs #, not #"],
     ["connect ECONNREFUSED 10.0.0.7:5432", "connect ECONNREFUSED #"],
     ["too old: 2026-03-01T10:07:33.123Z", "too old: #-#Z"],
+    ["SMTP 550 mailbox bounce3@shop.example is full", "SMTP 550 mailbox # is full"],
     ["HTTP 404", "HTTP 404"],
     ["HTTP/1.1 503 for order 12", "HTTP/1.1 503 for order #"],
     ["Request failed with status code 409", "Request failed with status code 409"],

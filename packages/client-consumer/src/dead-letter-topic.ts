@@ -52,13 +52,13 @@ export function originalOf(
 }
 
 /** Numbers that say what went wrong: `HTTP 404`, `status code 503`, `exit code 1`. */
-const codes = /\b(?:http(?:\/[\d.]+)?|status(?:code)?|code|errno|exit)\W{1,3}\d{1,3}\b/;
+const codes = /\b(?:http(?:\/[\d.]+)?|status(?:code)?|smtp|code|errno|exit)\W{1,3}\d{1,3}\b/;
 /**
- * All else is about the one record: places (`orders-5@17`), UUIDs, hexadecimal ids, and numbers,
- * also as parts of a date, an address or an amount.
+ * All else is about the one record: places (`orders-5@17`), mail addresses, UUIDs, hexadecimal
+ * ids, and numbers, also as parts of a date, an address or an amount.
  */
 const particulars =
-  /[\w.-]+-\d+@\d+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b(?=[a-f]*\d)[\da-f]{4,}\b|\b\d+(?:[-.,:T]\d+)*/;
+  /[\w.+-]{1,64}@[\w.-]{1,255}\.[a-z]{2,}|[\w.-]+-\d+@\d+|[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|\b(?=[a-f]*\d)[\da-f]{4,}\b|\b\d+(?:[-.,:T]\d+)*/;
 const numbers = new RegExp(`(${codes.source})|${particulars.source}`, "gi");
 
 /**
