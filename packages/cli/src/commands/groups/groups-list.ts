@@ -35,7 +35,11 @@ const columnsOf = (colors: Colors): readonly Column<Row>[] => [
   { title: "Group", value: (group) => escapeControls(group.groupId), isFlexible: true },
   { title: "State", value: (group) => escapeControls(group.state) },
   { title: "Members", value: (group) => String(group.memberCount), align: "right" },
-  { title: "Type", value: (group) => escapeControls(group.type), isOptional: true },
+  {
+    title: "Type",
+    value: ({ type }) => (type === "share" ? "queue" : escapeControls(type)),
+    isOptional: true,
+  },
   {
     title: "Health",
     value: healthOf,
