@@ -8,6 +8,7 @@ import { isBackupRecord } from "./backups/backup-entries.js";
 import { isRestoreRecord } from "./backups/restore-entries.js";
 import { noteCopiedIds } from "./commands/record-ids.js";
 import { applyRecord, type NewConfigs } from "./image/apply.js";
+import { isSettingRecord } from "./image/cluster-settings.js";
 import { freezeImage, imageRecords } from "./image/image-records.js";
 import { copyImage, emptyImage, type MetadataImage } from "./image/metadata-image.js";
 import {
@@ -30,6 +31,11 @@ import { isTokenRecord } from "./security/tokens.js";
 
 /** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
 export const RESTORED_EPOCH_STEP = 1_000_000;
+/** A single broker with the old values of these keys would refuse writes. */
+export const REPLICATION_KEYS: readonly string[] = [
+  "default.replication.factor",
+  "min.insync.replicas",
+];
 const BATCH_BYTES = 1024 * 1024;
 
 /**
@@ -83,9 +89,10 @@ function restoredRecord(record: MetadataRecord, nodeId: NodeId): MetadataRecord 
     case "config": {
       // The only replica would refuse writes, and a mirror in a drill would act on other clusters.
       const { key, resourceType } = record.body;
-      const needsReplicas = resourceType === "topic" && key === "min.insync.replicas";
+      const isSetting = resourceType === "topic" || isSettingRecord(record);
+      const needsReplicas = isSetting && REPLICATION_KEYS.includes(key);
       const isMirror = isMirrorRecord(record) || isMirroredTopicRecord(record);
-      return needsReplicas || isMirror ? undefined : record;
+      return needsReplicas || isMirror || resourceType === "broker" ? undefined : record;
     }
     default:
       return record;

@@ -1,40 +1,32 @@
 // Changing configurations, incrementally (KIP-339): each operation touches one key, the others
-// stay. A resource changes completely or not at all. Only topics can be changed while the cluster
-// runs; a node's own configuration comes from its file, environment and flags.
+// stay. A resource changes completely or not at all.
 
-import { isTopicConfigKey, type TopicConfigKeyName, topicConfigKeys } from "@millrace/storage";
-import { canonicalTopicConfigValue, listItems } from "@millrace/storage/internal";
-import {
-  type MetadataImage,
-  minInsyncOf,
-  type PartitionImage,
-  topicConfig,
-} from "../image/metadata-image.js";
+import { applyRecord } from "../image/apply.js";
+import { copyImage, type MetadataImage, topicConfig } from "../image/metadata-image.js";
 import type { ConfigResourceType, MetadataRecord } from "../image/metadata-record.js";
-import {
-  allowsUnclean,
-  changedPartition,
-  goalOf,
-  partitionChanges,
-  replicationRules,
-} from "../partitions/partition-state.js";
+import { allowsUnclean } from "../partitions/partition-state.js";
+import { alterSettings } from "./alter-settings.js";
 import {
   type CommandContext,
   type CommandOutcome,
   failure,
   type ItemResult,
   success,
+  type TopicPolicy,
 } from "./command.js";
-import { configProblem } from "./create-topics.js";
-import { MIN_INSYNC_KEY, minInsyncDefault } from "./replication-defaults.js";
-import { endTiering, tieringProblem } from "./tiering.js";
+import {
+  type ConfigOperation,
+  changedConfig,
+  changeProblem,
+  configChanges,
+  eligibilityChanges,
+  withMinInsync,
+} from "./config-changes.js";
+import { policyFor } from "./effective-policy.js";
+import { MIN_INSYNC_KEY } from "./replication-defaults.js";
+import { endTiering } from "./tiering.js";
 
-export interface ConfigOperation {
-  /** `append` and `subtract` work on comma-separated lists: the topic's own, else the default. */
-  readonly operation: "set" | "delete" | "append" | "subtract";
-  readonly key: string;
-  readonly value: string | null;
-}
+export type { ConfigOperation };
 
 export interface AlterConfigsRequest {
   readonly resources: readonly {
@@ -71,76 +63,46 @@ export function alterConfigs(
 ): CommandOutcome<readonly AlteredResource[]> {
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();
+  // Topics and their defaults are checked against each other, so each must see the other's change.
+  const types = new Set(request.resources.map(({ type }) => type));
+  const draft =
+    types.has("cluster") && types.has("topic") ? copyImage(image, () => new Map()) : undefined;
   const response = request.resources.map((resource): AlteredResource => {
     const { type, name } = resource;
-    const key = `${type}:${name}`;
-    const problem = seen.has(key)
-      ? failure("INVALID_REQUEST", "the request names this resource more than once")
-      : resourceProblem(image, resource);
-    seen.add(key);
-    if (problem !== undefined) {
-      return { ...problem, type, name };
+    const alter = type === "topic" ? alterTopic : alterSettings;
+    const changes = repetition(resource, seen) ?? alter(draft ?? image, resource, context.policy);
+    if ("error" in changes) {
+      return { ...changes, type, name };
     }
-    const before = topicConfig(image, name);
-    const after = changedConfig(before, resource.operations, context.policy.topicDefaults);
-    if (!(after instanceof Map)) {
-      return { ...after, type, name };
-    }
-    const [partition] = image.topicsByName.get(name)?.partitions ?? [];
-    const replicationFactor = partition === undefined ? 1 : goalOf(partition).length;
-    const minInsync = minInsyncDefault(replicationFactor, context.policy);
-    if (before.has(MIN_INSYNC_KEY) && !after.has(MIN_INSYNC_KEY) && minInsync !== undefined) {
-      after.set(MIN_INSYNC_KEY, minInsync);
-    }
-    const invalid = changeProblem(before, after, context.policy);
-    if (invalid === undefined && !request.validateOnly) {
-      records.push(...configChanges(name, before, after), ...endTiering(image, name, after));
-      if (before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after)) {
-        records.push(...eligibilityChanges(image, name, after));
+    for (const record of changes) {
+      records.push(record);
+      if (draft !== undefined) {
+        applyRecord(draft, record);
       }
     }
-    return { ...(invalid ?? success), type, name };
+    return { ...success, type, name };
   });
-  return { ok: true, records, response };
+  return { ok: true, records: request.validateOnly ? [] : records, response };
 }
 
-const changeProblem = (
-  before: ReadonlyMap<string, string>,
-  after: ReadonlyMap<string, string>,
-  policy: CommandContext["policy"],
-): ItemResult | undefined =>
-  configProblem({ ...policy.topicDefaults, ...Object.fromEntries(after) }) ??
-  tieringProblem(before, after, policy);
-
-/**
- * With fewer that must be in sync the high watermark moves on, and those that are not fall behind
- * it. A partition without a leader gets one if unclean elections are allowed now.
- */
-function* eligibilityChanges(
-  image: MetadataImage,
-  name: string,
-  config: ReadonlyMap<string, string>,
-): Iterable<MetadataRecord> {
-  const rules = {
-    ...replicationRules(image),
-    minInsyncReplicas: (partition: PartitionImage) => minInsyncOf(config, partition),
-    allowsUnclean: () => allowsUnclean(config),
-  };
-  for (const partition of image.topicsByName.get(name)?.partitions ?? []) {
-    yield* partitionChanges(partition, changedPartition(rules, partition, {}));
-  }
-}
-
-function resourceProblem(
-  image: MetadataImage,
+/** Adds the resource to `seen`. */
+function repetition(
   { type, name, operations }: AlterRequestResource,
+  seen: Set<string>,
 ): ItemResult | undefined {
-  if (type !== "topic") {
-    return failure(
-      "INVALID_REQUEST",
-      `the configuration of a ${type} is read at start, from its file, environment and flags`,
-    );
+  if (seen.size === seen.add(`${type}:${name}`).size) {
+    return failure("INVALID_REQUEST", "the request names this resource more than once");
   }
+  const keys = new Set<string>();
+  const repeated = operations.find(({ key }) => keys.size === keys.add(key).size);
+  return repeated && failure("INVALID_REQUEST", `${repeated.key} is changed more than once`);
+}
+
+function alterTopic(
+  image: MetadataImage,
+  { name, operations }: AlterRequestResource,
+  nodePolicy: TopicPolicy,
+): MetadataRecord[] | ItemResult {
   const topic = image.topicsByName.get(name);
   if (topic === undefined) {
     return failure("UNKNOWN_TOPIC_OR_PARTITION", `no topic ${name}`);
@@ -151,76 +113,22 @@ function resourceProblem(
   if (fixed !== undefined) {
     return failure("POLICY_VIOLATION", `${name} is an internal topic: its ${fixed.key} stays`);
   }
-  const seen = new Set<string>();
-  const repeated = operations.find(({ key }) => seen.size === seen.add(key).size);
-  return repeated === undefined
-    ? undefined
-    : failure("INVALID_REQUEST", `${repeated.key} is changed more than once`);
-}
-
-const listOf = (value: string): string[] => listItems(value).filter((item) => item !== "");
-
-/** The topic's own entries after the operations, or why they cannot be done. */
-function changedConfig(
-  before: ReadonlyMap<string, string>,
-  operations: readonly ConfigOperation[],
-  defaults: Readonly<Record<string, string>>,
-): Map<string, string> | ItemResult {
-  const after = new Map(before);
-  for (const { operation, key, value } of operations) {
-    if (operation === "delete") {
-      if (!isTopicConfigKey(key)) {
-        return failure("INVALID_CONFIG", `unknown topic configuration ${key}`);
-      }
-      after.delete(key);
-    } else if (value === null) {
-      return failure("INVALID_CONFIG", `${key}: ${operation} needs a value`);
-    } else if (operation === "set") {
-      after.set(key, canonicalTopicConfigValue(key, value));
-    } else {
-      const problem = changeList(after, { operation, key, value }, defaults);
-      if (problem !== undefined) {
-        return problem;
-      }
-    }
+  const policy = policyFor(image, nodePolicy, topic);
+  const before = topicConfig(image, name);
+  const changed = changedConfig(before, operations, policy.topicDefaults);
+  if (!(changed instanceof Map)) {
+    return changed;
   }
-  return after;
-}
-
-const isListKey = (key: string): key is TopicConfigKeyName =>
-  key === "cleanup.policy" || (isTopicConfigKey(key) && topicConfigKeys[key].type === "list");
-
-function changeList(
-  config: Map<string, string>,
-  change: { operation: "append" | "subtract"; key: string; value: string },
-  defaults: Readonly<Record<string, string>>,
-): ItemResult | undefined {
-  const { operation, key, value } = change;
-  if (!isListKey(key)) {
-    return failure("INVALID_CONFIG", `${key} is not a list: ${operation} does not apply`);
-  }
-  const current = listOf(config.get(key) ?? defaults[key] ?? topicConfigKeys[key].default);
-  const items = listOf(value);
-  const next =
-    operation === "append"
-      ? [...current, ...items.filter((item) => !current.includes(item))]
-      : current.filter((item) => !items.includes(item));
-  config.set(key, next.join(","));
-  return undefined;
-}
-
-function* configChanges(
-  name: string,
-  before: ReadonlyMap<string, string>,
-  after: ReadonlyMap<string, string>,
-): Iterable<MetadataRecord> {
-  for (const key of new Set([...before.keys(), ...after.keys()])) {
-    const value = after.get(key) ?? null;
-    if (value !== (before.get(key) ?? null)) {
-      yield {
-        kind: "config",
-        body: { resourceType: "topic", resourceName: name, key, value },
-      };
-    }
-  }
+  const after = before.has(MIN_INSYNC_KEY)
+    ? withMinInsync(changed, topic.partitions, policy)
+    : changed;
+  const affectsElections =
+    before.get(MIN_INSYNC_KEY) !== after.get(MIN_INSYNC_KEY) || allowsUnclean(after);
+  return (
+    changeProblem(before, after, policy) ?? [
+      ...configChanges(name, before, after),
+      ...endTiering(image, name, after),
+      ...(affectsElections ? eligibilityChanges(image, name, after, policy) : []),
+    ]
+  );
 }

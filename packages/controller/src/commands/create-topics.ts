@@ -29,6 +29,7 @@ import {
   success,
   type TopicPolicy,
 } from "./command.js";
+import { policyFor } from "./effective-policy.js";
 import { defaultReplicationFactor, minInsyncDefault } from "./replication-defaults.js";
 import { tieringProblem } from "./tiering.js";
 
@@ -87,13 +88,14 @@ export function createTopics(
   const duplicates = duplicateNames(request.topics);
   const placement = new Placement(image);
   const response = request.topics.map((topic) => {
+    const policy = policyFor(image, context.policy, topic);
     const problem = duplicates.has(topic.name)
       ? failure("INVALID_REQUEST", "the request names this topic more than once")
-      : topicProblem(image, batch, topic, context.policy);
+      : topicProblem(image, batch, topic, policy);
     if (problem !== undefined) {
       return { ...problem, name: topic.name, topicId: null, partitions: -1, replicationFactor: -1 };
     }
-    const shape = topicShape(image, topic, context.policy);
+    const shape = topicShape(image, topic, policy);
     batch.names.add(topic.name);
     batch.nameByMetricName.set(metricName(topic.name), topic.name);
     batch.partitionCount += shape.partitions;
@@ -280,7 +282,7 @@ function topicRecords(
   { placement, context }: { readonly placement: Placement; readonly context: CommandContext },
 ): MetadataRecord[] {
   const { name, topicId, replicationFactor, isInternal = false } = topic;
-  const minInsync = minInsyncDefault(replicationFactor, context.policy);
+  const minInsync = minInsyncDefault(replicationFactor, policyFor(image, context.policy, topic));
   const config = {
     ...(minInsync === undefined ? {} : { "min.insync.replicas": minInsync }),
     ...topic.config,

@@ -5,6 +5,7 @@
 import type { TimerChange } from "@millrace/coordinator";
 import type { NodeId } from "@millrace/protocol";
 import { parseLogConfig } from "@millrace/storage";
+import { clusterTopicDefaults } from "../image/cluster-settings.js";
 import {
   type BrokerImage,
   type MetadataImage,
@@ -280,7 +281,8 @@ function lossOf(
   function isFlushedByOs({ topicId }: PartitionImage): boolean {
     const name = image.topicsById.get(topicId)?.name ?? "";
     const own = Object.fromEntries(topicConfig(image, name));
-    return parseLogConfig({ ...context.policy.topicDefaults, ...own }).flush === "os";
+    const defaults = { ...context.policy.topicDefaults, ...clusterTopicDefaults(image, name) };
+    return parseLogConfig({ ...defaults, ...own }).flush === "os";
   }
 }
 

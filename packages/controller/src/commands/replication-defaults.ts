@@ -4,6 +4,7 @@ import { configResourceKey, type MetadataImage } from "../image/metadata-image.j
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { replicasMax } from "../partitions/placement.js";
 import type { TopicPolicy } from "./command.js";
+import { type EffectivePolicy, policyFor } from "./effective-policy.js";
 
 const REPLICATION_FACTOR = 3;
 export const MIN_INSYNC_KEY = "min.insync.replicas";
@@ -18,12 +19,16 @@ export function defaultReplicationFactor(image: MetadataImage, policy: TopicPoli
 
 /**
  * Returns the `min.insync.replicas` of a topic without its own value. It is written into the topic,
- * so that the leaders, wherever they are, and the controller go by the same number.
+ * so that the leaders, wherever they are, and the controller go by the same number. A cluster
+ * setting needs no copy, because all nodes have it.
  */
 export function minInsyncDefault(
   replicationFactor: number,
-  { topicDefaults }: TopicPolicy,
+  { settings, topicDefaults }: EffectivePolicy,
 ): string | undefined {
+  if (settings.has(MIN_INSYNC_KEY)) {
+    return undefined;
+  }
   const value =
     topicDefaults[MIN_INSYNC_KEY] ?? (replicationFactor >= REPLICATION_FACTOR ? "2" : "1");
   return replicationFactor > 1 && value !== "1" ? value : undefined;
@@ -38,7 +43,8 @@ export function minInsyncRecords(
     policy,
   }: { readonly replicationFactor: number; readonly policy: TopicPolicy },
 ): readonly MetadataRecord[] {
-  const value = minInsyncDefault(replicationFactor, policy);
+  const effective = policyFor(image, policy, image.topicsByName.get(topic));
+  const value = minInsyncDefault(replicationFactor, effective);
   const isSet = image.configs.get(configResourceKey("topic", topic))?.has(MIN_INSYNC_KEY) === true;
   return value === undefined || isSet
     ? []

@@ -5,6 +5,7 @@
 import { SCHEDULED_TOPIC } from "@millrace/protocol/internal";
 import { isBackupRecord } from "../backups/backup-entries.js";
 import { isRestoreRecord } from "../backups/restore-entries.js";
+import { isSettingRecord } from "../image/cluster-settings.js";
 import {
   GROUP_RESOURCE_PREFIX,
   PAUSED_KEY,
@@ -126,9 +127,13 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
   return settingRequirementOf(record);
 }
 
-function settingRequirementOf({ kind, body }: MetadataRecord): Requirement | undefined {
+function settingRequirementOf(record: MetadataRecord): Requirement | undefined {
+  const { kind, body } = record;
   if (kind !== "config" || body.value === null) {
     return undefined;
+  }
+  if (isSettingRecord(record)) {
+    return { level: OPERATIONS_VERSION, subject: `the cluster setting ${body.key}` };
   }
   if (body.resourceType === "cluster" && body.resourceName === SCHEDULES_RESOURCE) {
     return { level: JOBS_VERSION, subject: "a schedule, rescheduling, or a delayed record's id" };

@@ -1,7 +1,8 @@
 // Forgetting a broker that will not come back.
 
 import type { NodeId } from "@millrace/protocol";
-import type { MetadataImage } from "../image/metadata-image.js";
+import { settingRecord } from "../image/cluster-settings.js";
+import { type MetadataImage, storedSettings } from "../image/metadata-image.js";
 import { type CommandOutcome, refusal } from "./command.js";
 
 export interface UnregisterBrokerRequest {
@@ -31,7 +32,10 @@ export function unregisterBroker(
   const { brokerEpoch } = broker;
   return {
     ok: true,
-    records: [{ kind: "unregisterBroker", body: { nodeId, brokerEpoch } }],
+    records: [
+      { kind: "unregisterBroker", body: { nodeId, brokerEpoch } },
+      ...Array.from(storedSettings(image, nodeId), ([key]) => settingRecord(key, null, nodeId)),
+    ],
     response: null,
   };
 }

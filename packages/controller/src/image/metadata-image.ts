@@ -180,16 +180,18 @@ export function configResourceKey(type: ConfigResourceType, name: string): strin
 
 /**
  * How many replicas must be in sync for `acks=all` and for the high watermark to move: the topic's
- * `min.insync.replicas`, at most the replicas that it has. New ones of a reassignment do not count,
- * so that a topic can be written to while it grows. Leaders and the controller must agree on this
- * number: who may lead next depends on it.
+ * `min.insync.replicas` or the cluster's, at most the replicas that it has. New ones of a
+ * reassignment do not count, so that a topic can be written to while it grows. Leaders and the
+ * controller must agree on this number: who may lead next depends on it.
  */
 export function minInsyncReplicas(
   image: MetadataImage,
   partition: Pick<PartitionImage, "topicId" | "replicas" | "addingReplicas">,
 ): number {
-  const name = image.topicsById.get(partition.topicId)?.name ?? "";
-  return minInsyncOf(topicConfig(image, name), partition);
+  const topic = image.topicsById.get(partition.topicId);
+  const own = topicConfig(image, topic?.name ?? "");
+  const isInherited = topic?.isInternal === false && !own.has("min.insync.replicas");
+  return minInsyncOf(isInherited ? storedSettings(image) : own, partition);
 }
 
 /** As `minInsyncReplicas`, with a configuration that the topic is about to have. */
@@ -206,4 +208,13 @@ const noConfig: ReadonlyMap<string, string> = new Map();
 /** Returns a topic's own settings, without defaults. */
 export function topicConfig(image: MetadataImage, name: string): ReadonlyMap<string, string> {
   return image.configs.get(configResourceKey("topic", name)) ?? noConfig;
+}
+
+export const SETTINGS_RESOURCE = "settings";
+const SETTINGS_KEY = configResourceKey("cluster", SETTINGS_RESOURCE);
+
+/** Returns the cluster settings that were set for all brokers, or for the one with `nodeId`. */
+export function storedSettings(image: MetadataImage, nodeId?: NodeId): ReadonlyMap<string, string> {
+  const key = nodeId === undefined ? SETTINGS_KEY : configResourceKey("broker", String(nodeId));
+  return image.configs.get(key) ?? noConfig;
 }

@@ -29,8 +29,19 @@ export {
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
-export { JOBS_VERSION, QUEUES_VERSION } from "../commands/required-version.js";
+export { JOBS_VERSION, OPERATIONS_VERSION, QUEUES_VERSION } from "../commands/required-version.js";
 export { areSchedulesEnabled } from "../commands/schedules.js";
+export {
+  type ClusterSettingKey,
+  type ClusterSettingName,
+  clusterSetting,
+  clusterSettingKeys,
+  clusterTopicDefaults,
+  givenSetting,
+  isClusterSetting,
+  isSettingRecord,
+  topicDefaultsOf,
+} from "../image/cluster-settings.js";
 export {
   areQueuesAndStreamsEnabled,
   configuredGroups,
@@ -44,8 +55,10 @@ export {
   rateLimitText,
   resetDurationMs,
 } from "../image/group-config.js";
+export { storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 export { commonVersion, olderBrokers } from "../image/metadata-version.js";
+export { topicDefaultKeys, topicDefaultMeaning } from "../image/topic-default-keys.js";
 export { isHidden, revealedTopicOf, visibleTopic } from "../mirrors/hidden-topics.js";
 export {
   DELETED_ENTRIES_MAX,
@@ -62,6 +75,7 @@ export { schemaIdRange } from "../mirrors/schema-id-range.js";
 export {
   exportMetadata,
   importMetadata,
+  REPLICATION_KEYS,
   RESTORED_EPOCH_STEP,
   restoreMetadata,
   withTopics,

@@ -10,4 +10,4 @@ export { isPlaceholder, placeholderBatches } from "../segment/placeholder-batch.
 export { decodeProducerSnapshot, encodeProducerSnapshot } from "../state/producer-snapshot.js";
 export type { ProducerEntries } from "../state/producer-state.js";
 export { LASTING_PRODUCER_EPOCH } from "../state/producer-state.js";
-export { listItems } from "../topic-config-value.js";
+export { listItems, parseValue } from "../topic-config-value.js";

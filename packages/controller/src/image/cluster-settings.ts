@@ -1,0 +1,128 @@
+// The catalogue of the settings that change while the cluster runs, and their values in the
+// metadata. A value for one broker overrides the cluster's, which overrides the broker's start-up
+// configuration.
+
+import type { NodeId } from "@millrace/protocol";
+import { type TopicConfigKey, topicConfigKeys } from "@millrace/storage";
+import { type MetadataImage, SETTINGS_RESOURCE, storedSettings } from "./metadata-image.js";
+import type { MetadataRecord } from "./metadata-record.js";
+import { topicDefaultKeys, topicDefaultMeaning } from "./topic-default-keys.js";
+
+export type ClusterSettingKey = TopicConfigKey & {
+  /** A single broker may have a value of its own. */
+  readonly isPerBroker?: true;
+};
+
+type TopicDefaults = Readonly<Record<string, string>>;
+
+const MIB = 1024 * 1024;
+
+const topicDefaultSettings = Object.fromEntries(
+  Object.entries(topicDefaultKeys).map(([name, key]): [string, ClusterSettingKey] => [
+    name,
+    { ...topicConfigKeys[key], documentation: topicDefaultMeaning(key) },
+  ]),
+) as Record<keyof typeof topicDefaultKeys, ClusterSettingKey>;
+
+const moveRate = (documentation: string): ClusterSettingKey => ({
+  type: "integer",
+  default: String(50 * MIB),
+  min: 1,
+  max: Number.MAX_SAFE_INTEGER,
+  unit: "bytes/s",
+  example: String(200 * MIB),
+  isPerBroker: true,
+  documentation,
+});
+
+const catalogue = {
+  ...topicDefaultSettings,
+  "num.partitions": {
+    type: "integer",
+    default: "1",
+    min: 1,
+    max: 10_000,
+    example: "3",
+    documentation: "Partitions of a topic that is created without saying how many.",
+  },
+  "default.replication.factor": {
+    type: "integer",
+    default: "-1",
+    min: 1,
+    max: 1000,
+    example: "2",
+    documentation: "Replicas of a topic that is created without saying how many.",
+  },
+  "log.level": {
+    type: "choice",
+    choices: ["trace", "debug", "info", "warn", "error", "fatal", "silent"],
+    default: "info",
+    example: "debug",
+    isPerBroker: true,
+    documentation: "The lowest level that the broker logs. It overrides --log-level.",
+  },
+  "replica.move.bytes.per.second": moveRate(
+    "The most bytes per second that a broker sends for moving replicas, and the most that it receives. In-sync replicas have no limit.",
+  ),
+  "leader.replication.throttled.rate": moveRate(
+    "Overrides replica.move.bytes.per.second for the bytes that a broker sends.",
+  ),
+  "follower.replication.throttled.rate": moveRate(
+    "Overrides replica.move.bytes.per.second for the bytes that a broker receives.",
+  ),
+} satisfies Record<string, ClusterSettingKey>;
+
+export type ClusterSettingName = keyof typeof catalogue;
+
+export const clusterSettingKeys: Readonly<Record<ClusterSettingName, ClusterSettingKey>> =
+  catalogue;
+
+export const isClusterSetting = (name: string): name is ClusterSettingName =>
+  Object.hasOwn(catalogue, name);
+
+/** Returns the value that was set for the broker or for the cluster. */
+export const givenSetting = (
+  image: MetadataImage,
+  name: ClusterSettingName,
+  nodeId?: NodeId,
+): string | undefined => storedSettings(image, nodeId).get(name) ?? storedSettings(image).get(name);
+
+/** Returns the value in force of a setting that no start-up configuration has. */
+export const clusterSetting = (
+  image: MetadataImage,
+  name: ClusterSettingName,
+  nodeId?: NodeId,
+): string => givenSetting(image, name, nodeId) ?? catalogue[name].default;
+
+/** Returns the topic defaults among the settings, by topic key. */
+export function topicDefaultsOf(settings: Iterable<readonly [string, string]>): TopicDefaults {
+  const defaults: Record<string, string> = {};
+  for (const [name, value] of settings) {
+    if (Object.hasOwn(topicDefaultKeys, name)) {
+      defaults[topicDefaultKeys[name as keyof typeof topicDefaultKeys]] = value;
+    }
+  }
+  return defaults;
+}
+
+/** Returns the cluster's defaults for a topic. Internal topics take none: brokers rely on them. */
+export const clusterTopicDefaults = (image: MetadataImage, topic: string): TopicDefaults =>
+  image.topicsByName.get(topic)?.isInternal === true ? {} : topicDefaultsOf(storedSettings(image));
+
+/** A `value` of null removes the setting. */
+export const settingRecord = (
+  key: string,
+  value: string | null,
+  nodeId?: NodeId,
+): MetadataRecord => ({
+  kind: "config",
+  body:
+    nodeId === undefined
+      ? { resourceType: "cluster", resourceName: SETTINGS_RESOURCE, key, value }
+      : { resourceType: "broker", resourceName: String(nodeId), key, value },
+});
+
+export const isSettingRecord = ({ kind, body }: MetadataRecord): boolean =>
+  kind === "config" &&
+  (body.resourceType === "broker" ||
+    (body.resourceType === "cluster" && body.resourceName === SETTINGS_RESOURCE));
