@@ -29,6 +29,7 @@ import { monitoringPart } from "./wiring/monitoring.js";
 import type { Part, WaitFor } from "./wiring/part.js";
 import { partitionsPart } from "./wiring/partitions.js";
 import { recordIdsPart } from "./wiring/record-ids.js";
+import { settingsPart } from "./wiring/settings.js";
 import { shardsPart } from "./wiring/shards.js";
 import { storagePart } from "./wiring/storage.js";
 
@@ -85,6 +86,7 @@ export class Broker {
       membershipPart(context),
       partitionsPart(context),
       recordIdsPart(context),
+      settingsPart(context),
       monitoringPart(context),
     ];
     this.failed = logs.failed.then((failure) => this.#fail(failure));

@@ -222,7 +222,7 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Changes the named settings of a topic, and keeps the others. A broker's and the cluster's are refused.
+   * Changes the named settings of a topic, a broker or the cluster, and keeps the others.
    * @throws MillraceError `INVALID_CONFIG`, ...
    */
   async alterConfig(

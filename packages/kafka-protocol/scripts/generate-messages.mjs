@@ -26,6 +26,7 @@ const served = {
     ListPartitionReassignments: 0,
     DescribeQuorum: 2,
     DescribeCluster: 2,
+    DescribeTopicPartitions: 0,
   },
   admin: {
     CreateTopics: 7,
@@ -34,6 +35,7 @@ const served = {
     AlterConfigs: 2,
     CreatePartitions: 3,
     IncrementalAlterConfigs: 1,
+    ListConfigResources: 1,
   },
   groups: {
     OffsetCommit: 9,

@@ -7,12 +7,14 @@ import { createTopics } from "./messages/admin/create-topics.js";
 import { deleteTopics } from "./messages/admin/delete-topics.js";
 import { describeConfigs } from "./messages/admin/describe-configs.js";
 import { incrementalAlterConfigs } from "./messages/admin/incremental-alter-configs.js";
+import { listConfigResources } from "./messages/admin/list-config-resources.js";
 import { alterPartitionReassignments } from "./messages/cluster/alter-partition-reassignments.js";
 import { alterReplicaLogDirs } from "./messages/cluster/alter-replica-log-dirs.js";
 import { apiVersions } from "./messages/cluster/api-versions.js";
 import { describeCluster } from "./messages/cluster/describe-cluster.js";
 import { describeLogDirs } from "./messages/cluster/describe-log-dirs.js";
 import { describeQuorum } from "./messages/cluster/describe-quorum.js";
+import { describeTopicPartitions } from "./messages/cluster/describe-topic-partitions.js";
 import { electLeaders } from "./messages/cluster/elect-leaders.js";
 import { listPartitionReassignments } from "./messages/cluster/list-partition-reassignments.js";
 import { metadata } from "./messages/cluster/metadata.js";
@@ -111,6 +113,8 @@ export const apis = {
   listTransactions,
   consumerGroupHeartbeat,
   consumerGroupDescribe,
+  listConfigResources,
+  describeTopicPartitions,
   shareGroupHeartbeat,
   shareGroupDescribe,
   shareFetch,

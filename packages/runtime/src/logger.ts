@@ -14,6 +14,8 @@ export interface Logger {
   fatal(fields: LogFields, message: string): void;
   /** A logger that adds `fields` to every line. */
   child(fields: LogFields): Logger;
+  /** @internal The lowest level that this logger and its children write, if it can change. */
+  readonly threshold?: { readonly initial: LogLevel | "silent"; current: LogLevel | "silent" };
 }
 
 const ignore = (): void => {};

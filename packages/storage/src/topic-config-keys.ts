@@ -113,7 +113,7 @@ const throttledReplicas = withoutEffect<ListKey>({
   example: "0:1,1:2",
   pattern: /^(\d+:\d+|\*)?$/,
   expected: "a list of PARTITION:BROKER, or *",
-  documentation: "replicas that catch up limit their own rate.",
+  documentation: "the bandwidth limit applies to every moving replica, and to no other.",
 });
 
 const ALWAYS_UPLOADED = "backups upload every topic.";

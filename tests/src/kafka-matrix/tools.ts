@@ -1,6 +1,7 @@
 // Longer checks with Kafka's own tools, each through its whole usual sequence.
 
 import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { silentLogger } from "@millrace/runtime";
@@ -12,6 +13,7 @@ import { KAFKA_VERSION, startKafka } from "../kafka-oracle/apache-kafka.js";
 import { BrokerProcess } from "../process/broker-process.js";
 import { franzGo } from "./clients.js";
 import { go, java, python, run } from "./install.js";
+import { changeSettings } from "./settings.js";
 import { workThroughQueue } from "./share-consumers.js";
 import { drainShareGroup, SHARE_CONSUMER_VERSION } from "./share-group.js";
 import { until } from "./trial.js";
@@ -65,7 +67,10 @@ async function reassign(): Promise<void> {
   try {
     const admin = cluster.client().admin();
     await admin.createTopic("t", { replicationFactor: 1 });
-    await cluster.client().producer().send({ topic: "t", value: "x" });
+    const producer = cluster.client().producer();
+    for (let count = 0; count < 8; count++) {
+      await producer.send({ topic: "t", value: randomBytes(500_000) });
+    }
     const plan = join(scratchFolder("reassign"), "plan.json");
     const partitions = [{ topic: "t", partition: 0, replicas: [2, 1] }];
     writeFileSync(plan, JSON.stringify({ version: 1, partitions }));
@@ -77,9 +82,13 @@ async function reassign(): Promise<void> {
         `--reassignment-json-file=${plan}`,
         ...parameters,
       ]);
-    await tool("--execute");
+    await tool("--execute", "--throttle=1000");
+    demand(/still in progress/.test(await tool("--verify")), true, "a throttled move's wait");
+    await tool("--execute", "--additional", "--throttle=100000000");
     await until("the move is complete", async () => /is completed/.test(await tool("--verify")));
     demand((await admin.describeTopic("t")).partitions[0]?.replicas.join(), "2,1", "the replicas");
+    const { entries } = await admin.describeConfig({ broker: 2 });
+    demand(entries.filter(({ source }) => source === "node").length, 0, "the number of throttles");
   } finally {
     await cluster.close();
   }
@@ -151,8 +160,14 @@ export const toolChecks: readonly ToolCheck[] = [
   {
     name: "reassign-partitions",
     version: KAFKA_VERSION,
-    about: "`--execute` and `--verify` on three brokers",
+    about: "`--execute --throttle` and `--verify` on three brokers",
     run: reassign,
+  },
+  {
+    name: "configs",
+    version: KAFKA_VERSION,
+    about: "cluster defaults, one broker, its logger and a group; `kafka-topics.sh` in pages",
+    run: changeSettings,
   },
   {
     name: "share-consumer",

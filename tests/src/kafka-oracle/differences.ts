@@ -49,9 +49,9 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "APIs",
     behaviour:
-      "Streams groups, the requests among Kafka's own share coordinators, delegation tokens, WriteTxnMarkers, ListConfigResources, DescribeTopicPartitions and the APIs that change features or voters are not advertised.",
+      "Streams groups, the requests among Kafka's own share coordinators, delegation tokens, WriteTxnMarkers and the APIs that change features or voters are not advertised.",
     reason: "Millrace lacks these features, or has its own commands for them.",
-    covers: at(/^apiVersions: ranges: \/(27|3[89]|4[01]|57|64|7[45]|8\d|9[3-9])$/, onlyKafkaHas),
+    covers: at(/^apiVersions: ranges: \/(27|3[89]|4[01]|57|64|8\d|9[3-9])$/, onlyKafkaHas),
   },
   {
     topic: "`share.version`",
@@ -191,12 +191,9 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     topic: "keys of brokers and groups",
     behaviour:
-      "They are read-only, except the `share.*` keys of [queues](queues.md#kafkas-share-groups); deleting one succeeds. `kafka-reassign-partitions --throttle` is therefore refused.",
-    reason: "A broker reads its configuration at its start.",
-    covers: either(
-      at(/^incrementalAlterConfigs: set a broker key: /, millraceHas(INVALID_REQUEST)),
-      at(/^describeConfigs: some keys: \/results\/group\/.*\/readOnly$/, millraceHas(true)),
-    ),
+      "Only [cluster settings](cluster-settings.md#kafkas-tools) and the `share.*` keys of [queues](queues.md#kafkas-share-groups) can change. Deleting another key of a broker succeeds.",
+    reason: "A broker reads the other keys at its start.",
+    covers: at(/^describeConfigs: some keys: \/results\/group\/.*\/readOnly$/, millraceHas(true)),
   },
   {
     topic: "ACLs for one host",

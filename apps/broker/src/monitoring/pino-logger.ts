@@ -23,17 +23,17 @@ export interface PinoLoggerOptions {
 export function createPinoLogger(options: PinoLoggerOptions = {}): Logger {
   const format = options.format ?? (process.stderr.isTTY ? "text" : "json");
   const target = format === "text" ? textStream(options) : jsonStream(options);
-  return adapt(
-    pino(
-      {
-        level: options.level ?? "info",
-        base: null,
-        timestamp: pino.stdTimeFunctions.isoTime,
-        formatters: { level: (label) => ({ level: label }) },
-      },
-      target,
-    ),
+  const { level: initial = "info" } = options;
+  const root = pino(
+    {
+      level: initial,
+      base: null,
+      timestamp: pino.stdTimeFunctions.isoTime,
+      formatters: { level: (label) => ({ level: label }) },
+    },
+    target,
   );
+  return adapt(root, { initial, current: initial });
 }
 
 function jsonStream({ write }: PinoLoggerOptions): DestinationStream {
@@ -71,11 +71,14 @@ function destinationOf(write: (line: string) => void): Writable {
   });
 }
 
-function adapt(inner: PinoLogger): Logger {
+function adapt(inner: PinoLogger, threshold: NonNullable<Logger["threshold"]>): Logger {
   const at =
     (level: LogLevel) =>
     (fields: LogFields, message: string): void => {
       try {
+        if (inner.level !== threshold.current) {
+          inner.level = threshold.current;
+        }
         if (inner.isLevelEnabled(level)) {
           inner[level](plainFields(fields), printable(message, MESSAGE_LENGTH_MAX));
         }
@@ -90,6 +93,7 @@ function adapt(inner: PinoLogger): Logger {
     warn: at("warn"),
     error: at("error"),
     fatal: at("fatal"),
-    child: (fields) => adapt(inner.child(plainFields(fields))),
+    child: (fields) => adapt(inner.child(plainFields(fields)), threshold),
+    threshold,
   };
 }

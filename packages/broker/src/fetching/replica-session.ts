@@ -15,6 +15,7 @@ import type { LogSlice } from "@millrace/storage";
 import type { Partition } from "../partitions/partition.js";
 import type { PartitionSet } from "../partitions/partition-set.js";
 import type { FollowerSession } from "../replication/leadership.js";
+import type { MoveGate } from "../replication/move-gate.js";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
 import { wireErrorOf } from "../util/wire-error.js";
@@ -41,6 +42,8 @@ export interface NewestSession {
 interface Followed {
   wanted: Wanted;
   readonly leader: ReplicaLeader | undefined;
+  /** Only a moving replica has one. */
+  readonly gate: MoveGate | undefined;
   unwatch: (() => void) | undefined;
   /** It got records, and has not said yet what it wants next. */
   isServed: boolean;
@@ -202,6 +205,7 @@ export class ReplicaSession implements FollowerSession {
     const followed = this.#followed.get(name);
     if (followed !== undefined) {
       followed.unwatch?.();
+      followed.gate?.release();
       this.#followed.delete(name);
       this.#due.delete(followed);
       this.#stale.delete(followed);
@@ -217,7 +221,9 @@ export class ReplicaSession implements FollowerSession {
       return known;
     }
     this.#forget(wanted);
-    const followed: Followed = { wanted, leader, unwatch: undefined, isServed: false };
+    const gate =
+      leader && this.#partitions.moves?.gateFor(wanted, this.nodeId, leader.highWatermark);
+    const followed: Followed = { wanted, leader, gate, unwatch: undefined, isServed: false };
     followed.unwatch = leader?.watch(() => this.#changed(followed));
     this.#followed.set(wanted, followed);
     return followed;
@@ -248,6 +254,9 @@ export class ReplicaSession implements FollowerSession {
   #changed(followed: Followed): void {
     const { leader, wanted } = followed;
     if (leader === undefined || followed.isServed) {
+      return;
+    }
+    if (followed.gate?.holds(wanted.fetchOffset, () => this.#changed(followed)) && !leader.isOver) {
       return;
     }
     const { writtenOffset, logStartOffset } = leader.log;
@@ -285,6 +294,7 @@ export class ReplicaSession implements FollowerSession {
     const serve = (slice: LogSlice): Read => {
       this.#stale.delete(followed);
       followed.isServed = slice.sizeBytes > 0;
+      followed.gate?.passed(slice.sizeBytes, marks.highWatermark);
       marks.recordsLength = slice.sizeBytes;
       return { answer: marks, slice };
     };

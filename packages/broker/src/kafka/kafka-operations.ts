@@ -6,10 +6,12 @@ import type { BrokerServices } from "../broker-services.js";
 import { demandFeature } from "../util/missing-feature.js";
 import { alterConfigs, incrementalAlterConfigs } from "./admin/alter-configs.js";
 import { describeConfigs } from "./admin/describe-configs.js";
+import { listConfigResources } from "./admin/list-config-resources.js";
 import { createPartitions, createTopics, deleteTopics } from "./admin/topic-admin.js";
 import { withEntryChecks } from "./allowed-entries.js";
 import { apiVersions } from "./cluster/api-versions.js";
 import { describeCluster } from "./cluster/cluster.js";
+import { describeTopicPartitions } from "./cluster/describe-topic-partitions.js";
 import { alterReplicaLogDirs, describeLogDirs } from "./cluster/log-directories.js";
 import { metadata } from "./cluster/metadata.js";
 import { describeQuorum } from "./cluster/quorum.js";
@@ -93,6 +95,8 @@ export const coreKafkaOperations = {
   offsetDelete,
   describeQuorum,
   describeCluster,
+  describeTopicPartitions,
+  listConfigResources,
   describeProducers,
   describeTransactions,
   listTransactions,

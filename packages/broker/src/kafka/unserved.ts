@@ -31,8 +31,6 @@ const unservedApis: readonly {
     names: { 71: "getTelemetrySubscriptions", 72: "pushTelemetry" },
     remedy: "set enable.metrics.push=false in the client",
   },
-  { names: { 74: "listConfigResources" }, remedy: "name the topic or broker" },
-  { names: { 75: "describeTopicPartitions" }, remedy: "let the client use metadata" },
   {
     names: { 88: "streamsGroupHeartbeat", 89: "streamsGroupDescribe" },
     remedy: "set group.protocol=classic in Kafka Streams",

@@ -69,6 +69,10 @@ export const metricsCatalogue = {
   millrace_isr_changes_total: counter(
     "Changes of partitions' in-sync replicas in the cluster since this node started.",
   ),
+  millrace_replica_move_bytes_total: counter(
+    "Bytes that this node has sent or received for moving replicas.",
+  ),
+  millrace_replica_moves_throttled: gauge("Moving replicas that wait for the bandwidth limit."),
   millrace_replica_lag_records: gauge(
     "How far a follower is behind this node, in the partition where it is furthest behind.",
   ),

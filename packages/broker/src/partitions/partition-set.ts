@@ -9,7 +9,12 @@ import type {
   TopicImage,
 } from "@millrace/controller";
 import { METADATA_TOPIC, topicConfig } from "@millrace/controller";
-import { copiedPartition, readOnlyReason } from "@millrace/controller/internal";
+import {
+  clusterTopicDefaults,
+  copiedPartition,
+  isTopicDefaultRecord,
+  readOnlyReason,
+} from "@millrace/controller/internal";
 import type { LeaderEpoch, NodeId, WireErrorName } from "@millrace/protocol";
 import type { Logger, ServerRuntime } from "@millrace/runtime";
 import {
@@ -19,6 +24,7 @@ import {
   parseLogConfig,
   topicConfigKeys,
 } from "@millrace/storage";
+import type { MoveLimits } from "../replication/move-limits.js";
 import type { Replication } from "../replication/replication.js";
 import { CompressedContents } from "./compressed-contents.js";
 import { ConfirmedLogs } from "./confirmed-logs.js";
@@ -137,6 +143,10 @@ export class PartitionSet {
     return set;
   }
 
+  get moves(): MoveLimits | undefined {
+    return this.#options.replication?.moves;
+  }
+
   /** Hosted partitions that work. */
   *[Symbol.iterator](): IterableIterator<Partition> {
     for (const topic of this.#topics.values()) {
@@ -206,10 +216,18 @@ export class PartitionSet {
     return await this.#removals.whenDone(topicId);
   }
 
-  /** Returns a topic's effective settings: its own entries over the node's defaults. */
+  /** Returns a topic's effective settings: its own entries over the defaults. */
   configEntries(topic: string): Record<string, string> {
     const own = Object.fromEntries(topicConfig(this.#options.controller.image, topic));
-    return { ...this.#options.topicDefaults, ...own };
+    return { ...this.#defaultsOf(topic), ...own };
+  }
+
+  #defaultsOf(topic: string): Record<string, string> {
+    const { controller, topicDefaults } = this.#options;
+    const cluster = clusterTopicDefaults(controller.image, topic);
+    // Only a partition with one replica reads the minimum from its log, and it must stay writable.
+    const minimum = "min.insync.replicas" in cluster && { "min.insync.replicas": "1" };
+    return { ...topicDefaults, ...cluster, ...minimum };
   }
 
   config(topic: string): LogConfig {
@@ -223,11 +241,13 @@ export class PartitionSet {
   maxMessageBytes(topic?: string): number {
     const key = "max.message.bytes";
     const { image } = this.#options.controller;
-    const fallback = Number(this.#options.topicDefaults[key] ?? topicConfigKeys[key].default);
+    const fallback = Number(this.#defaultsOf(topic ?? "")[key] ?? topicConfigKeys[key].default);
     if (topic !== undefined) {
       return Number(topicConfig(image, topic).get(key) ?? fallback);
     }
-    let largest = fallback;
+    // A lowered cluster setting must not limit other requests, or those for internal topics.
+    const initial = Number(this.#options.topicDefaults[key] ?? topicConfigKeys[key].default);
+    let largest = Math.max(fallback, initial);
     for (const entries of image.configs.values()) {
       largest = Math.max(largest, Number(entries.get(key) ?? 0));
     }
@@ -237,9 +257,10 @@ export class PartitionSet {
   /** The size of the largest batch that a topic takes: a batch must also fit into a segment. */
   maxBatchBytes(topic: string): number {
     const key = "segment.bytes";
-    const { controller, topicDefaults } = this.#options;
-    const own = topicConfig(controller.image, topic).get(key);
-    const segmentBytes = Number(own ?? topicDefaults[key] ?? topicConfigKeys[key].default);
+    const own = topicConfig(this.#options.controller.image, topic).get(key);
+    const segmentBytes = Number(
+      own ?? this.#defaultsOf(topic)[key] ?? topicConfigKeys[key].default,
+    );
     return Math.min(this.maxMessageBytes(topic), segmentBytes);
   }
 
@@ -296,7 +317,8 @@ export class PartitionSet {
 
   #follow(records: readonly MetadataRecord[]): void {
     const created = new Set<string>();
-    const reconfigured = new Set<string>();
+    const { topicsByName } = this.#options.controller.image;
+    const reconfigured = new Set(records.some(isTopicDefaultRecord) ? topicsByName.keys() : []);
     for (const record of records) {
       if (record.kind === "partition") {
         created.add(record.body.topicId);

@@ -290,13 +290,17 @@ export class ReplicaFetcher {
     for (const follower of this.#toAsk) {
       if (follower.truncation !== undefined) {
         void follower.truncation.then(() => this.#ask(follower));
-      } else if (follower.log.damage === undefined) {
+      } else if (follower.log.damage === undefined && !this.#isHeld(follower)) {
         wanted.push(follower.wanted());
         this.#flushed.delete(follower);
       }
     }
     this.#toAsk.clear();
     return wanted;
+  }
+
+  #isHeld(follower: ReplicaFollower): boolean {
+    return follower.gate?.holds(follower.log.logEndOffset, () => this.#ask(follower)) === true;
   }
 
   #takeAll(answers: ResponseOf<"fetch">["partitions"], records: Uint8Array): void {

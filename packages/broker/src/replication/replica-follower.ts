@@ -16,6 +16,7 @@ import {
 import type { Log } from "@millrace/storage";
 import type { ProducerEntries } from "@millrace/storage/internal";
 import { followerStep } from "./follower-step.js";
+import type { MoveGate } from "./move-gate.js";
 
 /** The maximum bytes of one partition in one response. */
 const FETCH_BYTES_MAX = 1024 * 1024;
@@ -28,6 +29,8 @@ export interface ReplicaFollowerOptions {
   readonly highWatermark: Offset;
   readonly isInSync: boolean;
   readonly askLocalStart: () => Promise<LocalStart>;
+  /** Only a moving replica has one. */
+  readonly gate?: MoveGate | undefined;
 }
 
 /** The first offset on the disk of a tiered log's leader, and the producers' state there. */
@@ -49,6 +52,7 @@ export class ReplicaFollower {
   readonly log: Log;
   readonly leaderId: NodeId;
   readonly leaderEpoch: LeaderEpoch;
+  readonly gate: MoveGate | undefined;
   /** Fetches beside those that are in sync, and not behind those that catch up. */
   isKeepingUp: boolean;
   readonly #askLocalStart: ReplicaFollowerOptions["askLocalStart"];
@@ -63,6 +67,7 @@ export class ReplicaFollower {
     this.log = options.log;
     this.leaderId = options.leaderId;
     this.leaderEpoch = options.leaderEpoch;
+    this.gate = options.gate;
     this.isKeepingUp = options.isInSync;
     this.#askLocalStart = options.askLocalStart;
     this.#leaderHighWatermark = options.highWatermark;
@@ -101,6 +106,7 @@ export class ReplicaFollower {
   /** Another node leads: nothing more of this leader counts. */
   end(): void {
     this.#isOver = true;
+    this.gate?.release();
   }
 
   wanted(): Wanted {
@@ -121,6 +127,7 @@ export class ReplicaFollower {
 
   /** @param records lie in memory that others keep: the log takes copies */
   take(answer: Answer, records: Uint8Array): Next | Promise<Next> {
+    this.gate?.passed(records.length, answer.highWatermark);
     if (this.#isOver) {
       return "wait";
     }

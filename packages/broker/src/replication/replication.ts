@@ -8,6 +8,7 @@ import type { Log } from "@millrace/storage";
 import { decodeProducerSnapshot } from "@millrace/storage/internal";
 import type { NodeRequests } from "../nodes/node-requests.js";
 import { IsrChanges } from "./isr-changes.js";
+import { MoveLimits } from "./move-limits.js";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.js";
 import { type LocalStart, ReplicaFollower } from "./replica-follower.js";
 import { ReplicaLeader } from "./replica-leader.js";
@@ -23,6 +24,7 @@ export interface ReplicationOptions {
 }
 
 export class Replication {
+  readonly moves: MoveLimits;
   readonly #options: ReplicationOptions;
   readonly #logger: Logger;
   readonly #isrChanges: IsrChanges;
@@ -34,6 +36,7 @@ export class Replication {
     const { runtime, controller, lagMaxMs } = options;
     const { clock, stalls } = runtime;
     this.#options = options;
+    this.moves = new MoveLimits(clock, controller);
     this.#logger = runtime.logger.child({ component: "replication" });
     this.#isrChanges = new IsrChanges({
       clock,
@@ -99,6 +102,7 @@ export class Replication {
       highWatermark,
       isInSync,
       askLocalStart,
+      gate: this.moves.gateFor(log, this.nodeId),
     });
     this.#followers.add(follower);
     this.#fetcherOf(follower).add(follower);

@@ -491,6 +491,8 @@ const kafkaRequests: { readonly [N in KafkaGuarded]: (place: Place) => object } 
   listPartitionReassignments: () => ({ timeoutMs, topics: null }),
   describeLogDirs: () => ({ topics: null }),
   describeQuorum: () => ({ topics: [] }),
+  describeTopicPartitions: () => ({ topics }),
+  listConfigResources: () => ({ resourceTypes: [] }),
   describeCluster: () => ({}),
   describeAcls: () => ({
     resourceTypeFilter: 1,

@@ -23,14 +23,17 @@ export interface ConfigEntry {
   readonly key: string;
   /** null when it is a secret. */
   readonly value: string | null;
-  /** Where it comes from: "topic", "broker", "cluster" or "default". */
+  /**
+   * Where it comes from, in the order of precedence: "topic", "node" (set for one running broker),
+   * "cluster", "broker" (its start-up configuration) or "default".
+   */
   readonly source: string;
   readonly isReadOnly: boolean;
   readonly isSensitive: boolean;
   readonly documentation: string | null;
 }
 
-/** Every key of one topic or broker, with the value in force. */
+/** Every key of one topic, one broker or the cluster, with the value in force. */
 export interface ConfigDescription {
   /** The topic's name, the node's id as text, or "cluster". */
   readonly name: string;

@@ -5,6 +5,7 @@ import { tryParseDuration } from "./duration.js";
 import { InputError } from "./input-error.js";
 
 const SIZE = /^(\d+(?:\.\d+)?)\s*([kmgt])(ib?|b)?$/i;
+const BANDWIDTH_KEY = /\.(bytes\.per\.second|throttled\.rate)$/;
 
 function plainDuration(value: string, unit: string, unitMs: number): string {
   const milliseconds = tryParseDuration(value);
@@ -46,7 +47,8 @@ const converters = new Map<string, (value: string) => string>([
  * @throws InputError that names the key
  */
 export function plainSetting(key: string, value: string): string {
-  const convert = converters.get(key.slice(key.lastIndexOf(".") + 1));
+  const unit = BANDWIDTH_KEY.test(key) ? "bytes" : key.slice(key.lastIndexOf(".") + 1);
+  const convert = converters.get(unit);
   try {
     return convert === undefined || typeof value !== "string" ? value : convert(value);
   } catch (error) {

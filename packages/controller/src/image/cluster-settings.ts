@@ -126,3 +126,8 @@ export const isSettingRecord = ({ kind, body }: MetadataRecord): boolean =>
   kind === "config" &&
   (body.resourceType === "broker" ||
     (body.resourceType === "cluster" && body.resourceName === SETTINGS_RESOURCE));
+
+export const isTopicDefaultRecord = (record: MetadataRecord): boolean =>
+  record.kind === "config" &&
+  isSettingRecord(record) &&
+  Object.hasOwn(topicDefaultKeys, record.body.key);

@@ -40,6 +40,7 @@ export {
   givenSetting,
   isClusterSetting,
   isSettingRecord,
+  isTopicDefaultRecord,
   topicDefaultsOf,
 } from "../image/cluster-settings.js";
 export {

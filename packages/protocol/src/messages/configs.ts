@@ -32,7 +32,7 @@ export const describeConfigsResponse = map({
           key: text(),
           /** null when sensitive. */
           value: nullable(text()),
-          /** "topic", "broker", "cluster" or "default". */
+          /** "topic", "node", "cluster", "broker" or "default". */
           source: text(64),
           isReadOnly: boolean,
           isSensitive: boolean,

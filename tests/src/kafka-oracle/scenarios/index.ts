@@ -7,6 +7,7 @@ import { compressionScenarios } from "./compression.js";
 import { consumerGroupScenarios } from "./consumer-groups.js";
 import { recordScenarios } from "./records.js";
 import { securityScenarios } from "./security.js";
+import { settingScenarios } from "./settings.js";
 import { shareGroupScenarios } from "./share-groups.js";
 import { shareSessionScenarios } from "./share-sessions.js";
 import { topicScenarios } from "./topics.js";
@@ -23,4 +24,5 @@ export const scenarios: readonly Scenario[] = [
   ...securityScenarios,
   ...shareSessionScenarios,
   ...compressionScenarios,
+  ...settingScenarios,
 ];

@@ -1,5 +1,6 @@
-// Reading configurations: of topics (changeable) and of this broker (from its start, read only).
+// Reading configurations: of topics, of this broker and of the cluster.
 
+import { clusterSettingKeys } from "@millrace/controller/internal";
 import {
   errorCode,
   MillraceError,
@@ -7,16 +8,15 @@ import {
   type ResponseOf,
   type WireErrorName,
 } from "@millrace/protocol";
-import { topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
 import { remoteStorageUrlKey } from "../../config/remote-storage-url.js";
-import { topicDefaultKeys, topicDefaultMeaning } from "../../config/topic-default-keys.js";
+import { settingNames, settingValues } from "../../config/setting-values.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import type { NativeOperation } from "../base/handler.js";
 import { configResource } from "./alter-configs.js";
 
-type Services = Needs<"config" | "controller" | "nodeId">;
+type Services = Needs<"config" | "controller" | "nodeId" | "runtime">;
 
 type Resource = RequestOf<"describeConfigs">["resources"][number];
 type Described = ResponseOf<"describeConfigs">["resources"][number];
@@ -52,7 +52,7 @@ function describe(broker: Services, resource: Resource): Described {
         : refuse(resource, "INVALID_REQUEST", `this is node ${broker.nodeId}; ask the node itself`);
     case "cluster":
       return name === ""
-        ? answer(resource, [])
+        ? answer(resource, settingEntries(broker))
         : refuse(resource, "INVALID_REQUEST", 'the cluster has the name ""');
   }
 }
@@ -68,7 +68,22 @@ function topicEntries(broker: Services, name: string): Entry[] {
   }));
 }
 
-function brokerEntries({ config }: Services): Entry[] {
+const settingEntries = (broker: Services, nodeId?: number): Entry[] =>
+  settingNames.map((key) => ({
+    key,
+    ...settingValues(broker, key, nodeId)[0],
+    isReadOnly: nodeId !== undefined && clusterSettingKeys[key].isPerBroker !== true,
+    isSensitive: false,
+    documentation: clusterSettingKeys[key].documentation,
+  }));
+
+/** A setting takes the place of the start-up key with its name. */
+function brokerEntries(broker: Services): Entry[] {
+  const entries = [...startUpEntries(broker), ...settingEntries(broker, broker.nodeId)];
+  return [...new Map(entries.map((entry) => [entry.key, entry])).values()];
+}
+
+function startUpEntries({ config }: Services): Entry[] {
   const entry = (key: string, standard: string, documentation: string): Entry => {
     const given = config.entries[key];
     return {
@@ -85,9 +100,6 @@ function brokerEntries({ config }: Services): Entry[] {
       entry(key, configText(definition, definition.default), definition.documentation),
     ),
     entry(remoteStorageUrlKey.key, remoteStorageUrlKey.default, remoteStorageUrlKey.documentation),
-    ...Object.entries(topicDefaultKeys).map(([key, topicKey]) =>
-      entry(key, topicConfigKeys[topicKey].default, topicDefaultMeaning(topicKey)),
-    ),
   ];
 }
 

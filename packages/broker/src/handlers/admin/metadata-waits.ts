@@ -1,5 +1,6 @@
 // Answers that wait for other brokers, so that what a client does next succeeds.
 
+import { givenSetting } from "@millrace/controller/internal";
 import type { Needs } from "../../broker-services.js";
 import type { LogProblem } from "../../partitions/log-removals.js";
 import { within } from "../../util/within.js";
@@ -67,8 +68,7 @@ function leadersReady(services: Services, topicId: string): Promise<void> {
  */
 export function brokersJoined(services: Services): Promise<void> {
   const { config, controller } = services;
-  return until(
-    services,
-    () => controller.image.brokers.size >= config["default.replication.factor"],
-  );
+  const key = "default.replication.factor";
+  const replicas = Number(givenSetting(controller.image, key) ?? config[key]);
+  return until(services, () => controller.image.brokers.size >= replicas);
 }

@@ -1,20 +1,28 @@
 // AlterConfigs and IncrementalAlterConfigs. Each resource of a request succeeds or fails alone.
 
 import { topicConfig } from "@millrace/controller";
-import { groupConfig } from "@millrace/controller/internal";
+import {
+  commonVersion,
+  groupConfig,
+  isClusterSetting,
+  OPERATIONS_VERSION,
+  storedSettings,
+} from "@millrace/controller/internal";
 import type { RequestOf } from "@millrace/kafka-protocol";
-import { errorCode } from "@millrace/protocol";
+import { errorCode, type RequestOf as NativeRequestOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import { groupText, settingsText, topicText } from "../../requests/audit-texts.js";
 import { kafkaCode, problemOf } from "../translation/errors.js";
 import type { KafkaCall, KafkaOperation, Problem } from "../translation/handler.js";
 import { ask } from "../translation/native.js";
 import { configResource, resourceTypes } from "./config-entries.js";
+import { fromKafkaLevel, ROOT_LOGGER } from "./loggers.js";
 
 type Services = Needs<"controller">;
 
 type Request = RequestOf<"incrementalAlterConfigs">;
 type Resource = Request["resources"][number];
+type NativeChange = NativeRequestOf<"alterConfigs">["resources"][number];
 
 /** By Kafka's number. */
 const operations = ["set", "delete", "append", "subtract"] as const;
@@ -26,11 +34,7 @@ const invalid = (errorMessage: string): Problem => ({
   errorMessage,
 });
 
-/**
- * Returns why the resource is not altered. Only topics and groups have keys that change while the
- * broker runs. Deleting a key of another resource succeeds, because none is set: tools clear
- * throttles that way.
- */
+/** Returns why the resource is not altered. */
 function problemWith({ configs, resourceType }: Resource): Problem | undefined {
   if (!Object.values<number>(resourceTypes).includes(resourceType)) {
     return invalid(`there is no resource type ${resourceType}`);
@@ -49,12 +53,52 @@ function problemWith({ configs, resourceType }: Resource): Problem | undefined {
       ? undefined
       : invalid("no key of a group is a list: set or delete it");
   }
-  const isDeletion = configs.every(({ configOperation }) => configOperation === DELETE);
-  return resourceType === resourceTypes.topic || isDeletion
-    ? undefined
-    : invalid(
-        "only the configuration of a topic or a group can change while the broker runs: restart the broker with --set KEY=VALUE. Reassignments take no throttle",
+  if (resourceType === resourceTypes.brokerLogger) {
+    const errorMessage = `the only logger is ${ROOT_LOGGER}`;
+    return configs.every(({ name }) => name === ROOT_LOGGER)
+      ? undefined
+      : { errorCode: errorCode("INVALID_CONFIG"), errorMessage };
+  }
+  const set = configs.filter(({ configOperation }) => configOperation !== DELETE);
+  if (resourceType === resourceTypes.clientMetrics && set.length > 0) {
+    return invalid("Millrace collects no client metrics");
+  }
+  return undefined;
+}
+
+/** Returns the resource's change as a native request has it; undefined if there is none. */
+function nativeChange(
+  { controller }: Services,
+  { configs, resourceName: name, resourceType }: Resource,
+): NativeChange | undefined {
+  const all = configs.map(({ configOperation, name: key, value }) => ({
+    operation: operations[configOperation] ?? "set",
+    key,
+    value,
+  }));
+  switch (resourceType) {
+    case resourceTypes.topic:
+      return { type: "topic", name, operations: all };
+    case resourceTypes.brokerLogger: {
+      const levels = all.map(({ operation, value }) => ({
+        operation,
+        key: "log.level",
+        value: value && fromKafkaLevel(value),
+      }));
+      return { type: "broker", name, operations: levels };
+    }
+    case resourceTypes.broker: {
+      // Tools clear throttles by deleting keys that cannot be set here, also during an upgrade.
+      const hasSettings = commonVersion(controller.image.brokers.values()) >= OPERATIONS_VERSION;
+      const wanted = all.filter(
+        ({ key, operation }) => operation !== "delete" || (hasSettings && isClusterSetting(key)),
       );
+      const type = name === "" ? "cluster" : "broker";
+      return wanted.length === 0 ? undefined : { type, name, operations: wanted };
+    }
+    default:
+      return undefined;
+  }
 }
 
 async function alterGroup(
@@ -78,22 +122,14 @@ async function alter(broker: Services, { resources, validateOnly }: Request, cal
       problems[index] ??= await alterGroup(broker, resource, validateOnly);
     }
   }
-  const topics = resources.filter(
-    ({ resourceType }, index) => resourceType === resourceTypes.topic && !problems[index],
-  );
-  const changes = topics.map(({ configs, resourceName }) => ({
-    type: "topic" as const,
-    name: resourceName,
-    operations: configs.map(({ configOperation, name, value }) => ({
-      operation: operations[configOperation] ?? "set",
-      key: name,
-      value,
-    })),
-  }));
-  const request = { resources: changes, validateOnly };
+  const changes = resources.flatMap((resource, index) => {
+    const change = problems[index] ? undefined : nativeChange(broker, resource);
+    return change === undefined ? [] : [{ resource, change }];
+  });
+  const request = { resources: changes.map(({ change }) => change), validateOnly };
   const altered =
     changes.length === 0 ? [] : (await ask(broker, "alterConfigs", request, call)).resources;
-  const results = new Map(topics.map((topic, index) => [topic, altered[index]]));
+  const results = new Map(changes.map(({ resource }, index) => [resource, altered[index]]));
   return {
     responses: resources.map((resource, index) => ({
       resourceType: resource.resourceType,
@@ -123,7 +159,7 @@ interface Configured {
   }[];
 }
 
-const brokerText = (name: string): string => `broker:${name}`;
+const brokerText = (name: string): string => (name === "" ? "cluster" : `broker:${name}`);
 const resourceTexts = new Map<number, (name: string) => string>([
   [resourceTypes.topic, topicText],
   [resourceTypes.group, groupText],
@@ -157,16 +193,25 @@ export const incrementalAlterConfigs: KafkaOperation<"incrementalAlterConfigs", 
   handle: alter,
 };
 
+function ownEntries({ controller: { image } }: Services, type: number, name: string) {
+  switch (type) {
+    case resourceTypes.topic:
+      return topicConfig(image, name);
+    case resourceTypes.group:
+      return groupConfig(image, name);
+    case resourceTypes.broker:
+      return storedSettings(image, name === "" ? undefined : Number(name));
+    default:
+      return undefined;
+  }
+}
+
 /** The older request names the whole configuration: what it leaves out goes back to the default. */
 function replacement(
   broker: Services,
   { configs, resourceName, resourceType }: RequestOf<"alterConfigs">["resources"][number],
 ): Resource {
-  const { image } = broker.controller;
-  const ofTopic =
-    resourceType === resourceTypes.topic ? topicConfig(image, resourceName) : undefined;
-  const own = resourceType === resourceTypes.group ? groupConfig(image, resourceName) : ofTopic;
-  const before = [...(own?.keys() ?? [])];
+  const before = [...(ownEntries(broker, resourceType, resourceName)?.keys() ?? [])];
   const kept = new Set(configs.map(({ name }) => name));
   return {
     resourceType,

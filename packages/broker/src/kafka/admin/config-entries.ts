@@ -2,7 +2,11 @@
 
 import { CONSUMER_OFFSETS_TOPIC } from "@millrace/controller";
 import {
+  type ClusterSettingName,
+  clusterSettingKeys,
+  clusterTopicDefaults,
   type GroupConfigKeyName,
+  givenSetting,
   groupConfig,
   groupConfigKeys,
   PAUSED_KEY,
@@ -11,15 +15,17 @@ import {
 import { topicConfigKeys } from "@millrace/storage";
 import type { Needs } from "../../broker-services.js";
 import { type BrokerConfigKey, brokerConfigKeys, configText } from "../../config/broker-config.js";
-import { topicDefaultKeys, topicDefaultMeaning } from "../../config/topic-default-keys.js";
+import { settingNames, settingValues } from "../../config/setting-values.js";
+import { topicDefaultKeys } from "../../config/topic-default-keys.js";
 import { topicConfigValues } from "../../partitions/topic-config-values.js";
 import { clusterResource, groupResource, topicResource } from "../../requests/authorization.js";
 import type { Resource } from "../../security/access.js";
 import { LOG_DIRECTORY } from "../cluster/log-directories.js";
 import { brokerAddresses } from "../translation/addresses.js";
 import type { KafkaCall } from "../translation/handler.js";
+import { ROOT_LOGGER, toKafkaLevel } from "./loggers.js";
 
-type Services = Needs<"advertisedUrl" | "config" | "controller" | "logins" | "nodeId">;
+type Services = Needs<"advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "runtime">;
 
 /** Kafka's `ConfigResource.Type`. */
 export const resourceTypes = {
@@ -42,7 +48,15 @@ export const configResource = (entry: {
       : clusterResource;
 
 /** Kafka's `ConfigSource`. Its clients fail on a number that they do not know. */
-const sources = { topic: 1, broker: 4, default: 5, group: 8 } as const;
+const sources = {
+  topic: 1,
+  node: 2,
+  cluster: 3,
+  broker: 4,
+  default: 5,
+  logger: 6,
+  group: 8,
+} as const;
 /** Kafka's `ConfigType`. */
 const types = { boolean: 1, string: 2, int: 3, short: 4, long: 5, double: 6, list: 7 } as const;
 const INT32_MAX = 2 ** 31 - 1;
@@ -85,9 +99,8 @@ function entryOf(
   return { ...fields, value, configSource: source, isSensitive: false, synonyms };
 }
 
-function topicKeyType(name: keyof typeof topicConfigKeys): number {
-  const key: { readonly type: string; readonly max?: number } = topicConfigKeys[name];
-  if (name === "cleanup.policy" || name.endsWith(".throttled.replicas")) {
+function keyType(name: string, key: { readonly type: string; readonly max?: number }): number {
+  if (name.endsWith("cleanup.policy") || name.endsWith(".throttled.replicas")) {
     return types.list;
   }
   if (key.type === "integer") {
@@ -111,18 +124,41 @@ export const topicConfigEntries = (
   broker: Services,
   topic: string,
   planned?: ReadonlyMap<string, string>,
-): ConfigEntry[] =>
-  topicConfigValues(broker, topic).map(({ documentation, key, source, value }) => {
+): ConfigEntry[] => {
+  const cluster = clusterTopicDefaults(broker.controller.image, topic);
+  return topicConfigValues(broker, topic).map(({ documentation, key, source, value }) => {
     const own = planned?.get(key) ?? (source === "topic" ? value : undefined);
-    return entryOf({ name: key, readOnly: false, configType: topicKeyType(key), documentation }, [
+    const brokerKey = brokerKeyOf.get(key) ?? key;
+    const configType = keyType(key, topicConfigKeys[key]);
+    return entryOf({ name: key, readOnly: false, configType, documentation }, [
       ...(own === undefined ? [] : [synonym(key, own, sources.topic)]),
-      ...brokerSynonyms(
-        brokerKeyOf.get(key) ?? key,
-        broker.config.topicDefaults[key],
-        topicConfigKeys[key].default,
-      ),
+      ...(cluster[key] === undefined ? [] : [synonym(brokerKey, cluster[key], sources.cluster)]),
+      ...brokerSynonyms(brokerKey, broker.config.topicDefaults[key], topicConfigKeys[key].default),
     ]);
   });
+};
+
+function settingEntry(broker: Services, name: ClusterSettingName, nodeId?: number): ConfigEntry {
+  const key = clusterSettingKeys[name];
+  return entryOf(
+    { name, readOnly: false, configType: keyType(name, key), documentation: key.documentation },
+    settingValues(broker, name, nodeId).map(({ source, value }) =>
+      synonym(name, value, sources[source]),
+    ),
+  );
+}
+
+/** Returns the settings that were set for all brokers. */
+export const clusterConfigEntries = (broker: Services): ConfigEntry[] =>
+  settingNames
+    .map((name) => settingEntry(broker, name))
+    .filter(({ configSource }) => configSource === sources.cluster);
+
+export function loggerEntries(broker: Services): ConfigEntry[] {
+  const entry = settingEntry(broker, "log.level", broker.nodeId);
+  const value = toKafkaLevel(entry.value);
+  return [{ ...entry, name: ROOT_LOGGER, value, configSource: sources.logger, synonyms: [] }];
+}
 
 function brokerKeyType({ max, words }: BrokerConfigKey): number {
   if (words !== undefined) {
@@ -153,9 +189,7 @@ function derivedEntries(broker: Services, call: KafkaCall): ConfigEntry[] {
   const internal =
     controller.image.topicsByName.get(CONSUMER_OFFSETS_TOPIC)?.partitions[0]?.replicas.length ??
     automatic;
-  const retentionMs = Number(
-    config.topicDefaults["retention.ms"] ?? topicConfigKeys["retention.ms"].default,
-  );
+  const retentionMs = Number(settingValues(broker, "log.retention.ms")[0].value);
   const retentionHours = Math.min(INT32_MAX, Math.ceil(retentionMs / HOUR_MS));
   const { host = "", port } =
     brokerAddresses(broker, call).find((one) => one.nodeId === nodeId) ?? {};
@@ -172,7 +206,8 @@ function derivedEntries(broker: Services, call: KafkaCall): ConfigEntry[] {
     derived("delete.topic.enable", types.boolean, "true"),
     derived("offsets.topic.replication.factor", types.short, internal),
     derived("transaction.state.log.replication.factor", types.short, internal),
-    ...(config["default.replication.factor"] === -1
+    ...(config["default.replication.factor"] === -1 &&
+    givenSetting(controller.image, "default.replication.factor") === undefined
       ? [derived("default.replication.factor", types.int, automatic)]
       : []),
   ];
@@ -187,20 +222,10 @@ export function brokerConfigEntries(broker: Services, call: KafkaCall): ConfigEn
         brokerSynonyms(name, given[name], configText(key, key.default)),
       ),
     ),
-    ...Object.entries(topicDefaultKeys).map(([name, topicKey]) =>
-      entryOf(
-        {
-          name,
-          readOnly: true,
-          configType: topicKeyType(topicKey),
-          documentation: topicDefaultMeaning(topicKey),
-        },
-        brokerSynonyms(name, given[name], topicConfigKeys[topicKey].default),
-      ),
-    ),
+    ...settingNames.map((name) => settingEntry(broker, name, broker.nodeId)),
     ...derivedEntries(broker, call),
   ];
-  // A derived entry replaces the one of the same name.
+  // A later entry replaces the one of the same name.
   return [...new Map(entries.map((entry) => [entry.name, entry])).values()];
 }
 

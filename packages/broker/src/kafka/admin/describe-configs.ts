@@ -9,17 +9,28 @@ import { topicOf } from "../translation/topics.js";
 import {
   brokerConfigEntries,
   type ConfigEntry,
+  clusterConfigEntries,
   configResource,
   groupConfigEntries,
+  loggerEntries,
   resourceTypes,
   topicConfigEntries,
 } from "./config-entries.js";
 
 type Services = Needs<
-  "advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "partitions"
+  "advertisedUrl" | "config" | "controller" | "logins" | "nodeId" | "partitions" | "runtime"
 >;
 
 type Resource = RequestOf<"describeConfigs">["resources"][number];
+
+/** @throws MillraceError `INVALID_REQUEST` if the name is another broker's */
+function ownBroker(broker: Services, name: string): Services {
+  if (name !== String(broker.nodeId)) {
+    const message = `this is broker ${broker.nodeId}: send the request to the broker itself`;
+    throw new MillraceError("INVALID_REQUEST", message);
+  }
+  return broker;
+}
 
 /** @throws MillraceError */
 function entriesOf(
@@ -39,15 +50,13 @@ function entriesOf(
       return topicConfigEntries(broker, name);
     }
     case resourceTypes.broker:
-      if (name !== "" && name !== String(broker.nodeId)) {
-        const message = `this is broker ${broker.nodeId}: send the request to the broker itself`;
-        throw new MillraceError("INVALID_REQUEST", message);
-      }
-      // The empty name stands for defaults that were set while the cluster ran.
-      return name === "" ? [] : brokerConfigEntries(broker, call);
+      return name === ""
+        ? clusterConfigEntries(broker)
+        : brokerConfigEntries(ownBroker(broker, name), call);
+    case resourceTypes.brokerLogger:
+      return loggerEntries(ownBroker(broker, name));
     case resourceTypes.group:
       return groupConfigEntries(broker, name);
-    case resourceTypes.brokerLogger:
     case resourceTypes.clientMetrics:
       return [];
     default:

@@ -12,6 +12,8 @@ import { wrapWords } from "../../terminal/text.js";
 import {
   brokerKeys,
   type ConfigScope,
+  clusterKeys,
+  clusterOnlyKeys,
   type DescribedKey,
   topicKeyHint,
   topicKeys,
@@ -20,11 +22,13 @@ import {
 interface DescribeOptions extends OutputOptions {
   readonly topics?: boolean;
   readonly broker?: boolean;
+  readonly cluster?: boolean;
 }
 
 const headings: Readonly<Record<ConfigScope, string>> = {
   topic: "Topics: millrace topics create|alter NAME --set KEY=VALUE",
   broker: "Brokers: millrace start --set KEY=VALUE",
+  cluster: "The running cluster: millrace config set KEY=VALUE",
 };
 
 const INDENT = "    ";
@@ -48,16 +52,20 @@ function describeConfig(
   options: DescribeOptions,
 ): void {
   const { terminal } = context;
-  const isAll = options.topics === options.broker;
-  const ofOne = options.topics ? topicKeys : brokerKeys;
-  const described = isAll ? [...topicKeys, ...brokerKeys] : ofOne;
+  const chosen = [
+    ...(options.topics ? topicKeys : []),
+    ...(options.broker ? brokerKeys : []),
+    ...(options.cluster ? clusterKeys : []),
+  ];
+  const described = chosen.length > 0 ? chosen : [...topicKeys, ...brokerKeys, ...clusterOnlyKeys];
+  const isOfTopics = described.every(({ scope }) => scope === "topic");
   const wanted = described.filter(
     ({ key }) => words.length === 0 || words.some((word) => key.includes(word)),
   );
   if (wanted.length === 0) {
     throw new CliError(`No key has ${words.map((word) => `"${word}"`).join(" or ")} in its name.`, {
       hint:
-        (described === topicKeys ? words.map(topicKeyHint).find(Boolean) : undefined) ??
+        (isOfTopics ? words.map(topicKeyHint).find(Boolean) : undefined) ??
         similarKey(words, described) ??
         "`millrace config describe` lists all of them.",
     });
@@ -66,7 +74,7 @@ function describeConfig(
     terminal.out(jsonText(wanted));
     return;
   }
-  for (const scope of ["topic", "broker"] as const) {
+  for (const scope of ["topic", "broker", "cluster"] as const) {
     const keys = wanted.filter((key) => key.scope === scope);
     if (keys.length > 0) {
       terminal.out(`${scope === wanted[0]?.scope ? "" : "\n"}${headings[scope]}\n`);
@@ -95,6 +103,7 @@ export function configDescribeCommand(context: CommandContext): Command {
     .addArgument(new Argument("[word...]", "only keys with one of these in their names"))
     .option("--topics", "only keys of topics")
     .option("--broker", "only keys of brokers")
+    .option("--cluster", "only settings that change without a restart")
     .action((words: string[], options: DescribeOptions) => describeConfig(context, words, options));
   addJsonOption(command, context);
   return addExamples(command, [

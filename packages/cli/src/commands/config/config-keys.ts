@@ -10,9 +10,11 @@ import {
 } from "@millrace/broker";
 import { remoteStorageUrlKey } from "@millrace/broker/internal";
 import { nearestOf } from "@millrace/client-core";
+import { clusterSettingKeys } from "@millrace/controller/internal";
 import { type ConfigKeyMeaning, type TopicConfigKey, topicConfigKeys } from "@millrace/storage";
+import { configText as readable } from "../../terminal/config-text.js";
 
-export type ConfigScope = "broker" | "topic";
+export type ConfigScope = "broker" | "cluster" | "topic";
 
 export interface DescribedKey extends ConfigKeyMeaning {
   readonly scope: ConfigScope;
@@ -72,6 +74,23 @@ export const brokerKeys: readonly DescribedKey[] = [
       }),
   ),
 ];
+
+/** The settings that change while the cluster runs. */
+export const clusterKeys: readonly DescribedKey[] = Object.entries(clusterSettingKeys).map(
+  (entry) => ({
+    ...(brokerKeys.find(({ key }) => key === entry[0]) ?? describeTopicKey(entry)),
+    scope: "cluster",
+  }),
+);
+
+/** The cluster settings that a broker does not take at its start. */
+export const clusterOnlyKeys: readonly DescribedKey[] = clusterKeys.filter(
+  ({ key }) => !isBrokerConfigKey(key),
+);
+
+/** Returns a value with its unit. A newer broker has keys that are not known here. */
+export const settingText = (name: string, value: string): string =>
+  readable(value, [...brokerKeys, ...clusterKeys].find(({ key }) => key === name) ?? {});
 
 /** The hint for a user who wrote a key that no topic has. Undefined when no key is near. */
 export function topicKeyHint(name: string): string | undefined {

@@ -13,21 +13,17 @@ import {
   type OutputOptions,
 } from "../../options.js";
 import { parseCount } from "../../parse.js";
-import { configText } from "../../terminal/config-text.js";
 import { jsonText } from "../../terminal/json.js";
 import { type Column, renderTable } from "../../terminal/table.js";
 import { escapeControls } from "../../terminal/text.js";
-import { brokerKeys } from "./config-keys.js";
+import { settingText } from "./config-keys.js";
 
 interface ShowOptions extends ClientOptions, OutputOptions {
   readonly node?: number;
 }
 
-function valueText({ key, value }: ConfigEntry): string {
-  // A newer broker has keys that are not known here.
-  const meaning = brokerKeys.find((known) => known.key === key) ?? {};
-  return value === null ? "hidden" : escapeControls(configText(value, meaning));
-}
+const valueText = ({ key, value }: ConfigEntry): string =>
+  value === null ? "hidden" : escapeControls(settingText(key, value));
 
 const columns: readonly Column<ConfigEntry>[] = [
   { title: "Key", value: ({ key }) => escapeControls(key) },

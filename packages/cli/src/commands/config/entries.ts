@@ -13,4 +13,14 @@ export const configEntries: readonly CatalogueEntry[] = [
     summary: "show the settings of a running broker",
     load: async () => (await import("./config-show.js")).configShowCommand,
   },
+  {
+    path: ["config", "set"],
+    summary: "change settings of the cluster, without a restart",
+    load: async () => (await import("./config-set.js")).configSetCommand,
+  },
+  {
+    path: ["config", "unset"],
+    summary: "return settings of the cluster to their start-up values",
+    load: async () => (await import("./config-set.js")).configUnsetCommand,
+  },
 ];

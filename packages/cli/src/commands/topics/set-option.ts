@@ -19,7 +19,7 @@ export interface SetOptions {
 }
 
 /** Collects the settings, with `7d` and `1GiB` converted to the numbers that brokers take. */
-function collectSetting(text: string, previous: Settings = {}): Settings {
+export function collectSetting(text: string, previous: Settings = {}): Settings {
   const [key = "", value = ""] = Object.entries(collectKeyValue(text))[0] ?? [];
   return { ...previous, [key]: asArgument(() => plainSetting(key, value)) };
 }

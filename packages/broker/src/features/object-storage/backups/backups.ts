@@ -1,7 +1,11 @@
 // Finds and verifies backups in an object store, without a running cluster.
 
 import type { MetadataImage } from "@millrace/controller";
-import { importMetadata } from "@millrace/controller/internal";
+import {
+  clusterTopicDefaults,
+  importMetadata,
+  topicDefaultsOf,
+} from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import type { ObjectStore } from "@millrace/runtime";
 import { inParallel } from "../../../partitions/in-parallel.js";
@@ -214,3 +218,12 @@ export function isInTier(
   );
   return offset < (entry?.copy?.tier?.endOffset ?? 0);
 }
+
+/** Returns the defaults that a topic had at the time of the backup. */
+export const topicDefaultsIn = (
+  { image, snapshot }: Backup,
+  topic: string,
+): Record<string, string> => ({
+  ...topicDefaultsOf(snapshot.settings.map(({ key, value }) => [key, value] as const)),
+  ...clusterTopicDefaults(image, topic),
+});

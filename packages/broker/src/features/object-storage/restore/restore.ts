@@ -9,6 +9,7 @@ import {
 import {
   mirroredTopics,
   mirrorsOf,
+  REPLICATION_KEYS,
   RESTORED_EPOCH_STEP,
   restoreMetadata,
   withTopics,
@@ -22,7 +23,6 @@ import {
 } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { type Log, LogManager, parseLogConfig } from "@millrace/storage";
-import { topicDefaultKeys } from "../../../config/topic-default-keys.js";
 import { inParallel } from "../../../partitions/in-parallel.js";
 import { isDamage } from "../backups/archive.js";
 import {
@@ -32,6 +32,7 @@ import {
   readCopy,
   type Shortfall,
   sizeOf,
+  topicDefaultsIn,
 } from "../backups/backups.js";
 import { batchesOf } from "../backups/blocks.js";
 import type { SnapshotPartition } from "../backups/formats.js";
@@ -42,9 +43,6 @@ import { olderManifest } from "./older-manifest.js";
 import { flushed, type RestoredLog, repairState } from "./repair-state.js";
 import { RestoreDirectory } from "./restore-directory.js";
 import { RestoredHistory } from "./restored-history.js";
-
-/** A single broker with the old values of these keys would refuse writes. */
-const REPLICATION_KEYS: readonly string[] = ["default.replication.factor", "min.insync.replicas"];
 
 export interface RestoreOptions {
   readonly runtime: ServerRuntime;
@@ -303,11 +301,7 @@ class Restore {
   }
 
   #configOf(topic: string): ReturnType<typeof parseLogConfig> {
-    const defaults = this.#backup.snapshot.settings.flatMap(({ key, value }) =>
-      Object.hasOwn(topicDefaultKeys, key)
-        ? [[topicDefaultKeys[key as keyof typeof topicDefaultKeys], value] as const]
-        : [],
-    );
-    return parseLogConfig(Object.fromEntries([...defaults, ...topicConfig(this.#image, topic)]));
+    const own = Object.fromEntries(topicConfig(this.#image, topic));
+    return parseLogConfig({ ...topicDefaultsIn(this.#backup, topic), ...own });
   }
 }

@@ -1,6 +1,6 @@
 // Begins the restore of a topic: it chooses the backup, and has the controller create the topic.
 
-import { CONSUMER_OFFSETS_TOPIC, goalOf, type TopicImage, topicConfig } from "@millrace/controller";
+import { CONSUMER_OFFSETS_TOPIC, goalOf, type TopicImage } from "@millrace/controller";
 import {
   isRestoring,
   type MirroredTopic,
@@ -19,6 +19,7 @@ import type { BackupContext } from "../backups/uploader.js";
 import type { StorageBroker } from "../services.js";
 import { loadSchemas, type SchemaTarget } from "./load-schemas.js";
 import { entriesOf } from "./part.js";
+import { restoredConfig } from "./restored-config.js";
 
 type Request = RequestOf<"restoreTopic">;
 type Response = ResponseOf<"restoreTopic">;
@@ -235,7 +236,7 @@ export async function beginRestore(
     },
     partitions: source.partitions.length,
     replicationFactor: source.partitions[0] === undefined ? 1 : goalOf(source.partitions[0]).length,
-    config: Object.fromEntries(topicConfig(backup.image, source.name)),
+    config: restoredConfig(backup, source.name, controller.image),
     origin: originOf(broker, found, requestId),
   });
   return { topicId, timeMs: backup.name.timeMs, warnings };

@@ -1,0 +1,48 @@
+// The cluster settings that act on the node itself: its log level, and the bandwidth of moves.
+
+import { givenSetting, isSettingRecord } from "@millrace/controller/internal";
+import type { LogLevel } from "@millrace/runtime";
+import type { Part, PartContext } from "./part.js";
+
+export function settingsPart(broker: PartContext): Part {
+  const { controller, partitions } = broker;
+  const followLevel = levelFollower(broker);
+  followLevel();
+  const unsubscribe = controller.subscribe((records) => {
+    if (records.some(isSettingRecord)) {
+      followLevel();
+    }
+  });
+  return {
+    metrics(text) {
+      const directions = ["sent", "received"] as const;
+      for (const direction of directions) {
+        const bytes = partitions.moves?.[direction].totalBytes ?? 0;
+        text.add("millrace_replica_move_bytes_total", bytes, { direction });
+      }
+      for (const direction of directions) {
+        const count = partitions.moves?.[direction].waitingCount ?? 0;
+        text.add("millrace_replica_moves_throttled", count, { direction });
+      }
+    },
+    close: async () => unsubscribe(),
+  };
+}
+
+function levelFollower({ controller, nodeId, runtime: { logger } }: PartContext): () => void {
+  let current: string | undefined;
+  return () => {
+    const logLevel = givenSetting(controller.image, "log.level", nodeId);
+    if (logLevel === current) {
+      return;
+    }
+    current = logLevel;
+    const { threshold } = logger;
+    if (threshold === undefined) {
+      logger.warn({ logLevel }, "log.level has no effect on a logger that the program supplied");
+      return;
+    }
+    threshold.current = (logLevel as LogLevel | "silent" | undefined) ?? threshold.initial;
+    logger.info({ logLevel: threshold.current }, "the log level has changed");
+  };
+}

@@ -1,0 +1,93 @@
+// `millrace config set` and `config unset`: change settings of the running cluster, all or none.
+
+import { Admin, type ConfigChange } from "@millrace/client-admin";
+import { Argument, Command } from "commander";
+import { withClient } from "../../client.js";
+import type { CommandContext } from "../../context.js";
+import {
+  addClientOptions,
+  addExamples,
+  type ClientOptions,
+  type OutputOptions,
+} from "../../options.js";
+import { parseCount } from "../../parse.js";
+import { jsonText } from "../../terminal/json.js";
+import { collectSetting } from "../topics/set-option.js";
+import { settingText } from "./config-keys.js";
+
+interface ChangeOptions extends ClientOptions, OutputOptions {
+  readonly node?: number;
+  readonly dryRun?: boolean;
+}
+
+const MIN_INSYNC_KEY = "min.insync.replicas";
+
+async function changeSettings(
+  context: CommandContext,
+  change: ConfigChange,
+  options: ChangeOptions,
+): Promise<void> {
+  const { signal, terminal } = context;
+  const { dryRun: validateOnly = false, node } = options;
+  await withClient(context, options, (client) => {
+    const resource = node === undefined ? "cluster" : { broker: node };
+    return new Admin({ client }).alterConfig(resource, change, { validateOnly, signal });
+  });
+  const { set = {}, delete: unset = [] } = change;
+  if (options.json) {
+    terminal.out(jsonText({ broker: node ?? null, applied: !validateOnly, set, unset }));
+    return;
+  }
+  if (validateOnly) {
+    terminal.note("The cluster would accept this; nothing was changed (--dry-run).");
+    return;
+  }
+  const scope = node === undefined ? "the cluster" : `broker ${node}`;
+  for (const [key, value] of Object.entries(set)) {
+    terminal.out(`Set ${key} to ${settingText(key, String(value))} for ${scope}.`);
+  }
+  for (const key of unset) {
+    terminal.out(`Unset ${key} for ${scope}.`);
+  }
+  if (MIN_INSYNC_KEY in set) {
+    terminal.note(
+      `note: earlier topics with three replicas have their own value. This removes it: millrace topics alter NAME --delete ${MIN_INSYNC_KEY}`,
+    );
+  }
+}
+
+function addChangeOptions(command: Command, context: CommandContext): Command {
+  command
+    .option("--node <n>", "only for the broker with this node id", parseCount)
+    .option("--dry-run", "ask whether the cluster accepts this, and change nothing");
+  addClientOptions(command, context);
+  return command;
+}
+
+export function configSetCommand(context: CommandContext): Command {
+  const settings = new Argument("<key=value...>", "see `millrace config describe --cluster`");
+  const command = new Command("set")
+    .description("change settings of the cluster, without a restart")
+    .addArgument(settings.argParser(collectSetting))
+    .action((set: Record<string, string>, options: ChangeOptions) =>
+      changeSettings(context, { set }, options),
+    );
+  return addExamples(addChangeOptions(command, context), [
+    "millrace config set log.retention.ms=30d",
+    "millrace config set replica.move.bytes.per.second=200MiB",
+    "millrace config set log.level=debug --node 1",
+  ]);
+}
+
+export function configUnsetCommand(context: CommandContext): Command {
+  const command = new Command("unset")
+    .description("return settings of the cluster to their start-up values")
+    .addArgument(new Argument("<key...>", "settings that `millrace config set` has changed"))
+    .action((keys: string[], options: ChangeOptions) =>
+      changeSettings(context, { delete: keys }, options),
+    );
+  return addExamples(addChangeOptions(command, context), [
+    "millrace config unset log.retention.ms",
+    "millrace config unset log.level --node 1",
+  ]);
+}
