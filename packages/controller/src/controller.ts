@@ -24,6 +24,7 @@ import type { MetadataImage } from "./image/metadata-image.js";
 import { NEWEST_KNOWN } from "./image/metadata-version.js";
 import type { MetadataListener, PartitionChanges, RemovalHistory } from "./image/metadata-view.js";
 import { MetadataStore } from "./log/metadata-store.js";
+import { SecretEraser } from "./log/secret-eraser.js";
 import { Quorum } from "./quorum/quorum.js";
 import { quorumStatus } from "./quorum/quorum-status.js";
 import { whenDecidedElsewhere } from "./quorum/refetch-metadata.js";
@@ -61,6 +62,7 @@ export class Controller implements ClusterMetadata {
   readonly #follower: MetadataFollower;
   readonly #voters: VoterKeeper;
   readonly #router: CommandRouter;
+  readonly #eraser: SecretEraser;
   readonly #closing: AbortControllerLike = createAbortController();
   /** Those who wait for another controller. */
   readonly #news: Waiters;
@@ -81,6 +83,7 @@ export class Controller implements ClusterMetadata {
     this.nodeId = nodeId;
     this.#options = options;
     this.#store = store;
+    this.#eraser = new SecretEraser(common);
     this.#news = new Waiters(runtime.clock);
     this.#openedOffset = store.log.logEndOffset;
     this.#brokerEpoch = store.nodes.registrations.get(nodeId)?.brokerEpoch ?? -1;
@@ -169,6 +172,7 @@ export class Controller implements ClusterMetadata {
       await controller.close();
       throw error;
     }
+    controller.#eraser.start();
     controller.#follower.start();
     while (
       store.nodes.isVoter &&
@@ -283,6 +287,7 @@ export class Controller implements ClusterMetadata {
     this.#store.view.close();
     this.#news.wake();
     await this.#follower.close();
+    await this.#eraser.stopped();
     await this.#store.close();
   }
 

@@ -25,6 +25,7 @@ import {
   type MirroredTopic,
   mirroredTopicRecord,
   mirroredTopics,
+  withoutLogin,
 } from "./mirrors/mirror-entries.js";
 import { schemaIdRangeRecord } from "./mirrors/schema-id-range.js";
 import { isTokenRecord } from "./security/tokens.js";
@@ -40,7 +41,7 @@ const BATCH_BYTES = 1024 * 1024;
 
 /**
  * Tokens stay out of a backup, because a restore must not revive a revoked one. So does a topic that
- * is being restored, because it is incomplete.
+ * is being restored, because it is incomplete. A restore drops mirrors, and needs no login of theirs.
  */
 export function exportMetadata(image: MetadataImage): Uint8Array[] {
   const whole = withTopics(image, (name) => visibleTopic(image, name) !== undefined);
@@ -48,6 +49,7 @@ export function exportMetadata(image: MetadataImage): Uint8Array[] {
     .filter(
       (record) => !isBackupRecord(record) && !isRestoreRecord(record) && !isTokenRecord(record),
     )
+    .map(withoutLogin)
     .map(encodeMetadataRecord);
 }
 

@@ -76,10 +76,25 @@ export interface Compute {
   runLimited?<Result>(limitMs: number, work: () => Result): { readonly result: Result } | undefined;
 }
 
+interface AeadParameters {
+  readonly key: Uint8Array;
+  readonly nonce: Uint8Array;
+  readonly associatedData: Uint8Array;
+}
+
+/** Authenticated encryption. The tag follows the ciphertext. */
+export interface Aead {
+  encrypt(bytes: Uint8Array, parameters: AeadParameters): Uint8Array;
+  /** Returns undefined if the tag does not match. */
+  decrypt(bytes: Uint8Array, parameters: AeadParameters): Uint8Array | undefined;
+}
+
 /** The additional functions that brokers need. */
 export interface ServerCompute extends Compute {
   sha256(bytes: Uint8Array): Uint8Array;
   hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array;
+  /** @internal Without it, a broker stores the logins of mirrors unencrypted. */
+  readonly aes256Gcm?: Aead;
   /** For SCRAM-SHA-512, which a broker refuses without it. */
   readonly sha512?: {
     readonly digest: (bytes: Uint8Array) => Uint8Array;

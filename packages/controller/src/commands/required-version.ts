@@ -20,7 +20,7 @@ import {
   SCHEMAS_TOPIC,
 } from "../image/metadata-topic.js";
 import { firstReleaseBarrier, metadataVersion, versionRecord } from "../image/metadata-version.js";
-import { isMirrorRecord } from "../mirrors/mirror-entries.js";
+import { isMirrorRecord, mirrorIn } from "../mirrors/mirror-entries.js";
 import { storedAclType } from "../security/acls.js";
 import { storedTokenRights } from "../security/tokens.js";
 import { DEDUPLICATION_KEY } from "./record-ids.js";
@@ -31,7 +31,7 @@ import { TIERING_KEY } from "./tiering.js";
 const SECURITY_AND_TRANSACTIONS = 2;
 const KAFKA_TOPIC_SETTINGS = 4;
 const SCHEMA_REGISTRY = 5;
-const MIRRORS = 6;
+export const MIRRORS_VERSION = 6;
 export const QUEUES_VERSION = 7;
 const BACKUPS = 8;
 const TIERING = 9;
@@ -92,6 +92,11 @@ function needsQueues({ kind, body }: MetadataRecord): boolean {
   return kind === "topic" && body.isInternal && body.name === SCHEDULED_TOPIC;
 }
 
+const mirrorRequirementOf = (record: MetadataRecord): Requirement =>
+  mirrorIn(record)?.sealedSecrets
+    ? { level: OPERATIONS_VERSION, subject: "a mirror's encrypted login" }
+    : { level: MIRRORS_VERSION, subject: "a mirror" };
+
 function requirementOf(record: MetadataRecord): Requirement | undefined {
   const { kind, body } = record;
   if (kind === "topic" && body.isInternal && body.name === SCHEMAS_TOPIC) {
@@ -101,7 +106,7 @@ function requirementOf(record: MetadataRecord): Requirement | undefined {
     return { level: ONE_HISTORY, subject: "a mirror's cut" };
   }
   if (isMirrorRecord(record)) {
-    return { level: MIRRORS, subject: "a mirror" };
+    return mirrorRequirementOf(record);
   }
   if (isRestoreRecord(record)) {
     return { level: ONE_HISTORY, subject: "the restore of a topic" };

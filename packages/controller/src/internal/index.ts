@@ -72,6 +72,7 @@ export {
   takesMarkers,
   withoutCredentials,
 } from "../mirrors/mirror-entries.js";
+export { hasPlainSecrets } from "../mirrors/plain-secrets.js";
 export { schemaIdRange } from "../mirrors/schema-id-range.js";
 export {
   exportMetadata,

@@ -31,6 +31,8 @@ function metadataLogConfig(): ReturnType<typeof parseLogConfig> {
     "retention.bytes": "-1",
     "max.message.bytes": String(METADATA_BATCH_BYTES_MAX),
     "segment.bytes": String(METADATA_SEGMENT_BYTES),
+    // A deleted segment may hold a password.
+    "file.delete.delay.ms": "0",
     flush: "sync",
   });
   // Elections must not wait behind records.

@@ -157,17 +157,31 @@ export class MetadataSnapshots {
     if (!isDue || this.#running !== undefined) {
       return;
     }
+    this.#begin(moment, SNAPSHOTS_KEPT).catch((error: unknown) => {
+      // The log has it all; the next one is due after as many bytes again.
+      const { endOffset } = moment;
+      this.#logger.warn({ endOffset, error }, "a snapshot of the metadata was not finished");
+    });
+  }
+
+  /** Writes a snapshot of the next free moment, and deletes the log and all snapshots before it. */
+  async replaceHistory(now: () => SnapshotMoment): Promise<void> {
+    while (this.#running !== undefined) {
+      await this.#running;
+    }
+    await this.#begin(now(), 1);
+  }
+
+  #begin(moment: SnapshotMoment, keptCount: number): Promise<void> {
     this.#bytesSinceSnapshot = 0;
     const { endOffset, leaderEpoch: epoch, timestampMs } = moment;
     const records = imageRecords(freezeImage(moment.image), [...this.#removedTopics]);
-    this.#running = this.#take({ endOffset, epoch }, { timestampMs, records })
-      .catch((error: unknown) => {
-        // The log has it all; the next one is due after as many bytes again.
-        this.#logger.warn({ endOffset, error }, "a snapshot of the metadata was not finished");
-      })
-      .finally(() => {
-        this.#running = undefined;
-      });
+    const taken = this.#take({ endOffset, epoch }, { timestampMs, records }, keptCount);
+    const end = (): void => {
+      this.#running = undefined;
+    };
+    this.#running = taken.then(end, end);
+    return taken;
   }
 
   /** Waits for the snapshot that is being written. */
@@ -178,6 +192,7 @@ export class MetadataSnapshots {
   async #take(
     id: { readonly endOffset: number; readonly epoch: number },
     content: { readonly timestampMs: number; readonly records: Iterable<MetadataRecord> },
+    keptCount: number,
   ): Promise<void> {
     const { timestampMs } = content;
     const records = encoded(content.records);
@@ -186,7 +201,7 @@ export class MetadataSnapshots {
     const sizeBytes = await this.#snapshots.write(id, { timestampMs, records });
     this.#epochs.set(id.endOffset, id.epoch);
     this.#logger.info({ ...id, sizeBytes }, "metadata snapshot written");
-    const oldestKept = (await this.#snapshots.list())[SNAPSHOTS_KEPT - 1];
+    const oldestKept = (await this.#snapshots.list())[keptCount - 1];
     if (oldestKept !== undefined) {
       await this.#options.log.deleteRecordsBefore(oldestKept.endOffset);
       await this.#snapshots.removeBefore(oldestKept.endOffset);

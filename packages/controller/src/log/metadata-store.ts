@@ -149,8 +149,11 @@ export class MetadataStore {
 
   /** Whether this log has everything before this place, as all logs with this place have it. */
   holds({ endOffset, epoch }: SnapshotEnd): boolean {
-    const last = epochStarts(this).findLast(({ startOffset }) => startOffset < endOffset);
-    return endOffset <= this.log.logEndOffset && last?.epoch === epoch;
+    return endOffset <= this.log.logEndOffset && this.#epochBefore(endOffset) === epoch;
+  }
+
+  #epochBefore(offset: Offset): LeaderEpoch | undefined {
+    return epochStarts(this).findLast(({ startOffset }) => startOffset < offset)?.epoch;
   }
 
   get end(): LogEnd {
@@ -265,6 +268,18 @@ export class MetadataStore {
     this.#isApplying = false;
     this.#runtime.logger.info({ endOffset }, "a snapshot of the metadata was fetched");
     this.commitTo(endOffset);
+  }
+
+  /** Leaves the image as the only content of the files, as far as whole segments can go. */
+  replaceHistory(): Promise<void> {
+    return this.snapshots.replaceHistory(() => {
+      if (this.#isApplying || this.#isFailed) {
+        throw new Error("the metadata of this node is incomplete");
+      }
+      const { endOffset, image } = this.view;
+      const leaderEpoch = this.#epochBefore(endOffset) ?? 0;
+      return { image, endOffset, leaderEpoch, timestampMs: this.#runtime.clock.nowMs() };
+    });
   }
 
   async close(): Promise<void> {

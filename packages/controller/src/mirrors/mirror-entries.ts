@@ -50,6 +50,8 @@ const mirrorSchema = map({
   /** For `blocked`: the revision of the other cluster's mirror. */
   remoteRevision: integer(),
   credentials: nullable(mirrorCredentials),
+  /** The encrypted password, token and private key, which `credentials` then lacks. */
+  sealedSecrets: optional(nullable(anyText), null),
   bytesPerSecond: integer(),
   last: nullable(integer()),
   isOnce: boolean,
@@ -212,6 +214,20 @@ export const mirroredTopicRecord = (
 export const isMirrorRecord = ({ kind, body }: MetadataRecord): boolean =>
   kind === "config" && body.resourceType === "cluster" && body.resourceName === MIRRORS;
 
+/** Returns the mirror that a record stores. */
+export const mirrorIn = (record: MetadataRecord): Mirror | undefined =>
+  record.kind === "config" && isMirrorRecord(record) && record.body.value !== null
+    ? parseEntry(mirrorSchema, record.body.value, "a mirror")
+    : undefined;
+
+/** Returns a mirror's record without its login, and any other record itself. */
+export function withoutLogin(record: MetadataRecord): MetadataRecord {
+  const mirror = mirrorIn(record);
+  return mirror === undefined
+    ? record
+    : mirrorRecord(mirror.name, { ...mirror, credentials: null, sealedSecrets: null });
+}
+
 /** Returns a record's value for display: a mirror without its login, and any other unchanged. */
 export function withoutCredentials(value: Uint8Array): Uint8Array {
   let record: MetadataRecord;
@@ -221,11 +237,7 @@ export function withoutCredentials(value: Uint8Array): Uint8Array {
     // The value belongs to another log, or to a control record.
     return value;
   }
-  if (record.kind !== "config" || !isMirrorRecord(record) || record.body.value === null) {
-    return value;
-  }
-  const mirror = parseEntry(mirrorSchema, record.body.value, "a mirror");
-  return encodeMetadataRecord(mirrorRecord(mirror.name, { ...mirror, credentials: null }));
+  return isMirrorRecord(record) ? encodeMetadataRecord(withoutLogin(record)) : value;
 }
 
 export const isMirroredTopicRecord = ({ kind, body }: MetadataRecord): boolean =>

@@ -1,8 +1,9 @@
 // Node's Compute: hashes by node:crypto, the codecs of ./compression, and the fastest CRC at hand.
 
-import { createHash, createHmac, pbkdf2 } from "node:crypto";
+import { createCipheriv, createDecipheriv, createHash, createHmac, pbkdf2 } from "node:crypto";
 import { promisify } from "node:util";
 import type { PooledBuffer } from "../buffer-pool.js";
+import { aes256GcmOf } from "../codecs/aes-gcm.js";
 import { tooLarge } from "../codecs/codec-errors.js";
 import type { CompressionCodec, ServerCompute } from "../compute.js";
 import { lz4, snappy } from "./compression/block-codecs.js";
@@ -30,6 +31,10 @@ class NodeCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
   readonly crc32c = fastestCrc32c();
   readonly runLimited = runLimited;
+  readonly aes256Gcm = aes256GcmOf({
+    createCipheriv: (algorithm, key, nonce) => createCipheriv(algorithm, key, nonce),
+    createDecipheriv: (algorithm, key, nonce) => createDecipheriv(algorithm, key, nonce),
+  });
   readonly sha512 = {
     digest: (bytes: Uint8Array): Uint8Array => plain(createHash("sha512").update(bytes).digest()),
     hmac: (key: Uint8Array, message: Uint8Array): Uint8Array =>

@@ -4,6 +4,7 @@
 
 import { MillraceError } from "@millrace/protocol";
 import { decideAppend } from "../append/append-decision.js";
+import { roll } from "../append/commit-round.js";
 import type { CommitScheduler } from "../append/commit-scheduler.js";
 import { planEpochTruncation } from "../append/epoch-truncation.js";
 import type { FlushWaiter } from "../append/flush-waiters.js";
@@ -369,6 +370,18 @@ export class Log {
         this.#isStartUnstored = false;
         this.#writer.notify();
       }
+    });
+  }
+
+  /** @internal Seals the written records in their segment. Returns the next segment's start. */
+  rollSegment(): Promise<number> {
+    return this.#writer.exclusively(async () => {
+      const { segments } = this.#parts;
+      if (segments.active.sizeBytes > 0) {
+        await this.#writer.orFail(() => roll(this.#parts), { bearsExhaustion: true });
+        this.#writer.notify();
+      }
+      return segments.active.baseOffset;
     });
   }
 

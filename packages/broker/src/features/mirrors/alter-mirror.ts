@@ -64,7 +64,7 @@ export async function alterMirror(
 }
 
 async function alter(services: MirrorServices, request: Request): Promise<void> {
-  const { broker, own } = services;
+  const { broker, own, secrets } = services;
   const { image } = broker.controller;
   const { action, name } = request;
   const mirror = mirrorsOf(image).get(name);
@@ -78,6 +78,7 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
   }
   const { bytesPerSecond, credentials } = action === "alter" ? request : mirror;
   const { groups = mirror.copiesGroups, schemas } = action === "alter" ? request : ({} as Request);
+  const hasNewLogin = credentials !== null && credentials !== mirror.credentials;
   const changed = {
     ...withSchemaScope(mirror, schemas),
     state: nextState(image, mirror, action === "promoteConsistent" ? "promoteNow" : action),
@@ -86,8 +87,9 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
     failure: null,
     bytesPerSecond: bytesPerSecond ?? mirror.bytesPerSecond,
     credentials: credentials ?? mirror.credentials,
+    sealedSecrets: hasNewLogin ? null : mirror.sealedSecrets,
   };
-  if (changed.credentials !== mirror.credentials) {
+  if (hasNewLogin) {
     await describeRemote(broker, changed);
   }
   // An operator who resumes asks for a new comparison with the source.
@@ -96,7 +98,10 @@ async function alter(services: MirrorServices, request: Request): Promise<void> 
     .map(({ entry, topic }) => ({ topicId: topic.topicId, entry: { ...entry, divergence: null } }));
   const leavesSchemaGap =
     changed.state === "promoting" && mirror.state !== "promoting" && !isKafka(mirror.address);
-  await own.store(changed, { topics, leavesSchemaGap });
+  await own.store(hasNewLogin ? await secrets.sealed(changed) : changed, {
+    topics,
+    leavesSchemaGap,
+  });
 }
 
 /** @throws MillraceError `POLICY_VIOLATION` if the mirror cannot return to a cut */

@@ -119,14 +119,14 @@ const isRepeated = (existing: Mirror | undefined, wanted: Mirror): boolean =>
   );
 
 export async function createMirror(
-  { broker, own }: MirrorServices,
+  { broker, own, secrets }: MirrorServices,
   request: Request,
 ): Promise<ResponseOf<"alterMirror">> {
   const { image } = broker.controller;
   const mirror = requested(request);
   const { address, isOutbound, name, pattern } = mirror;
   const existing = mirrorsOf(image).get(name);
-  if (isRepeated(existing, mirror)) {
+  if (isRepeated(existing && secrets.opened(existing), mirror)) {
     return mirror.isOnce
       ? { warnings: copyWarnings(broker, await describeRemote(broker, mirror)) }
       : {};
@@ -149,7 +149,7 @@ export async function createMirror(
     checkNewTopic(broker, topic);
   }
   const notes = storedNotes(tieringNotes(broker, view));
-  await own.store({ ...mirror, remoteClusterId: clusterId, notes });
+  await own.store(await secrets.sealed({ ...mirror, remoteClusterId: clusterId, notes }));
   // The planner creates the topics. If it fails, the listing has the reason.
   const { clock } = broker.runtime;
   const deadlineMs = clock.monotonicMs() + CREATION_WAIT_MS;
@@ -162,7 +162,7 @@ export async function createMirror(
 
 /** Runs on the old source. The request's address is the promoted mirror's cluster. */
 export async function reverseMirror(
-  { broker, own }: MirrorServices,
+  { broker, own, secrets }: MirrorServices,
   request: Request,
 ): Promise<void> {
   const { image } = broker.controller;
@@ -175,7 +175,7 @@ export async function reverseMirror(
   if (
     existing &&
     isRepeated(
-      existing,
+      secrets.opened(existing),
       withSchemaScope({ ...wanted, pattern: existing.pattern }, schemaScope(existing)),
     )
   ) {
@@ -223,7 +223,12 @@ export async function reverseMirror(
     );
   }
   const revision = existing?.revision ?? -1;
-  const mirror = { ...wanted, pattern, revision, remoteClusterId: view.clusterId };
+  const mirror = await secrets.sealed({
+    ...wanted,
+    pattern,
+    revision,
+    remoteClusterId: view.clusterId,
+  });
   // The promoted cluster may have continued in this cluster's range of schema ids.
   await own.store(withSchemaScope(mirror, schemas), { topics, leavesSchemaGap: true });
 }

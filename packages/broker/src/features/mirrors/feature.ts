@@ -2,6 +2,7 @@
 
 import { mirrorsOf } from "@millrace/controller/internal";
 import { MillraceError } from "@millrace/protocol";
+import { Keyring } from "../../security/keyring.js";
 import { type FeatureContext, type RunningFeature, withServices } from "../feature.js";
 import type { MirrorService } from "./mirror-service.js";
 import * as operations from "./operations.js";
@@ -17,13 +18,16 @@ export async function loadMirrors(): Promise<typeof MirrorService> {
 export function mirrors(broker: FeatureContext): RunningFeature<keyof typeof operations> {
   const { controller, freshMetadata, runtime } = broker;
   let service: MirrorService | undefined;
+  let keyring: Keyring | undefined;
   let isClosed = false;
   const load = async (): Promise<MirrorService> => {
     const Loaded = await loadMirrors();
+    keyring ??= await Keyring.load({ ...broker, directory: broker.logs.path });
     if (isClosed) {
       throw new MillraceError("BROKER_NOT_AVAILABLE", "the broker is stopping");
     }
-    service ??= new Loaded(broker);
+    service ??= new Loaded(broker, keyring);
+    runtime.stalls?.resolved({ operation: "mirrors" });
     return service;
   };
   const startIfUsed = (): void => {

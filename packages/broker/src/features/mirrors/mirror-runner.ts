@@ -18,6 +18,7 @@ import type { Problem } from "./problems.js";
 import { SchemaFollower } from "./schemas/schema-follower.js";
 import { KafkaCluster } from "./sources/kafka-cluster.js";
 import { openSource } from "./sources/open-source.js";
+import { missingKey } from "./sources/settings.js";
 import { ledPartitions, matchingTopics, schemaScope, topicsOf } from "./topics.js";
 import type { MirrorServices, Worker, WorkerContext } from "./worker.js";
 
@@ -30,6 +31,7 @@ export const fixedSettings = (mirror: Mirror): string => {
     address,
     bytesPerSecond,
     credentials,
+    mirror.sealedSecrets,
     isOutbound,
     pattern,
     remoteClusterId,
@@ -135,6 +137,10 @@ export class MirrorRunner {
 
   /** Returns the lasting problems. Those with the same message are one, under the first subject. */
   #problems(mirror: Mirror): Problem[] {
+    const needsSource = mirror.state !== "promoting" && mirror.state !== "deleting";
+    if (this.settings.sealedSecrets !== null && needsSource) {
+      return [{ cause: "login", subject: "", message: missingKey(mirror).reason }];
+    }
     const diverged = topicsOf(this.#context.broker.controller.image, mirror, "copying").flatMap(
       ({ entry: { divergence }, topic }) =>
         divergence === null

@@ -4,6 +4,7 @@ import { mirrorsOf } from "@millrace/controller/internal";
 import type { RequestOf, ResponseOf } from "@millrace/protocol";
 import type { MetricsText } from "../../monitoring/metrics-text.js";
 import type { Access } from "../../security/access.js";
+import type { Keyring } from "../../security/keyring.js";
 import { alterMirror } from "./alter-mirror.js";
 import { blockSource, describeSource } from "./as-source.js";
 import { CutStore } from "./cuts/cut-store.js";
@@ -11,18 +12,27 @@ import { SourceCuts } from "./cuts/source-cuts.js";
 import { addMirrorMetrics, describeMirror } from "./describe-mirrors.js";
 import { fixedSettings, MirrorRunner } from "./mirror-runner.js";
 import { OwnCluster } from "./own-cluster.js";
+import { Resealer } from "./resealer.js";
+import { MirrorSecrets } from "./secrets.js";
 import type { MirrorBroker } from "./services.js";
 import type { MirrorServices } from "./worker.js";
 
 export class MirrorService {
   readonly sourceCuts: SourceCuts;
   readonly #services: MirrorServices;
+  readonly #resealer: Resealer;
   readonly #runners = new Map<string, MirrorRunner>();
   readonly #stopping = new Set<Promise<void>>();
   readonly #unsubscribe: () => void;
 
-  constructor(broker: MirrorBroker) {
-    this.#services = { broker, own: new OwnCluster(broker), cuts: new CutStore(broker) };
+  constructor(broker: MirrorBroker, keyring: Keyring) {
+    this.#services = {
+      broker,
+      own: new OwnCluster(broker),
+      cuts: new CutStore(broker),
+      secrets: new MirrorSecrets(broker, keyring),
+    };
+    this.#resealer = new Resealer(this.#services);
     this.sourceCuts = new SourceCuts(broker);
     this.#unsubscribe = broker.controller.subscribe(() => this.#followMetadata());
     this.#followMetadata();
@@ -71,14 +81,16 @@ export class MirrorService {
     for (const name of [...this.#runners.keys()]) {
       this.#stop(name);
     }
-    await Promise.all(this.#stopping);
+    await Promise.all([...this.#stopping, this.#resealer.stop()]);
   }
 
   #followMetadata(): void {
+    const { broker, secrets } = this.#services;
+    this.#resealer.check();
     const active = new Map(
-      [...mirrorsOf(this.#services.broker.controller.image)].filter(
-        ([, { state }]) => state !== "promoted" && state !== "blocked",
-      ),
+      [...mirrorsOf(broker.controller.image).values()]
+        .filter(({ state }) => state !== "promoted" && state !== "blocked")
+        .map((mirror) => [mirror.name, secrets.opened(mirror)]),
     );
     for (const [name, { settings }] of this.#runners) {
       const mirror = active.get(name);

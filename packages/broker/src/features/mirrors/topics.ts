@@ -143,6 +143,7 @@ export const blankMirror: Mirror = {
   remoteClusterId: "",
   remoteRevision: -1,
   credentials: null,
+  sealedSecrets: null,
   bytesPerSecond: 0,
   last: null,
   isOnce: false,

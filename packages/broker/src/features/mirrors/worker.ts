@@ -7,16 +7,21 @@ import type { Lag } from "./copy/lag.js";
 import type { CutStore } from "./cuts/cut-store.js";
 import type { OwnCluster } from "./own-cluster.js";
 import type { Problems } from "./problems.js";
+import type { MirrorSecrets } from "./secrets.js";
 import type { MirrorBroker } from "./services.js";
 
 export interface MirrorServices {
   readonly broker: MirrorBroker;
   readonly own: OwnCluster;
   readonly cuts: CutStore;
+  readonly secrets: MirrorSecrets;
 }
 
 export interface WorkerContext extends MirrorServices {
-  /** The mirror when the workers began. They are replaced when its connection or limit changes. */
+  /**
+   * The mirror when the workers began, with its secrets opened. They are replaced when its
+   * connection or limit changes.
+   */
   readonly settings: Mirror;
   readonly signal: AbortSignalLike;
 }

@@ -1,12 +1,14 @@
-// Hashes: the only use of `node:crypto` in a simulation, declared as far as it is needed. All of it
-// is synchronous.
+// Hashes and a cipher: the only use of `node:crypto` in a simulation, declared as far as it is
+// needed. All of it is synchronous.
+
+import { aes256GcmOf, type NodeCiphers } from "../../codecs/aes-gcm.js";
 
 interface Hash {
   update(message: Uint8Array): Hash;
   digest(): Uint8Array;
 }
 
-interface NodeCrypto {
+interface NodeCrypto extends NodeCiphers {
   createHash(hash: string): Hash;
   createHmac(hash: string, key: Uint8Array): Hash;
   pbkdf2Sync(
@@ -24,9 +26,11 @@ interface BuiltinModules {
   readonly process: { getBuiltinModule(id: string): NodeCrypto };
 }
 
-const { createHash, createHmac, pbkdf2Sync } = (
+const { createCipheriv, createDecipheriv, createHash, createHmac, pbkdf2Sync } = (
   globalThis as unknown as BuiltinModules
 ).process.getBuiltinModule("node:crypto");
+
+export const aes256Gcm = aes256GcmOf({ createCipheriv, createDecipheriv });
 
 // As plain `Uint8Array`: Node's buffers are a subclass.
 

@@ -20,7 +20,7 @@ import {
   type PooledBuffer,
   type ServerCompute,
 } from "../../index.js";
-import { hmacSha256, pbkdf2Sha256, sha256, sha512 } from "./hashes.js";
+import { aes256Gcm, hmacSha256, pbkdf2Sha256, sha256, sha512 } from "./hashes.js";
 import { gunzip, gzip } from "./zlib.js";
 
 const compressZstd = await loadZstdCompressor();
@@ -29,6 +29,8 @@ const spoilingPool = new BufferPool({ maxFreeBytes: 0, spoils: true });
 
 export class SimCompute implements ServerCompute {
   readonly codecs: readonly CompressionCodec[] = ["none", "gzip", "snappy", "lz4", "zstd"];
+  /** @internal */
+  readonly aes256Gcm = aes256Gcm;
   readonly sha512 = sha512;
 
   crc32c(bytes: Uint8Array, seed = 0): number {

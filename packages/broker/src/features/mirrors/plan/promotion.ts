@@ -176,6 +176,6 @@ export async function finishPromotion(round: Round): Promise<void> {
     await forgetCut(round);
     await (round.mirror.state === "deleting"
       ? removeMirror(round, round.mirror)
-      : round.store({ state: "promoted", credentials: null }));
+      : round.store({ state: "promoted", credentials: null, sealedSecrets: null }));
   }
 }

@@ -4,11 +4,12 @@ import { parseBootstrap, passwordProblem } from "@millrace/client-core";
 import type { Mirror } from "@millrace/controller/internal";
 import { MillraceError, reasonOf } from "@millrace/protocol";
 import { type DialOptions, type Network, printable } from "@millrace/runtime";
+import { KEYRING_FILE } from "../../../security/keyring.js";
 import { fault } from "../problems.js";
 
 export type RemoteSettings = Pick<
   Mirror,
-  "address" | "credentials" | "pattern" | "remoteClusterId"
+  "address" | "credentials" | "name" | "pattern" | "remoteClusterId" | "sealedSecrets"
 >;
 
 export const kafkaMechanisms: readonly string[] = ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"];
@@ -64,8 +65,19 @@ export function checkRemote({ address, credentials }: RemoteSettings): void {
   }
 }
 
+export const missingKey = ({ name }: RemoteSettings): MillraceError =>
+  fault(
+    "login",
+    `cannot decrypt the mirror's login, because the data directory's file ${KEYRING_FILE} lacks the key; repeat all --remote options: millrace mirrors alter '${name}' --remote-user USER --remote-password-file FILE`,
+  );
+
 /** Returns a network that dials with the mirror's TLS settings instead of the broker's. */
-export function networkFor(network: Network, { credentials }: RemoteSettings): Network {
+export function networkFor(network: Network, settings: RemoteSettings): Network {
+  const { credentials, sealedSecrets } = settings;
+  if (sealedSecrets !== null) {
+    // Without its login the mirror would see only what the source shows to anonymous clients.
+    return { dial: () => Promise.reject(missingKey(settings)) };
+  }
   const trust: DialOptions["trust"] = {
     ca: credentials?.ca ?? undefined,
     fingerprint: credentials?.fingerprint ?? undefined,
