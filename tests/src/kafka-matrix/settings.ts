@@ -6,10 +6,7 @@ import { KAFKA_VERSION } from "../kafka-oracle/apache-kafka.js";
 import { java, run } from "./install.js";
 
 export async function changeSettings(): Promise<void> {
-  const jvm = await java(
-    `org.apache.kafka:kafka-tools:${KAFKA_VERSION}`,
-    `org.apache.kafka:kafka_2.13:${KAFKA_VERSION}`,
-  );
+  const jvm = await java(`org.apache.kafka:kafka-tools:${KAFKA_VERSION}`);
   const cluster = await createTestCluster();
   const tool = (main: string, parameters: string): Promise<string> =>
     run([
@@ -20,7 +17,7 @@ export async function changeSettings(): Promise<void> {
       ...parameters.split(" "),
     ]);
   const configs = (parameters: string) =>
-    tool("kafka.admin.ConfigCommand", `--entity-type ${parameters}`);
+    tool("org.apache.kafka.tools.ConfigCommand", `--entity-type ${parameters}`);
   try {
     await cluster.client().admin().createTopic("t", { partitions: 5 });
     for (const [entity, setting] of [
