@@ -28,6 +28,8 @@ import {
   withoutLogin,
 } from "./mirrors/mirror-entries.js";
 import { schemaIdRangeRecord } from "./mirrors/schema-id-range.js";
+import { isRebalanceRecord } from "./partitions/balancer-mode.js";
+import { isPinRecord } from "./partitions/pins.js";
 import { isTokenRecord } from "./security/tokens.js";
 
 /** The old cluster's epochs after the backup stay below the new ones, so that clients notice. */
@@ -94,7 +96,9 @@ function restoredRecord(record: MetadataRecord, nodeId: NodeId): MetadataRecord 
       const isSetting = resourceType === "topic" || isSettingRecord(record);
       const needsReplicas = isSetting && REPLICATION_KEYS.includes(key);
       const isMirror = isMirrorRecord(record) || isMirroredTopicRecord(record);
-      return needsReplicas || isMirror || resourceType === "broker" ? undefined : record;
+      const isPlacement =
+        resourceType === "broker" || isPinRecord(record) || isRebalanceRecord(record);
+      return needsReplicas || isPlacement || isMirror ? undefined : record;
     }
     default:
       return record;

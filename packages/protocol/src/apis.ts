@@ -3,6 +3,7 @@
 import { direct } from "./cbor/direct.js";
 import * as acls from "./messages/acls.js";
 import * as backups from "./messages/backups.js";
+import * as balance from "./messages/balance.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
 import * as cuts from "./messages/cuts.js";
@@ -168,6 +169,19 @@ export const apis = {
   ),
   schemaRegistry: forClients(1030, registry.schemaRegistryRequest, registry.schemaRegistryResponse),
   drainBroker: forClients(1010, replicas.drainBrokerRequest, replicas.drainBrokerResponse),
+  describeBalance: forClients(
+    1130,
+    balance.describeBalanceRequest,
+    balance.describeBalanceResponse,
+  ),
+  rebalance: forClients(1131, balance.rebalanceRequest, balance.rebalanceResponse),
+  spreadTopic: forClients(1132, balance.spreadTopicRequest, balance.spreadTopicResponse),
+  unpinPartitions: forClients(
+    1133,
+    balance.unpinPartitionsRequest,
+    balance.unpinPartitionsResponse,
+  ),
+  describeDisk: forNodes(1134, balance.describeDiskRequest, balance.describeDiskResponse),
   replicaProgress: forNodes(
     1001,
     fetchMessages.replicaProgressRequest,

@@ -17,6 +17,7 @@ import {
 } from "./frame.js";
 import * as acls from "./messages/acls.js";
 import * as backups from "./messages/backups.js";
+import * as balance from "./messages/balance.js";
 import * as cluster from "./messages/cluster.js";
 import * as configs from "./messages/configs.js";
 import * as cuts from "./messages/cuts.js";
@@ -104,6 +105,7 @@ function modules(): MessageModule[] {
     configs,
     cluster,
     replicas,
+    balance,
     stats,
     "schema-registry": schemaRegistry,
     history,

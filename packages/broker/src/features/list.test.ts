@@ -45,6 +45,7 @@ const probes: Record<string, Probe> = {
   scheduling: (client, topicId) => client.request("prepareSchedule", { topicId }),
   queues: (client) => client.request("describeQueue", { groupId: "g", partitions: [] }),
   mirrors: (client) => client.request("describeMirrors", {}),
+  balancing: (client) => client.request("describeBalance", {}),
   objectStorage: (client) => client.request("describeBackups", {}),
 };
 

@@ -5,6 +5,7 @@ import type { ApiName as KafkaApiName } from "@millrace/kafka-protocol";
 import type { ApiName } from "@millrace/protocol";
 import type { CoreApiName } from "../handlers/native-operations.js";
 import type { CoreKafkaApiName } from "../kafka/kafka-operations.js";
+import { balancing } from "./balancing/feature.js";
 import type { Feature } from "./feature.js";
 import { httpApi } from "./http-api/feature.js";
 import { mirrors } from "./mirrors/feature.js";
@@ -22,6 +23,7 @@ export const features: readonly Feature[] = [
   httpApi,
   mirrors,
   objectStorage,
+  balancing,
 ];
 
 type Known = ReturnType<
@@ -31,6 +33,7 @@ type Known = ReturnType<
   | typeof httpApi
   | typeof mirrors
   | typeof objectStorage
+  | typeof balancing
 >;
 type NamesIn<Table> = Table extends unknown ? keyof Table : never;
 type None<Names extends never> = Names;

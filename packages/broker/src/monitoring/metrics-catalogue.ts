@@ -139,6 +139,8 @@ export const metricsCatalogue = {
   millrace_tiered_read_failures_total: counter(
     "Failed downloads of tiered records, by cause: unavailable or damaged.",
   ),
+  millrace_balancer_planned_moves: gauge("Moves that the balancer on this node has yet to start."),
+  millrace_balancer_moves_total: counter("Moves that the balancer on this node has started."),
   millrace_mirror_problems: gauge("Lasting problems of a mirror on this node, by cause."),
   millrace_mirror_lag_records: gauge("Offsets that a mirror's partitions on this node lack."),
   millrace_mirror_lag_seconds: gauge(

@@ -528,7 +528,7 @@ export class Partition {
   awaitDurability(lastOffset: number, acks: Acks, waiter: FlushWaiter): void {
     const { leader } = this;
     const gated = this.#pause?.gate(waiter) ?? waiter;
-    if (leader !== undefined && acks === -1) {
+    if (leader !== undefined && (acks === -1 || leader.isLeaving)) {
       leader.awaitReplicas(lastOffset, gated);
     } else {
       this.log.awaitFlush(lastOffset, gated);

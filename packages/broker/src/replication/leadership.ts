@@ -10,6 +10,7 @@ import type { LeaderEpoch, NodeId, Offset } from "@millrace/protocol";
 /** A partition's state in the metadata. */
 export interface ReplicatedPartition {
   readonly replicas: readonly NodeId[];
+  readonly removingReplicas?: readonly NodeId[];
   readonly isr: readonly NodeId[];
   /**
    * Not in sync, but with all that was acknowledged: they may lead when no replica in sync is left

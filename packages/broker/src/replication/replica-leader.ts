@@ -95,6 +95,16 @@ export class ReplicaLeader {
     return this.#partition.isr.length >= this.#minInsyncReplicas;
   }
 
+  /**
+   * Whether a reassignment is about to delete this replica. A record that only this log has would
+   * then be lost without any failure, so `acks=1` waits for the replicas too.
+   */
+  get isLeaving(): boolean {
+    return (
+      this.#partition.removingReplicas?.includes(this.nodeId) === true && this.hasEnoughReplicas
+    );
+  }
+
   /** Whether enough replicas are in sync, and each has confirmed the whole log to this leader. */
   get areReplicasEqual(): boolean {
     const isEqual = (nodeId: NodeId): boolean => this.#leadership.lagOf(nodeId, -1) === 0;

@@ -80,6 +80,7 @@ type NodeApi =
   | "fetchSnapshot"
   | "replicaProgress"
   | "reportStalls"
+  | "describeDisk"
   | "mirrorProgress"
   | "uploadPartitions"
   | "takeCut"
@@ -263,6 +264,10 @@ const requests: { readonly [N in Guarded]: (place: Place) => RequestOf<N> } = {
   abortTransaction: () => ({ producerId: 1, producerEpoch: 0 }),
   electLeaders: () => ({ electionType: "preferred", topics: null, timeoutMs }),
   alterPartitionReassignments: () => ({ topics: [], timeoutMs }),
+  describeBalance: () => ({}),
+  rebalance: () => ({ isWanted: false, timeoutMs }),
+  spreadTopic: () => ({ topic: "none", timeoutMs }),
+  unpinPartitions: () => ({ topic: "none", partitions: null, timeoutMs }),
   drainBroker: () => ({ nodeId: 0, isDraining: false, timeoutMs }),
   unregisterBroker: () => ({ nodeId: 9, timeoutMs }),
   alterVoters: () => ({ voters: [9], timeoutMs }),
@@ -657,7 +662,7 @@ describe("the rights of the native protocol", () => {
         const { error } = await admin.exchange(name, 9, [frame]);
         expect(error, name).toBe("CLUSTER_AUTHORIZATION_FAILED");
       }
-      expect(forNodes).toHaveLength(19);
+      expect(forNodes).toHaveLength(20);
     }));
 });
 

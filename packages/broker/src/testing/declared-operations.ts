@@ -1,5 +1,6 @@
 // The operations of the core and of all features, for tests that read their declarations.
 
+import * as balancing from "../features/balancing/operations.js";
 import type { ApiName } from "@millrace/kafka-protocol";
 import * as mirrors from "../features/mirrors/operations.js";
 import * as objectStorage from "../features/object-storage/operations.js";

@@ -15,6 +15,7 @@ import { type MetadataImage, metricName } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
 import { CONSUMER_OFFSETS_TOPIC, METADATA_TOPIC } from "../image/metadata-topic.js";
 import { takesRecords } from "../partitions/partition-state.js";
+import { pinRecord } from "../partitions/pins.js";
 import {
   Placement,
   placeableBrokers,
@@ -321,14 +322,14 @@ export interface NewPartitions {
 
 /**
  * The records of placed partitions. All replicas whose brokers are there are in sync, because all
- * are empty, and the first leads.
+ * are empty, and the first leads. Replicas that the caller chose are pinned.
  */
 export function partitionRecords(
   image: MetadataImage,
   placement: Placement,
   { topicId, firstPartition, partitionCount, replicationFactor, replicas: chosen }: NewPartitions,
 ): readonly MetadataRecord[] {
-  return Array.from({ length: partitionCount }, (_, index) => {
+  const partitions = Array.from({ length: partitionCount }, (_, index): MetadataRecord => {
     const wanted = chosen?.[index];
     const replicas =
       wanted === undefined
@@ -352,4 +353,6 @@ export function partitionRecords(
       },
     };
   });
+  const pins = chosen?.map((_, index) => pinRecord({ topicId, partition: firstPartition + index }));
+  return [...partitions, ...(pins ?? [])];
 }

@@ -2,6 +2,7 @@
 
 import type { MetadataImage, TopicImage } from "../image/metadata-image.js";
 import type { MetadataRecord } from "../image/metadata-record.js";
+import { pinnedPartitions, unpinRecords } from "../partitions/pins.js";
 import { type CommandOutcome, failure, type ItemResult, success } from "./command.js";
 import { forgetPartitionsAdded } from "./record-ids.js";
 
@@ -34,6 +35,7 @@ export function deleteTopics(
     records.push(
       { kind: "removeTopic", body: { topicId } },
       ...forgetPartitionsAdded(image, topicId),
+      ...unpinRecords(topicId, pinnedPartitions(image, topicId)),
     );
     return { ...success, name, topicId };
   };

@@ -9,6 +9,7 @@ import { alterPartition, confirmLogs } from "./alter-partition.js";
 import { alterUsers } from "./alter-users.js";
 import { alterVoters, upgradeMetadata } from "./alter-voters.js";
 import { claimSnapshot, commitCopy, endBackup, requestBackup } from "./backups.js";
+import { requestRebalance, startMoves, unpinPartitions } from "./balancing.js";
 import {
   brokerHeartbeat,
   controlledShutdown,
@@ -49,6 +50,9 @@ export const commands = {
   alterPartitionReassignments,
   growInternalTopics,
   drainBroker,
+  startMoves,
+  requestRebalance,
+  unpinPartitions,
   unregisterBroker,
   alterVoters,
   upgradeMetadata,

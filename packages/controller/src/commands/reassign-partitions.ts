@@ -7,11 +7,14 @@ import type { MetadataRecord } from "../image/metadata-record.js";
 import {
   changedPartition,
   goalOf,
+  isMoving,
   partitionChanges,
   type ReplicationRules,
+  reassignmentTo,
   replicationRules,
   without,
 } from "../partitions/partition-state.js";
+import { isPinned, pinRecord } from "../partitions/pins.js";
 import { Placement, replicasProblem } from "../partitions/placement.js";
 import { brokerChange } from "./broker-session.js";
 import {
@@ -64,11 +67,15 @@ export function alterPartitionReassignments(
       return [{ ...problem, name, partition: -1 }];
     }
     if (replicationFactor === -1) {
-      return wanted.partitions.map(({ partition, replicas }) => ({
-        ...work.move(topic.partitions[partition], replicas),
-        name,
-        partition,
-      }));
+      return wanted.partitions.map(({ partition, replicas }) => {
+        const result = work.move(topic.partitions[partition], replicas);
+        const id = { topicId: topic.topicId, partition };
+        // A cancelled move is pinned too, or the balancer would start it again.
+        if (result.error === "NONE" && !isPinned(image, id)) {
+          records.push(pinRecord(id));
+        }
+        return { ...result, name, partition };
+      });
     }
     const result = work.resize(topic, replicationFactor);
     if (result.error === "NONE") {
@@ -208,23 +215,15 @@ class Reassignment {
     if (partition === undefined) {
       return failure("UNKNOWN_TOPIC_OR_PARTITION", "no such partition");
     }
-    const { replicas, addingReplicas, removingReplicas } = partition;
-    const isMoving = addingReplicas.length + removingReplicas.length > 0;
-    if (wanted === null && !isMoving) {
+    if (wanted === null && !isMoving(partition)) {
       return failure("NO_REASSIGNMENT_IN_PROGRESS", "no replicas of the partition are moving");
     }
-    const original = without(replicas, addingReplicas);
-    const goal = wanted ?? original;
+    const goal = wanted ?? without(partition.replicas, partition.addingReplicas);
     const problem = wanted === null ? undefined : replicasProblem(this.#image, wanted);
     if (problem !== undefined) {
       return failure("INVALID_REPLICA_ASSIGNMENT", problem);
     }
-    const leaving = without(original, goal);
-    const after = changedPartition(this.#rules, partition, {
-      replicas: [...goal, ...leaving],
-      addingReplicas: without(goal, original),
-      removingReplicas: leaving,
-    });
+    const after = changedPartition(this.#rules, partition, reassignmentTo(partition, goal));
     if (after.isr.length === 0 && partition.isr.length > 0) {
       return failure(
         "INVALID_REPLICA_ASSIGNMENT",

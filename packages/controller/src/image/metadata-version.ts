@@ -12,6 +12,11 @@ import type { MetadataRecord } from "./metadata-record.js";
 /** Kafka's name for it. */
 export const METADATA_VERSION_FEATURE = "metadata.version";
 /**
+ * Marks a cluster that was founded with the balancer, which is then on by default. Earlier releases
+ * keep a feature that they do not know, so the mark needs no version.
+ */
+export const BALANCER_FEATURE = "balancer";
+/**
  * New optional fields need no new version: releases that do not know them skip them.
  *
  * 1: one node. 2: several brokers, which may be fenced, drained and removed. 3: several nodes vote
@@ -106,6 +111,7 @@ export function foundingRecords(random: Random): readonly MetadataRecord[] {
   const firstProducerId = (1 + random.below(2 ** 21 - 1)) * 2 ** 32;
   return [
     versionRecord(WRITTEN),
+    { kind: "featureLevel", body: { name: BALANCER_FEATURE, level: 1 } },
     {
       kind: "producerIds",
       body: { nodeId: -1, nextProducerId: firstProducerId, firstProducerId },

@@ -26,11 +26,17 @@ export {
   runningRestores,
   type TopicRestore,
 } from "../backups/restore-entries.js";
+export { balanceHints } from "../balancer/balance-hints.js";
+export { BALANCER_ROUND_MS, Balancer } from "../balancer/balancer.js";
+export type { DiskReport } from "../balancer/disk-reports.js";
 export type { AlterMirrorRequest } from "../commands/alter-mirror.js";
+export type { StartMovesRequest } from "../commands/balancing.js";
+export { commands } from "../commands/index.js";
 export { readBarrier } from "../commands/read-barrier.js";
 export { DEDUPLICATION_KEY, partitionsAddedAtMs } from "../commands/record-ids.js";
 export { JOBS_VERSION, OPERATIONS_VERSION, QUEUES_VERSION } from "../commands/required-version.js";
 export { areSchedulesEnabled } from "../commands/schedules.js";
+export { applyRecord } from "../image/apply.js";
 export {
   type ClusterSettingKey,
   type ClusterSettingName,
@@ -41,6 +47,7 @@ export {
   isClusterSetting,
   isSettingRecord,
   isTopicDefaultRecord,
+  settingRecord,
   topicDefaultsOf,
 } from "../image/cluster-settings.js";
 export {
@@ -56,7 +63,7 @@ export {
   rateLimitText,
   resetDurationMs,
 } from "../image/group-config.js";
-export { storedSettings } from "../image/metadata-image.js";
+export { emptyImage, storedSettings } from "../image/metadata-image.js";
 export { MIRROR_CUTS_TOPIC, SCHEMAS_TOPIC } from "../image/metadata-topic.js";
 export { commonVersion, olderBrokers } from "../image/metadata-version.js";
 export { topicDefaultKeys, topicDefaultMeaning } from "../image/topic-default-keys.js";

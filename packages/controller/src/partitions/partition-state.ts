@@ -102,6 +102,20 @@ export const without = (nodes: readonly NodeId[], gone: readonly NodeId[]): read
 export const goalOf = ({ replicas, removingReplicas }: PartitionImage): readonly NodeId[] =>
   without(replicas, removingReplicas);
 
+export const isMoving = ({ addingReplicas, removingReplicas }: PartitionImage): boolean =>
+  addingReplicas.length + removingReplicas.length > 0;
+
+/** The wish that starts a reassignment, or gives the running one another goal. */
+export function reassignmentTo(partition: PartitionImage, goal: readonly NodeId[]): PartitionWish {
+  const original = without(partition.replicas, partition.addingReplicas);
+  const leaving = without(original, goal);
+  return {
+    replicas: [...goal, ...leaving],
+    addingReplicas: without(goal, original),
+    removingReplicas: leaving,
+  };
+}
+
 /**
  * A partition that is being changed: one copy, because a start elects the leaders of all
  * partitions.
@@ -246,10 +260,12 @@ function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void 
     next.leader = inSync;
     return;
   }
+  // Only an operator elects a half-made copy: that ends the move, and deletes the complete replica.
+  const unclean = wish.isUnclean === true ? replicas : without(replicas, next.addingReplicas);
   const other =
     first(replicas, (node) => eligible.includes(node) && mayLead(node)) ??
     (wish.isUnclean === true || rules.allowsUnclean?.(next) === true
-      ? first(replicas, mayLead)
+      ? first(unclean, mayLead)
       : undefined);
   next.leader = other ?? -1;
   if (other !== undefined) {
@@ -258,7 +274,7 @@ function elect(rules: ReplicationRules, next: Draft, wish: PartitionWish): void 
   }
 }
 
-const isEqual = (one: readonly NodeId[], other: readonly NodeId[]): boolean =>
+export const isEqual = (one: readonly NodeId[], other: readonly NodeId[]): boolean =>
   one === other ||
   (one.length === other.length && one.every((node, index) => node === other[index]));
 

@@ -7,10 +7,15 @@ import { hostCount, hostOf } from "../image/hosts.js";
 import type { BrokerImage, MetadataImage } from "../image/metadata-image.js";
 import { takesRecords } from "./partition-state.js";
 
-interface Place {
-  readonly nodeId: NodeId;
-  readonly rack: string;
+/** The failure domains of a broker. */
+export interface Location {
   readonly host: string | number;
+  readonly address: string;
+  readonly rack: string;
+}
+
+interface Place extends Location {
+  readonly nodeId: NodeId;
   /** A broker that is not there gets replicas only when there are no others. */
   readonly isActive: boolean;
   topicReplicas: number;
@@ -23,7 +28,39 @@ interface Place {
   readonly heirs: Map<Place, number>;
 }
 
-type Figure = (place: Place) => number;
+export function locationOf(broker: BrokerImage): Location {
+  const address = addressOf(broker.nodeUrl) ?? `node ${broker.nodeId}`;
+  return { host: hostOf(broker), address, rack: broker.rack ?? address };
+}
+
+/** Counts the replicas in one failure domain of a broker. */
+export function sharing(
+  replicas: readonly Location[],
+  broker: Location,
+  domain: keyof Location,
+): number {
+  let count = 0;
+  for (const replica of replicas) {
+    count += Number(replica[domain] === broker[domain]);
+  }
+  return count;
+}
+
+/** Whether a moved replica gets a host of its own, and no more crowded rack or address. */
+export function keepsSpread(
+  replicas: readonly Location[],
+  source: Location,
+  target: Location,
+): boolean {
+  const neighbours = (broker: Location, domain: keyof Location): number =>
+    sharing(replicas, broker, domain) - Number(source[domain] === broker[domain]);
+  return (
+    source !== target &&
+    neighbours(target, "rack") <= neighbours(source, "rack") &&
+    neighbours(target, "host") === 0 &&
+    neighbours(target, "address") <= neighbours(source, "address")
+  );
+}
 
 /** Brokers that may get replicas. */
 export function placeableBrokers(image: MetadataImage): readonly BrokerImage[] {
@@ -203,8 +240,7 @@ export class Placement {
 function newPlace(broker: BrokerImage): Place {
   return {
     nodeId: broker.nodeId,
-    rack: broker.rack ?? addressOf(broker.nodeUrl) ?? `node ${broker.nodeId}`,
-    host: hostOf(broker),
+    ...locationOf(broker),
     isActive: takesRecords(broker),
     topicReplicas: 0,
     topicLeaders: 0,
@@ -225,16 +261,19 @@ function countPair(one: Place, other: Place): void {
 }
 
 /**
- * The first place with the least first figure; among equals, with the least second one, and so on.
+ * The first item with the least first figure; among equals, with the least second one, and so on.
  */
-function least(places: readonly Place[], figures: readonly Figure[]): Place {
-  let best = places;
+export function least<Item>(
+  items: readonly Item[],
+  figures: readonly ((item: Item) => number)[],
+): Item {
+  let best = items;
   for (const figure of figures) {
     if (best.length < 2) {
       break;
     }
     const values = best.map(figure);
-    const lowest = Math.min(...values);
+    const lowest = values.reduce((one, other) => Math.min(one, other));
     best = best.filter((_, index) => values[index] === lowest);
   }
   const [first] = best;

@@ -74,6 +74,21 @@ export function stepTowards(
   return next === undefined ? undefined : current.filter((voter) => voter !== next);
 }
 
+/** Returns the voters with a steady broker in the place of a dead one; undefined: there is none. */
+export function votersReplacing(
+  image: MetadataImage,
+  dead: Voter,
+  isSteady: (nodeId: NodeId) => boolean,
+): readonly Voter[] | undefined {
+  const staying = image.voters.filter(({ nodeId }) => nodeId !== dead.nodeId);
+  const ready = [...image.brokers.values()].filter(
+    (broker) => isReady(broker) && isSteady(broker.nodeId),
+  );
+  const candidate = bestCandidate(image, staying, ready);
+  // An even number of voters is in the middle of another change.
+  return candidate && image.voters.length % 2 === 1 ? [...staying, candidate] : undefined;
+}
+
 const includes = (voters: readonly Voter[], { nodeId, directoryId }: Voter): boolean =>
   voters.some((voter) => voter.nodeId === nodeId && voter.directoryId === directoryId);
 

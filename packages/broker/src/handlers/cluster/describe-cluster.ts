@@ -7,7 +7,7 @@ import {
   type MetadataImage,
   type QuorumStatus,
 } from "@millrace/controller";
-import { roundsOf } from "@millrace/controller/internal";
+import { balanceHints, roundsOf } from "@millrace/controller/internal";
 import type { ResponseOf } from "@millrace/protocol";
 import type { Needs } from "../../broker-services.js";
 import type { NativeOperation } from "../base/handler.js";
@@ -81,12 +81,13 @@ export function problemsOf(broker: Services): readonly ClusterProblem[] {
     ? { controllerId: lastControllerOf(quorum), nodeId: broker.nodeId, voters: votersOf(quorum) }
     : undefined;
   const { refusedNodes, stalls } = broker;
-  return clusterProblems(image, {
+  const problems = clusterProblems(image, {
     outage,
     hasBackups: roundsOf(image).completeMs >= 0,
     refusals: refusedNodes.reasons,
     stalls: stalls.problems(),
   });
+  return outage === undefined ? [...problems, ...balanceHints(image)] : problems;
 }
 
 function lastControllerOf(quorum: QuorumStatus): number {

@@ -1,0 +1,84 @@
+// The balancer's requests.
+
+import type { Balancer } from "@millrace/controller/internal";
+import type { NativeOperation } from "../../handlers/base/handler.js";
+import { topicText } from "../../requests/audit-texts.js";
+import { onCluster } from "../../requests/authorization.js";
+import { within } from "../../util/within.js";
+import type { FeatureContext } from "../feature.js";
+
+type Services = Pick<
+  FeatureContext,
+  "controller" | "figures" | "logs" | "partitions" | "runtime"
+> & {
+  readonly balancer: Balancer;
+};
+
+export const describeBalance: NativeOperation<"describeBalance", Services> = {
+  authorize: onCluster("describe"),
+  audit: "none",
+  quota: "time",
+  handle: async ({ balancer }, _request, { access }) => ({
+    body: await balancer.describe((topic) => access.shows("topic", topic)),
+  }),
+};
+
+export const rebalance: NativeOperation<"rebalance", Services> = {
+  authorize: onCluster("alter"),
+  audit: ({ isWanted }) => [isWanted ? "cluster" : "cluster no more"],
+  quota: "time",
+  async handle({ balancer, controller, runtime }, { isWanted, timeoutMs }, { access }) {
+    await within(runtime.clock, timeoutMs, controller.submit("requestRebalance", { isWanted }));
+    const balance = await balancer.describe((topic) => access.shows("topic", topic));
+    return { body: { balance } };
+  },
+};
+
+export const spreadTopic: NativeOperation<"spreadTopic", Services> = {
+  authorize: onCluster("alter"),
+  audit: ({ topic }) => [topicText(topic)],
+  quota: "time",
+  handle: async ({ balancer, runtime }, { timeoutMs, topic }) => ({
+    body: { partitions: await within(runtime.clock, timeoutMs, balancer.spread(topic)) },
+  }),
+};
+
+export const unpinPartitions: NativeOperation<"unpinPartitions", Services> = {
+  authorize: onCluster("alter"),
+  audit: ({ topic }) => [topicText(topic)],
+  quota: "time",
+  async handle({ controller, runtime }, { timeoutMs, ...request }) {
+    const work = controller.submit("unpinPartitions", request);
+    const { partitions } = await within(runtime.clock, timeoutMs, work);
+    return { body: { partitions } };
+  },
+};
+
+export const describeDisk: NativeOperation<"describeDisk", Services> = {
+  authorize: { callers: "nodes" },
+  audit: "none",
+  quota: "exempt",
+  async handle({ figures, logs, partitions, runtime }) {
+    const freeBytes = await runtime.fileSystem.availableBytes(logs.path);
+    const byTopic = new Map<string, { partition: number; bytes: number }[]>();
+    let logBytes = 0;
+    for (const { log, partition, topicId } of partitions) {
+      if (log.sizeBytes > 0) {
+        const sizes = byTopic.get(topicId) ?? [];
+        sizes.push({ partition, bytes: log.sizeBytes });
+        byTopic.set(topicId, sizes);
+        logBytes += log.sizeBytes;
+      }
+    }
+    const { diskCapacityBytes } = figures.platform;
+    const capacityBytes = diskCapacityBytes > 0 ? diskCapacityBytes : logBytes + freeBytes;
+    // Elastic file systems report exabytes, which exceed the protocol's integers.
+    return {
+      body: {
+        capacityBytes: Math.min(capacityBytes, Number.MAX_SAFE_INTEGER),
+        freeBytes: Math.min(freeBytes, Number.MAX_SAFE_INTEGER),
+        topics: Array.from(byTopic, ([topicId, sizes]) => ({ topicId, logs: sizes })),
+      },
+    };
+  },
+};

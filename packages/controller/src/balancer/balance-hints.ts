@@ -1,0 +1,100 @@
+// Health's notices about balance and repair. They need only the metadata, so every broker gives
+// the same ones. Pure.
+
+import type { NodeId } from "@millrace/protocol";
+import { brokerWithoutBalancer } from "../commands/balancing.js";
+import { clusterSetting } from "../image/cluster-settings.js";
+import type { MetadataImage, PartitionImage } from "../image/metadata-image.js";
+import { balancerMode } from "../partitions/balancer-mode.js";
+import type { ClusterProblem } from "../partitions/cluster-health.js";
+import { goalOf, takesRecords, without } from "../partitions/partition-state.js";
+import { isPinned } from "../partitions/pins.js";
+import {
+  keepsSpread,
+  type Location,
+  least,
+  locationOf,
+  placeableBrokers,
+  sharing,
+} from "../partitions/placement.js";
+
+/** A broker with this share more replicas than another is worth a notice. */
+const UNEVEN = 0.2;
+const TURN_ON = "turn the balancer on (millrace config set balancer.enable=true)";
+
+interface Member extends Location {
+  readonly nodeId: NodeId;
+  readonly isFenced: boolean;
+  readonly mayReceive: boolean;
+  readonly partitions: PartitionImage[];
+}
+
+type Members = ReadonlyMap<NodeId, Member>;
+
+export function balanceHints(image: MetadataImage): ClusterProblem[] {
+  const brokers = placeableBrokers(image);
+  const isOff = balancerMode(image) === "off";
+  const isAnyDown = brokers.some(({ isFenced }) => isFenced);
+  if (brokers.length < 2 || !(isOff || isAnyDown) || brokerWithoutBalancer(image) !== undefined) {
+    return [];
+  }
+  const members = new Map<NodeId, Member>();
+  for (const broker of brokers) {
+    const { isFenced, nodeId } = broker;
+    const mayReceive = takesRecords(broker);
+    members.set(nodeId, { nodeId, isFenced, mayReceive, partitions: [], ...locationOf(broker) });
+  }
+  for (const partition of [...image.topicsById.values()].flatMap((topic) => topic.partitions)) {
+    for (const nodeId of goalOf(partition)) {
+      members.get(nodeId)?.partitions.push(partition);
+    }
+  }
+  const messages = isAnyDown ? repairHints(image, members) : unevenHint(image, members);
+  return Array.from(messages, (message) => ({ severity: "notice", message }));
+}
+
+const locate = (members: Members, nodes: readonly NodeId[]): Member[] =>
+  nodes.flatMap((nodeId) => members.get(nodeId) ?? []);
+
+function* repairHints(image: MetadataImage, members: Members): Iterable<string> {
+  const targets = [...members.values()].filter(({ mayReceive }) => mayReceive);
+  const seconds = Math.round(Number(clusterSetting(image, "balancer.repair.after.ms")) / 1000);
+  for (const { nodeId, partitions } of [...members.values()].filter(({ isFenced }) => isFenced)) {
+    const repairable = partitions.filter((partition) => {
+      const staying = locate(members, without(goalOf(partition), [nodeId]));
+      const isSpare = (target: Member): boolean => sharing(staying, target, "host") === 0;
+      return partition.leader !== -1 && targets.some(isSpare);
+    });
+    const pinned = repairable.filter((partition) => isPinned(image, partition));
+    const share = `${repairable.length - pinned.length} of its ${partitions.length} replicas`;
+    if (repairable.length > pinned.length) {
+      yield balancerMode(image) === "off"
+        ? `If broker ${nodeId} stays down, other brokers could rebuild ${share}: ${TURN_ON}.`
+        : `Once broker ${nodeId} has been down for ${seconds} s, other brokers rebuild ${share}: follow the progress (millrace cluster rebalance --dry-run).`;
+    }
+    const topic = image.topicsById.get(pinned[0]?.topicId ?? "")?.name;
+    if (topic !== undefined) {
+      yield `The balancer does not rebuild replicas that were placed by hand, and broker ${nodeId} has ${pinned.length}: release them (millrace partitions reassign ${topic} --unpin).`;
+    }
+  }
+}
+
+function* unevenHint(image: MetadataImage, members: Members): Iterable<string> {
+  const open = [...members.values()].filter(({ mayReceive }) => mayReceive);
+  if (open.length === 0) {
+    return;
+  }
+  const target = least(open, [({ partitions }) => partitions.length]);
+  const fewest = target.partitions.length;
+  const canGive = (source: Member): boolean =>
+    source.partitions.length > fewest + Math.max(1, UNEVEN * fewest) &&
+    source.partitions.some(
+      (partition) =>
+        keepsSpread(locate(members, goalOf(partition)), source, target) &&
+        !isPinned(image, partition),
+    );
+  const source = open.find(canGive);
+  if (source !== undefined) {
+    yield `Broker ${source.nodeId} has ${source.partitions.length} replicas, and broker ${target.nodeId} has ${fewest}: even them out once (millrace cluster rebalance), or ${TURN_ON}.`;
+  }
+}
