@@ -14,6 +14,7 @@ import {
   requireValue,
   resultOf,
 } from "./calls/item-outcomes.js";
+import * as balance from "./cluster/balance.js";
 import { type ClusterDescription, describeCluster } from "./cluster/cluster.js";
 import { Quorum } from "./cluster/quorum.js";
 import { describeStats, type NodeStats, type NodeStatsOptions } from "./cluster/stats.js";
@@ -469,7 +470,10 @@ export class Admin implements AsyncDisposable {
     await replicas.alterReplicationFactor(this.#open, request, given);
   }
 
-  /** Starts moving replicas to the named brokers. Returns one result per partition, in order. */
+  /**
+   * Starts moving replicas to the named brokers, and pins them there. Returns one result per
+   * partition, in order.
+   */
   async alterPartitionReassignments(
     topic: string,
     partitions: readonly replicas.PartitionReassignment[],
@@ -498,6 +502,43 @@ export class Admin implements AsyncDisposable {
       type,
       readCallOptions(this.#context, options, takes.electLeadersOptions),
     );
+  }
+
+  /** Returns each broker's load, the running moves and the balancer's plan. */
+  async describeBalance(options: CallOptions<Duration> = {}): Promise<balance.BalanceDescription> {
+    const given = readCallOptions(this.#context, options, takes.callOptions);
+    return balance.describeBalance(this.#open, given);
+  }
+
+  /**
+   * Starts evening out the cluster, also if the balancer is off, and returns the plan.
+   * @throws MillraceError `POLICY_VIOLATION` while a broker runs an older release, ...
+   */
+  async rebalance(
+    options: balance.RebalanceOptions<Duration> = {},
+  ): Promise<balance.BalanceDescription> {
+    const given = readCallOptions(this.#context, options, takes.rebalanceOptions);
+    return balance.rebalance(this.#open, given);
+  }
+
+  /** Unpins a topic and starts evening it out over the brokers. Returns the moving partitions. */
+  async spreadTopic(
+    topic: string,
+    options: CallOptions<Duration> = {},
+  ): Promise<readonly number[]> {
+    const name = readArgument(topic, "topic", takes.topicName);
+    const given = readCallOptions(this.#context, options, takes.callOptions);
+    return balance.spreadTopic(this.#open, name, given);
+  }
+
+  /** Lets the balancer move partitions that were placed by hand. Returns those that were pinned. */
+  async unpinPartitions(
+    topic: string,
+    options: balance.UnpinOptions<Duration> = {},
+  ): Promise<readonly number[]> {
+    const name = readArgument(topic, "topic", takes.topicName);
+    const given = readCallOptions(this.#context, options, takes.unpinOptions);
+    return balance.unpinPartitions(this.#open, name, given);
   }
 
   /**

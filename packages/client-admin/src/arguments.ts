@@ -80,6 +80,12 @@ export const electLeadersOptions = {
 const replicas: Rule<readonly number[] | null> = (value, name) =>
   value === null ? null : listOf(nodeId)(value, name);
 export const reassignments = listOf(objectOf<PartitionReassignment>({ partition, replicas }));
+export const rebalanceOptions = {
+  ...callOptions,
+  dryRun: optional(trueOrFalse),
+  cancel: optional(trueOrFalse),
+};
+export const unpinOptions = { ...callOptions, partitions: optional(listOf(partition)) };
 export const drainOptions = { ...callOptions, isDraining: optional(trueOrFalse) };
 
 const intervalSeconds: Rule<1 | 10 | 60> = (value, option) => {

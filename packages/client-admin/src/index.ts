@@ -7,6 +7,16 @@ export { Admin } from "./admin.js";
 export type { AdminConstructorOptions, AdminOptions } from "./admin-options.js";
 // Calls
 export type { CallOptions, ItemResult } from "./calls/item-outcomes.js";
+// The balancer
+export type {
+  BalanceDescription,
+  BrokerLoad,
+  PartitionMove,
+  PlannedMove,
+  RebalanceOptions,
+  RunningMove,
+  UnpinOptions,
+} from "./cluster/balance.js";
 // Cluster
 export type { BrokerDescription, ClusterDescription, ClusterProblem } from "./cluster/cluster.js";
 // The metadata quorum

@@ -136,6 +136,10 @@ describe("millrace cluster, brokers and partitions", () => {
     expect(away.stderr).toContain("broker 7 is not registered");
     const spread = await run(["partitions", "reassign", "alone", "--spread", "--json"]);
     expect(JSON.parse(spread.stdout)).toEqual({ topic: "alone", partitions: [] });
+    await run(["partitions", "reassign", "alone", "--to", "0"]);
+    expect((await run(["cluster", "rebalance", "--wait"])).stdout).toContain("Pinned: 1 partition");
+    const unpinned = await run(["partitions", "reassign", "alone", "--unpin", "--json"]);
+    expect(JSON.parse(unpinned.stdout)).toEqual({ topic: "alone", partitions: [0] });
     expect((await run(["partitions", "reassign", "alone", "--spread", "--to", "0"])).code).toBe(64);
   });
 });

@@ -97,6 +97,10 @@ it("answers every admin call after the controller is killed", async () => {
     alterReplicationFactor: () => admin.alterReplicationFactor("a", 2),
     alterPartitionReassignments: () =>
       allOk(admin.alterPartitionReassignments("b", [{ partition: 0, replicas: living }])),
+    describeBalance: () => admin.describeBalance(),
+    rebalance: () => admin.rebalance(),
+    spreadTopic: () => admin.spreadTopic("t"),
+    unpinPartitions: () => admin.unpinPartitions("b"),
     deleteTopic: () => admin.deleteTopic("a"),
     deleteTopics: () => allOk(admin.deleteTopics(["b"])),
     restoreTopic: () => refused(admin.restoreTopic("b"), "INVALID_CONFIG"),

@@ -19,6 +19,11 @@ export const clusterEntries: readonly CatalogueEntry[] = [
     load: async () => (await import("./cluster-health.js")).clusterHealthCommand,
   },
   {
+    path: ["cluster", "rebalance"],
+    summary: "even out replicas, leaders and disk use over the brokers",
+    load: async () => (await import("./cluster-rebalance.js")).clusterRebalanceCommand,
+  },
+  {
     path: ["cluster", "quorum"],
     summary: "show which brokers vote on the cluster's metadata, or change them",
     load: async () => (await import("./cluster-quorum.js")).clusterQuorumCommand,

@@ -20,11 +20,11 @@ import { jsonText } from "../../terminal/json.js";
 import { counted } from "../../terminal/numbers.js";
 import { throwFirstFailure } from "../topics/item-failures.js";
 import { addPartitionOption, type PartitionOptions } from "./partition-option.js";
-import { spreadPlan } from "./spread-plan.js";
 
 interface ReassignOptions extends ClientOptions, OutputOptions, PartitionOptions {
   readonly to?: readonly number[];
   readonly spread?: boolean;
+  readonly unpin?: boolean;
   readonly cancel?: boolean;
 }
 
@@ -54,29 +54,17 @@ function namedChanges(
   }));
 }
 
-async function spreadChanges(
-  admin: Admin,
-  partitions: readonly PartitionDescription[],
-  { signal }: CommandContext,
-): Promise<PartitionReassignment[]> {
-  const { brokers } = await admin.describeCluster({ signal });
-  const available = brokers.filter(({ isDraining, state }) => state === "running" && !isDraining);
-  const goals = partitions.map(({ removingReplicas, replicas }) =>
-    replicas.filter((nodeId) => !removingReplicas.includes(nodeId)),
-  );
-  const plan = spreadPlan(goals, available);
-  return partitions
-    .map(({ partition }, index) => ({ partition, replicas: plan[index] ?? [] }))
-    .filter(({ replicas }, index) => replicas.join() !== goals[index]?.join());
-}
-
-function outcomeText(topic: string, count: number, { cancel, spread }: ReassignOptions): string {
-  if (cancel === true) {
-    return `Replicas stay where they were: ${counted(count, "partition")} of ${topic}.`;
+function outcomeText(topic: string, count: number, options: ReassignOptions): string {
+  const partitions = `${counted(count, "partition")} of ${topic}`;
+  const started = `Reassignment started: ${partitions}. \`millrace topics describe ${topic}\` shows them.`;
+  if (options.unpin === true) {
+    return `Unpinned: ${partitions}.`;
   }
-  return spread === true && count === 0
-    ? `No replica of ${topic} was moved.`
-    : `Reassignment started: ${counted(count, "partition")} of ${topic}. \`millrace topics describe ${topic}\` shows them.`;
+  if (options.spread === true) {
+    return count === 0 ? `No replica of ${topic} was moved.` : started;
+  }
+  const text = options.cancel === true ? `Replicas stay where they were: ${partitions}.` : started;
+  return count === 0 ? text : `${text}\nThe balancer leaves them there until you use --unpin.`;
 }
 
 async function reassignPartitions(
@@ -85,25 +73,31 @@ async function reassignPartitions(
   options: ReassignOptions,
 ): Promise<void> {
   const { terminal, signal } = context;
-  const { cancel = false, spread = false, to } = options;
-  if ([to !== undefined, spread, cancel].filter(Boolean).length !== 1) {
-    const hint = "Add one of --to 1,2,3, --spread and --cancel.";
+  const { cancel = false, spread = false, to, unpin = false } = options;
+  if ([to !== undefined, spread, cancel, unpin].filter(Boolean).length !== 1) {
+    const hint = "Add one of --to 1,2,3, --spread, --cancel and --unpin.";
     throw usageError("Say where the replicas shall go.", hint);
   }
   if (spread && options.partition !== undefined) {
     throw usageError("--spread works on the whole topic.", "Leave out --partition, or use --to.");
   }
+  const report = (partitions: readonly number[]): void => {
+    const text = outcomeText(topic, partitions.length, options);
+    terminal.out(options.json ? jsonText({ topic, partitions }) : text);
+  };
   await withClient(context, options, async (client) => {
     const admin = new Admin({ client });
     const { partitions } = await admin.describeTopic(topic, { signal });
-    const changes = spread
-      ? await spreadChanges(admin, partitions, context)
-      : namedChanges(partitions, options);
-    const results = await admin.alterPartitionReassignments(topic, changes, { signal });
-    const done = results.flatMap((item) => (item.ok ? [item.partition] : []));
-    const text = outcomeText(topic, done.length, options);
-    terminal.out(options.json ? jsonText({ topic, partitions: done }) : text);
-    await throwFirstFailure(context, client, results);
+    if (spread) {
+      report(await admin.spreadTopic(topic, { signal }));
+    } else if (unpin) {
+      report(await admin.unpinPartitions(topic, { partitions: options.partition, signal }));
+    } else {
+      const changes = namedChanges(partitions, options);
+      const results = await admin.alterPartitionReassignments(topic, changes, { signal });
+      report(results.flatMap((item) => (item.ok ? [item.partition] : [])));
+      await throwFirstFailure(context, client, results);
+    }
   });
 }
 
@@ -118,6 +112,7 @@ export function partitionsReassignCommand(context: CommandContext): Command {
     )
     .option("--spread", "even out the topic's replicas and leaders over the running brokers")
     .option("--cancel", "leave the replicas where they were")
+    .option("--unpin", "let the balancer move the replicas again")
     .action((topic: string, options: ReassignOptions) =>
       reassignPartitions(context, topic, options),
     );
@@ -128,5 +123,6 @@ export function partitionsReassignCommand(context: CommandContext): Command {
     "millrace partitions reassign orders --partition 0 --to 2,3",
     "millrace partitions reassign orders --spread",
     "millrace partitions reassign orders --cancel",
+    "millrace partitions reassign orders --unpin",
   ]);
 }
