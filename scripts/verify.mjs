@@ -16,6 +16,7 @@ const harnesses = new Map([
   ["streams-disaster", ["tests/dist/streams/disasters.js", "removes all disks under a stream"]],
   ["churn", ["tests/dist/churn/main.js", "kills, freezes and restarts group members"]],
   ["failover", ["tests/dist/failover/main.js", "times each kind of failover"]],
+  ["balance", ["tests/dist/balancing/main.js", "grows, shrinks and repairs a loaded cluster"]],
   ["chaos", ["tests/dist/chaos/main.js", "injects random faults into a real cluster"]],
   ["soak", ["tests/dist/soak/main.js", "looks for leaks under a long load"]],
   ["fuzz", ["tests/dist/fuzz/main.js", "sends mutated requests to a broker"]],

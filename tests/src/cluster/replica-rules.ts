@@ -1,6 +1,8 @@
 // What must hold at every change of a replica, whatever happens: one leader for each epoch, a high watermark that never goes
 // back within one, nothing committed that is cut, and nothing committed before enough replicas have synced it. Pure.
 
+import type { Removal } from "../balancing/isr-rule.js";
+
 /** A replica after a change, as its node sees it. */
 export interface ReplicaState {
   readonly nodeId: number;
@@ -31,6 +33,8 @@ export class ReplicaRules {
   readonly #partitions = new Map<string, PartitionFacts>();
   /** Their disks lost records, or will be found to have. */
   readonly #unlucky = new Set<number>();
+  /** Replicas that a move has deleted. A later move may begin them again. */
+  readonly #removed = new Set<string>();
 
   constructor(minInsyncReplicas: number) {
     this.#minInsyncReplicas = minInsyncReplicas;
@@ -48,7 +52,8 @@ export class ReplicaRules {
     facts.replicas.set(state.nodeId, state);
     const { nodeId, leaderEpoch, logEndOffset, highWatermark } = state;
     const isCut = before !== undefined && logEndOffset < before.highWatermark;
-    if (isCut && !this.#unlucky.has(nodeId)) {
+    const isNew = logEndOffset === 0 && this.#removed.has(`${name} ${nodeId}`);
+    if (isCut && !isNew && !this.#unlucky.has(nodeId)) {
       this.#report(
         `${name}: node ${nodeId} cut its log to ${logEndOffset}, though all below ${before.highWatermark} is committed`,
       );
@@ -75,6 +80,15 @@ export class ReplicaRules {
   /** The node's disk loses records: it may have less than it had, and what it said before may be on its way. */
   diskLost(nodeId: number): void {
     this.#unlucky.add(nodeId);
+  }
+
+  removed({ nodeIds, partition, problem, topic }: Removal): void {
+    for (const nodeId of nodeIds) {
+      this.#removed.add(`${topic}-${partition} ${nodeId}`);
+    }
+    if (problem !== undefined) {
+      this.#report(problem);
+    }
   }
 
   #checkHolders(name: string, { replicas }: PartitionFacts, highWatermark: number): void {

@@ -16,6 +16,8 @@ export interface Place {
 
 export interface ClusterProcessesOptions {
   readonly brokers: number;
+  /** Further brokers, which `start` can add later. They are not in `urls`. Default 0. */
+  readonly spares?: number;
   /** Each broker gets a directory in it. */
   readonly directory: string;
   readonly arguments?: readonly string[];
@@ -60,13 +62,14 @@ export class ClusterProcesses {
   private constructor(options: ClusterProcessesOptions, ports: readonly number[]) {
     this.#options = options;
     this.#ports = ports;
-    this.urls = ports.map(
-      (port, index) => `ws://${options.places?.[index]?.address ?? "127.0.0.1"}:${port}`,
-    );
+    this.urls = ports
+      .slice(0, options.brokers)
+      .map((port, index) => `ws://${options.places?.[index]?.address ?? "127.0.0.1"}:${port}`);
   }
 
   static async start(options: ClusterProcessesOptions): Promise<ClusterProcesses> {
-    const cluster = new ClusterProcesses(options, await freePorts(options.brokers));
+    const ports = await freePorts(options.brokers + (options.spares ?? 0));
+    const cluster = new ClusterProcesses(options, ports);
     const indexes = Array.from({ length: options.brokers }, (_, index) => index);
     try {
       await Promise.all(indexes.map((index) => cluster.start(index, options.environment)));

@@ -10,6 +10,7 @@ import { ReplicaRules, type ReplicaState } from "../../cluster/replica-rules.js"
 import { TrimmedTopic } from "../../cluster/trimmed-topic.js";
 import type { SeedOptions, SeedResult } from "../suite.js";
 import { readAll, SimFollower, SimProducer, topic } from "../workload.js";
+import { hurryBalancer, reportingRemovals, unbalance } from "./balancing.js";
 import { brokerLog } from "./broker-log.js";
 import { ClusterHost } from "./cluster-host.js";
 import { describeSchedule, type Fault, losesRecords } from "./faults.js";
@@ -25,6 +26,9 @@ export const ACKNOWLEDGED_MIN = 300;
 const CALM_MS = 10 * 60_000;
 
 const SETTLE_MS = 2_000;
+
+/** A topic with two replicas, which gives the balancer work on three brokers too. */
+const BALLAST = "ballast";
 
 export async function runClusterSeed(options: SeedOptions): Promise<SeedResult> {
   const simulation = new Simulation({
@@ -82,7 +86,12 @@ class World {
       simulation,
       nodes,
       broker,
-      planted: this.#planted,
+      planted: reportingRemovals(this.#planted, (removal) => {
+        // The check of the trimmed topic lowers its replication factor.
+        if (removal.topic !== "trimmed") {
+          this.rules.removed(removal);
+        }
+      }),
       decorate: (runtime, nodeId) => ({
         ...runtime,
         diagnostics: this.#listenTo(nodeId),
@@ -169,6 +178,7 @@ class World {
     }
     await group.stop();
     this.history.add({ kind: "complete", readers: group.names });
+    await this.#balanced(admin);
     this.#phase = "waiting for the replicas";
     await this.#inSync(admin);
     this.#phase = "waiting for the replicas of the trimmed topic";
@@ -192,6 +202,10 @@ class World {
       replicationFactor,
       config: { "min.insync.replicas": this.#minInsyncReplicas },
     });
+    await hurryBalancer(admin);
+    await admin.createTopic(BALLAST, { partitions: 6, replicationFactor: Math.min(2, nodes) });
+    await unbalance(admin, topic);
+    await unbalance(admin, BALLAST);
     const clients = { surroundings: this.#simulation, runtime, bootstrap: this.host.urls, admin };
     return isTrimming ? await TrimmedTopic.start({ ...clients, replicationFactor }) : undefined;
   }
@@ -211,6 +225,18 @@ class World {
       channel: (name) =>
         name === "millrace:partition" ? changes : silentDiagnostics.channel(name),
     };
+  }
+
+  /** Waits until the balancer is at rest, and turns it off for the comparison of the replicas. */
+  async #balanced(admin: Admin): Promise<void> {
+    // Two replicas need not survive the storm.
+    await admin.deleteTopic(BALLAST);
+    for (let isAtRest = false; !isAtRest; await this.#simulation.sleep(500)) {
+      const balance = await admin.describeBalance();
+      this.#phase = `waiting for the balancer: ${JSON.stringify(balance)}`;
+      isAtRest = balance.waitReason === null && balance.plannedCount + balance.runningCount === 0;
+    }
+    await admin.alterConfig("cluster", { set: { "balancer.enable": "false" } });
   }
 
   async #inSync(admin: Admin): Promise<void> {

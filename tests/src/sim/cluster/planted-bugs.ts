@@ -4,6 +4,7 @@
 
 import type { BrokerOptions } from "@millrace/broker";
 import { ClusterClient } from "@millrace/client-core";
+import type { StartMovesRequest } from "@millrace/controller/internal";
 import type { ApiName, RequestOf } from "@millrace/protocol";
 import type { ServerRuntime } from "@millrace/runtime";
 import { type Log, type LogManager, ProducerState } from "@millrace/storage";
@@ -132,6 +133,22 @@ function oneFurther(body: unknown): RequestOf<"offsetCommit"> {
   };
 }
 
+/** The balancer removes the old replica before the new one exists. */
+function removingFirst(parts: BrokerOptions): BrokerOptions {
+  const { controller } = parts;
+  const shrink = ({ moves }: StartMovesRequest): unknown =>
+    controller.submit("alterPartitionReassignments", {
+      topics: moves.map(({ from, partition, to, topicId }) => ({
+        name: controller.image.topicsById.get(topicId)?.name ?? "",
+        replicationFactor: -1,
+        partitions: [{ partition, replicas: to.filter((nodeId) => from.includes(nodeId)) }],
+      })),
+    });
+  const submit = (command: Command, request: never): unknown =>
+    command === "startMoves" ? shrink(request) : controller.submit(command, request);
+  return { ...parts, controller: withMethod(controller, "submit", submit) };
+}
+
 const bugs: Readonly<Record<string, Planted>> = {
   "followers-forget-the-producers": { createProducerState: () => new LeadersProducerState() },
   "says-flushed-when-fetched": {
@@ -174,6 +191,7 @@ const bugs: Readonly<Record<string, Planted>> = {
       return { read: (options) => read({ ...options, endOffset: log.writtenOffset }) };
     }),
   },
+  "removes-a-replica-before-its-copy": { changeBroker: removingFirst },
   "commits-what-is-not-processed": { Client: HastyClient },
 };
 

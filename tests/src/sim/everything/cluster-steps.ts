@@ -27,7 +27,16 @@ export async function upgrade({ checker, clusters }: World): Promise<void> {
   oldRelease.site = undefined;
 }
 
-/** One of three brokers loses its disk. */
+/** Drains a broker and takes that back, so that the balancer refills it during the next steps. */
+export async function refillBroker({ clusters: { active }, simulation }: World): Promise<void> {
+  const { brokers } = await active.admin.describeCluster();
+  const nodeId = brokers[simulation.random.below(brokers.length)]?.nodeId ?? -1;
+  await active.admin.drainBroker(nodeId);
+  await simulation.sleep(2_000);
+  await active.admin.drainBroker(nodeId, { isDraining: false });
+}
+
+/** One of several brokers loses its disk. */
 export async function wipeDisk({ checker, clusters, simulation, storms }: World): Promise<void> {
   const site = clusters.both.find(({ machines }) => machines.length > 1);
   if (site !== undefined) {

@@ -4,6 +4,7 @@ import { type Backup, loadBackups } from "@millrace/broker/internal";
 import { SimObjectStore } from "@millrace/runtime/sim";
 import type { Simulation } from "@millrace/simulation";
 import { frozenCopy, openAll } from "../../backups/world.js";
+import { hurryBalancer, reportingRemovals } from "../cluster/balancing.js";
 import { brokerLog } from "../cluster/broker-log.js";
 import type { Planted } from "../cluster/planted-bugs.js";
 import { Site } from "../mirrors/site.js";
@@ -33,6 +34,8 @@ export class Clusters {
   readonly store: SimObjectStore;
   /** The release of the first cluster, until its upgrade. */
   readonly oldRelease = new OldRelease();
+  /** The moves that lowered the number of in-sync replicas. */
+  readonly unsafeMoves: string[] = [];
   readonly #context: Context;
   readonly #simulation: Simulation;
   readonly #planted: Planted;
@@ -43,7 +46,11 @@ export class Clusters {
   constructor(context: Context, planted: Planted) {
     this.#context = context;
     this.#simulation = context.simulation;
-    this.#planted = planted;
+    this.#planted = reportingRemovals(planted, ({ problem }) => {
+      if (problem !== undefined) {
+        this.unsafeMoves.push(problem);
+      }
+    });
     this.#epochMs = context.simulation.node("bucket").clock.nowMs();
     this.store = new SimObjectStore(context.simulation.node("bucket").runtime());
   }
@@ -56,6 +63,9 @@ export class Clusters {
     const planted = isOld ? this.oldRelease.plant(this.#planted) : this.#planted;
     this.active = await this.#start("eu", nodes, planted);
     this.oldRelease.site = isOld ? this.active : undefined;
+    if (nodes > 1 && !isOld) {
+      await hurryBalancer(this.active.admin);
+    }
   }
 
   async startStandby(nodes: number): Promise<void> {

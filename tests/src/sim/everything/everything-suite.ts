@@ -6,7 +6,7 @@ import { answerWithoutLog } from "@millrace/schema-registry";
 import { Simulation } from "@millrace/simulation";
 import type { SeedOptions, SeedResult, Suite } from "../suite.js";
 import { schemaWith } from "./applications/schemas.js";
-import { setDiskBack, upgrade, wipeDisk } from "./cluster-steps.js";
+import { refillBroker, setDiskBack, upgrade, wipeDisk } from "./cluster-steps.js";
 import { drawPlan, type StepName } from "./plan.js";
 import { bugs } from "./planted-bugs.js";
 import { promote, promoteConsistently, promoteNow, restore } from "./switch-steps.js";
@@ -24,6 +24,7 @@ const steps: Readonly<Record<StepName, (world: World) => Promise<void>>> = {
   drill,
   "topics restore": restoreTopic,
   "wipe a disk": wipeDisk,
+  "refill a broker": refillBroker,
   upgrade,
 };
 

@@ -16,6 +16,7 @@ export type Guarantee =
   | "A table has the latest value of each key"
   | "Corruption is never served"
   | "The cluster heals"
+  | "The balancer never shrinks an ISR"
   | "A restore equals a power cut"
   | "Every kept backup verifies and restores"
   | "A planned promotion loses and repeats nothing"

@@ -12,7 +12,11 @@ const chores = [
   "wipe a disk",
 ] as const;
 
-export type StepName = (typeof moves)[number] | (typeof chores)[number] | "upgrade";
+export type StepName =
+  | (typeof moves)[number]
+  | (typeof chores)[number]
+  | "upgrade"
+  | "refill a broker";
 
 /** Old brokers cannot do these steps, or do them with weaker guarantees. */
 const needsUpgrade: ReadonlySet<StepName> = new Set([
@@ -43,8 +47,13 @@ export function drawPlan({ random, seed }: Simulation): Plan {
     const latest = [...steps, "promote" as const].findIndex((step) => needsUpgrade.has(step));
     steps.splice(Math.max(0, latest - random.below(2)), 0, "upgrade");
   }
+  // Three replicas can only move among four brokers.
+  const hasSpare = activeNodes > 1 && !isOld && seed % 3 !== 0;
+  if (hasSpare) {
+    steps.unshift("refill a broker");
+  }
   return {
-    activeNodes,
+    activeNodes: hasSpare ? 4 : activeNodes,
     standbyNodes: pick([1, 1, 3]),
     isOld,
     tieredTopics: ["orders", "events", "debits", "jobs", "receipts"].filter(

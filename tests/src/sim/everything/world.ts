@@ -20,7 +20,7 @@ import { KEYS, Writer } from "./applications/writer.js";
 import { Checker } from "./checker.js";
 import { checkCopy, checkHealth, checkReplicas } from "./cluster-checks.js";
 import { Clusters } from "./clusters.js";
-import { demandSoon, type Fork } from "./guarantees.js";
+import { demand, demandSoon, type Fork } from "./guarantees.js";
 import type { Plan } from "./plan.js";
 import { Storms } from "./storm.js";
 
@@ -192,6 +192,8 @@ export class World {
     for (const application of this.applications) {
       await application.check(active);
     }
+    const [unsafe = ""] = clusters.unsafeMoves;
+    demand("The balancer never shrinks an ISR", unsafe === "", unsafe);
     await clusters.restoreAny();
   }
 
