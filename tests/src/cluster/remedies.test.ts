@@ -83,3 +83,16 @@ it("leads from a dead host and too few replicas to a healthy cluster", async () 
   ]);
   await whenHealthy();
 });
+
+it("advises the balancer's commands for an empty broker, and for a dead one", async () => {
+  const { admin, follow, nodes, startNode } = await clusterOn(["a", "b", "c"]);
+  await admin.alterConfig("cluster", { set: { "balancer.enable": "false" } });
+  await admin.createTopic("orders", { partitions: 4 });
+  await startNode(3, "d");
+  expect(await follow("even them out")).toEqual(
+    expect.arrayContaining(["cluster rebalance", "config set balancer.enable=true"]),
+  );
+  await millrace(["partitions", "reassign", "orders", "--to", "0,1,3", "-b", nodes[0].url]);
+  await nodes[3].stop();
+  expect(await follow("placed by hand")).toContain("partitions reassign orders --unpin");
+});

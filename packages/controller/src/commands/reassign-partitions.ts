@@ -240,7 +240,7 @@ class Reassignment {
     if (replicationFactor < 1 || replicationFactor > this.brokerCount) {
       return failure(
         "INVALID_REPLICATION_FACTOR",
-        `a topic has at least one replica, and each needs a broker of its own: the cluster has ${this.brokerCount} for ${replicationFactor}`,
+        `a topic has at least one replica, and each needs a host of its own: the cluster has ${this.brokerCount} for ${replicationFactor}`,
       );
     }
     for (const partition of topic.partitions) {

@@ -80,6 +80,7 @@ describe("what is wrong with a cluster", () => {
     expect(problemsOf(cluster)).toEqual([expect.stringContaining("3 nodes share one host")]);
     expect(clusterProblems(cluster.image, { hasBackups: true })).toEqual([]);
     cluster.fence(2);
+    expect(problemsOf(cluster)[0]).toContain("the host must restart broker 2");
     expect(problemsOf(cluster)[1]).toMatch(/without its broker 2.*1 partition has no running/);
     expect(problemsOf(cluster).join()).not.toContain("millrace");
   });

@@ -1,7 +1,7 @@
 // A cluster's problems and their remedies, as text, worst first. Pure.
 
 import type { NodeId } from "@millrace/protocol";
-import { hostCount } from "../image/hosts.js";
+import { hostCount, hostOf } from "../image/hosts.js";
 import {
   type BrokerImage,
   type MetadataImage,
@@ -112,6 +112,13 @@ function* controllerGone(
   yield { severity: "error", message };
 }
 
+/** No command starts one node of `--nodes`. */
+function isOnRunningHost({ brokers }: MetadataImage, nodeId: NodeId): boolean {
+  const own = brokers.get(nodeId);
+  const running = [...brokers.values()].filter((other) => other !== own && !other.isFenced);
+  return own !== undefined && running.map(hostOf).includes(hostOf(own));
+}
+
 function* leaderless(
   image: MetadataImage,
   partitions: readonly Found[],
@@ -126,7 +133,10 @@ function* leaderless(
     `${counted(items.length, "partition")} can be neither read nor written (${examples(items)})`;
   if (waiting.length > 0) {
     const nodes = waiting.flatMap(({ partition }) => partition.eligibleLeaderReplicas);
-    const message = `${what(waiting)}: start ${brokerNames(nodes, "or")}, which has all that was committed.`;
+    const verb = [...new Set(nodes)].every((node) => isOnRunningHost(image, node))
+      ? "the host must restart"
+      : "start";
+    const message = `${what(waiting)}: ${verb} ${brokerNames(nodes, "or")}, which has all that was committed.`;
     yield { severity: "error", message };
   }
   if (lost.length > 0) {
