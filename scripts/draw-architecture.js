@@ -15,9 +15,10 @@ const floorNames = {
   4: "",
   5: "a broker; the SDK",
   6: "",
-  7: "a node",
-  8: "command line",
-  9: "in your tests",
+  7: "",
+  8: "a node",
+  9: "command line",
+  10: "in your tests",
 };
 const WIDTH = 1120;
 const LEFT = 190;

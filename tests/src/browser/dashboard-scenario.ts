@@ -1,6 +1,7 @@
 // The dashboard as its user: creates a topic, sends, finds by key, watches live, moves a group, replays a dead letter, lets
 // somebody read. All of it by clicking and typing in the page that the broker serves, and every view looked at by axe.
 
+import { pathToFileURL } from "node:url";
 import { silentLogger } from "@millrace/runtime";
 import { startServer } from "@millrace/server";
 import { Millrace, partitionForKey } from "millrace";
@@ -8,6 +9,7 @@ import type { Browser, Page } from "playwright-core";
 import { barriers } from "./barriers.js";
 import { Complaints } from "./chromium.js";
 import { watchMirror } from "./dashboard-mirrors.js";
+import { operate } from "./dashboard-operations.js";
 import { inspectQueue } from "./dashboard-queues.js";
 import { inspectSchemas } from "./dashboard-schemas.js";
 import { checkSlowFrames } from "./dashboard-slow-frames.js";
@@ -38,7 +40,8 @@ export interface DashboardOptions {
 
 export async function dashboardScenario(options: DashboardOptions): Promise<void> {
   const { browser, dataDirectory, report } = options;
-  const server = await startServer({ port: 0, dataDirectory, logger: silentLogger });
+  const config = { "remote.storage.url": pathToFileURL(`${dataDirectory}-store`).href };
+  const server = await startServer({ port: 0, dataDirectory, config, logger: silentLogger });
   const clientId = HOSTILE.slice(0, 100);
   const client = new Millrace({ bootstrap: server.url, clientId, logger: silentLogger });
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 } });
@@ -79,6 +82,7 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
     );
     await watchMirror(page, client, { directory: `${dataDirectory}-source`, look });
     report.check("a mirror is listed with its outage, and its topic offers no Send", true);
+    await operate(page, client, { base, look, report });
     const access = await letSomebodyRead(page, client, look);
     report.check("a new user may read once a rule says so", access.isAllowed, access);
     report.check(
@@ -90,6 +94,8 @@ export async function dashboardScenario(options: DashboardOptions): Promise<void
       await page.locator("h1").first().waitFor();
       await look();
     }
+    const unfit = await unfitViews(page, base);
+    report.check("the views fit a phone, with their tab in sight", unfit.length === 0, unfit);
     report.check("axe finds nothing serious in any view", found.length === 0, [...new Set(found)]);
     const wasHacked = await page.evaluate(() => "wasHacked" in globalThis);
     report.check("markup in keys, values, headers and client ids stays text", !wasHacked);
@@ -118,6 +124,23 @@ async function crowdedWidths(page: Page): Promise<number[]> {
     }
   }
   return crowded;
+}
+
+async function unfitViews(page: Page, base: string): Promise<string[]> {
+  const unfit: string[] = [];
+  await page.setViewportSize({ width: 390, height: 800 });
+  for (const view of ["dead-letters", "streams/sorting", "cluster/backups", "access"]) {
+    await page.goto(`${base}/#/${view}`);
+    await page.reload();
+    await page.locator("main :is(.table, .topology, .empty)").first().waitFor();
+    const fits = await page.evaluate(
+      "Math.max(document.documentElement.scrollWidth, document.querySelector('.bar [aria-current]').getBoundingClientRect().right) <= innerWidth",
+    );
+    if (!fits) {
+      unfit.push(view);
+    }
+  }
+  return unfit;
 }
 
 async function createAndSend(

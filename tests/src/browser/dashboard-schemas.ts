@@ -21,6 +21,7 @@ export async function inspectSchemas(
       .send({ key: { depot: "north" }, value: { id: 2n ** 53n + BigInt(fields.length) } });
   }
   await page.getByRole("link", { name: "Schemas" }).click();
+  await page.getByText("AVRO, version 2").waitFor();
   await page.getByRole("link", { name: "parcels-value" }).click();
   await page.locator("ins", { hasText: "carrier" }).waitFor();
   await page.getByRole("button", { name: "Change the level…" }).click();
@@ -32,7 +33,7 @@ export async function inspectSchemas(
   await page.getByLabel("Search in values, keys and headers").fill("north id=9007199254740993");
   await page.getByText("1 shown").waitFor();
   await page.getByRole("button", { name: '{"id":9007199254740993}' }).click();
-  await page.getByText("PROTOBUF schema").waitFor();
+  await page.getByText("PROTOBUF schema parcels-key, version 1").waitFor();
   await look();
   await sendEncoded(page, look);
   await showDeadLetter(page, client, base);

@@ -56,6 +56,12 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     await logIn(page, OLD);
     await page.getByRole("heading", { name: "Your broker is running" }).waitFor();
     report.check("who knows the password gets into the dashboard, and nobody else", true);
+    await page.reload();
+    await page.getByRole("heading", { name: "Your broker is running" }).waitFor();
+    const stored = await page.evaluate<string>(
+      "JSON.stringify([localStorage, sessionStorage, document.cookie])",
+    );
+    report.check("the login survives a reload, without a stored password", !stored.includes(OLD));
 
     await page.getByRole("link", { name: "Access" }).click();
     await page.getByRole("link", { name: "billing" }).click();
@@ -63,6 +69,8 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("Password").fill("short");
     await dialog.getByRole("button", { name: "Change it" }).click();
+    await page.getByRole("dialog", { name: "Confirm your login" }).getByLabel("Password").fill(OLD);
+    await page.getByRole("button", { name: "Confirm" }).click();
     await dialog.getByText("a new password has at least 15 characters").waitFor();
     await dialog.getByLabel("Password").fill(NEW);
     found.push(...(await barriers(page)));
@@ -90,6 +98,21 @@ export async function loginScenario(options: DashboardOptions): Promise<void> {
     const isSet =
       JSON.stringify(quotas) === JSON.stringify([{ user: "billing", clientId: null, limits }]);
     report.check("and a quota", isSet, quotas);
+
+    const { tokens } = root.admin();
+    const tab = await context.newPage();
+    await tab.goto(page.url());
+    await tab.getByRole("button", { name: "Log out" }).click();
+    await tab.getByRole("heading", { name: "Log in" }).waitFor();
+    await tab.close();
+    await page.getByRole("heading", { name: "Log in" }).waitFor();
+    report.check("a logout ends all tabs and the token", (await tokens.list()).length === 0);
+    await logIn(page, OLD);
+    await page.getByRole("button", { name: "Log out" }).waitFor();
+    await tokens.revoke((await tokens.list())[0]?.tokenId ?? "");
+    await page.reload();
+    await page.getByRole("heading", { name: "Log in" }).waitFor();
+    report.check("a revoked token leads back to the form", true);
     report.check("axe finds nothing serious there", found.length === 0, found);
     const { all } = complaints;
     report.check("the page printed no error and threw none", all.length === 0, all);

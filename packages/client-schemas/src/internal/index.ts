@@ -25,5 +25,5 @@ export { fetchSource, findVersion, schemaWarner } from "../schema-sources.js";
 export type { ValueForm, ValueKind, ValueShape } from "../value-shape.js";
 export { jsonProblem } from "./json-problem.js";
 export { latestVersion, loadPartEncoder, type PartEncoder } from "./part-encoder.js";
-export { type DecodedPart, RecordDecoder } from "./record-decoder.js";
+export { type DecodedPart, RecordDecoder, subjectOf } from "./record-decoder.js";
 export { schemaText } from "./schema-text.js";

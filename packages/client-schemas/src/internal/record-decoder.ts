@@ -37,7 +37,7 @@ function idOf(record: StoredRecord, part: RecordPart): SchemaId | undefined {
 const ORIGIN_HEADER = "__dlq.errors.topic";
 const decoder = createTextDecoder();
 
-function subjectOf({ headers, topic }: StoredRecord, part: RecordPart): string {
+export function subjectOf({ headers, topic }: StoredRecord, part: RecordPart): string {
   const origin = headers.findLast(({ key }) => key === ORIGIN_HEADER)?.value;
   return `${origin ? decoder.decode(origin) : topic}-${part}`;
 }

@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { brokerUrl, isLoginNeeded, lostSince } from "./data/cluster.js";
+import { brokerUrl, isLoginNeeded, lostSince, userName } from "./data/cluster.js";
 import { isUtc, time } from "./data/format.js";
 import { keysOf } from "./data/keys.js";
 import { go, link, route } from "./data/router.js";
@@ -14,15 +14,16 @@ import { Overview } from "./views/overview.js";
 
 /** These views load on first use, so that the first page stays small. */
 const AccessView = later(async () => (await import("./access/access.js")).AccessView);
-const ClusterView = later(async () => (await import("./views/cluster.js")).ClusterView);
-const NodeView = later(async () => (await import("./views/cluster.js")).NodeView);
+const ClusterView = later(async () => (await import("./cluster/cluster-tabs.js")).ClusterView);
+const StreamsView = later(async () => (await import("./streams/streams.js")).StreamsView);
+const Account = later(async () => (await import("./login/account.js")).Account);
 const DeadLettersView = later(
   async () => (await import("./views/dead-letters.js")).DeadLettersView,
 );
 const GroupView = later(async () => (await import("./views/group.js")).GroupView);
 const GroupsView = later(async () => (await import("./views/groups.js")).GroupsView);
 const QueuesView = later(async () => (await import("./queues/queues.js")).QueuesView);
-const Login = later(async () => (await import("./views/login.js")).Login);
+const Login = later(async () => (await import("./login/login.js")).Login);
 const MirrorsView = later(async () => (await import("./views/mirrors.js")).MirrorsView);
 const SubjectsView = later(async () => (await import("./schemas/subjects.js")).SubjectsView);
 const SubjectView = later(async () => (await import("./schemas/subject.js")).SubjectView);
@@ -37,6 +38,7 @@ const places = [
   ["Groups", ["groups"], "g g"],
   ["Queues", ["queues"], "g q"],
   ["Dead letters", ["dead-letters"], "g d"],
+  ["Streams", ["streams"], "g r"],
   ["Schemas", ["schemas"], "g s"],
   ["Mirrors", ["mirrors"], "g m"],
   ["Cluster", ["cluster"], "g c"],
@@ -65,7 +67,9 @@ function View(): JSX.Element {
     case "mirrors":
       return <MirrorsView />;
     case "cluster":
-      return name === undefined ? <ClusterView /> : <NodeView nodeId={Number(name)} />;
+      return <ClusterView tab={name} />;
+    case "streams":
+      return <StreamsView name={name} />;
     case "access":
       return <AccessView tab={name} user={rest[0]} />;
     default:
@@ -128,6 +132,12 @@ function Bar({
   readonly onHelp: () => void;
 }): JSX.Element {
   const here = route.value.path[0] ?? "";
+  // A narrow window scrolls the tabs.
+  useEffect(() => {
+    document
+      .querySelector(".bar [aria-current]")
+      ?.scrollIntoView({ block: "nearest", inline: "center" });
+  }, [here]);
   return (
     <header class="bar">
       <a class="brand" href={link([])} aria-label="Millrace, overview">
@@ -162,6 +172,7 @@ function Bar({
         <Button look="bare help" aria-label="Keys" title="Keys (?)" onClick={onHelp}>
           ?
         </Button>
+        {userName.value === undefined || isLoginNeeded.value ? null : <Account />}
       </div>
     </header>
   );

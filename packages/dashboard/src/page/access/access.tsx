@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { link } from "../data/router.js";
+import { PasswordPrompt } from "../login/password-prompt.js";
 import { AuditTable } from "./audit.js";
 import { QuotasTable } from "./quotas.js";
 import { TokensView } from "./tokens.js";
@@ -24,7 +25,12 @@ export function AccessView({
   readonly user: string | undefined;
 }): JSX.Element {
   if (user !== undefined) {
-    return <UserView key={user} name={user} />;
+    return (
+      <>
+        <UserView key={user} name={user} />
+        <PasswordPrompt />
+      </>
+    );
   }
   const [, , Tab] = tabs.find(([, path]) => path === tab) ?? tabs[0];
   return (
@@ -42,6 +48,7 @@ export function AccessView({
         ))}
       </nav>
       <Tab />
+      <PasswordPrompt />
     </>
   );
 }

@@ -6,6 +6,7 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { duration, fullTime, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
+import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, Snippet } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
@@ -57,6 +58,7 @@ export function TokensView(): JSX.Element {
       command: `millrace tokens revoke ${tokenId}`,
       effect: `The token stops working for ${owner}, and its connections are closed.`,
       run: async () => {
+        await confirmPassword();
         await admin.tokens.revoke(tokenId);
         reload();
       },
@@ -139,6 +141,7 @@ function CreateToken({
   const create = async (): Promise<void> => {
     const whose = owner === "" ? {} : { owner };
     const rights = right === undefined ? {} : { rights: [right] };
+    await confirmPassword();
     onCreated(await admin.tokens.create({ lifetimeMs, ...whose, ...rights }));
     onClose();
   };

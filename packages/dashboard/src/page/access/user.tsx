@@ -6,6 +6,7 @@ import { useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
 import { usePolling } from "../data/polling.js";
 import { go, link } from "../data/router.js";
+import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Choices, notify, Problem, State } from "../ui/bits.js";
 import { Dialog, Form } from "../ui/dialog.js";
 import { type Column, Table } from "../ui/table.js";
@@ -55,6 +56,7 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
       command: ruleCommand("remove", rule),
       effect: "It counts from the next request on, also on connections that are open.",
       run: async () => {
+        await confirmPassword();
         await admin.acls.remove([rule]);
         reload();
       },
@@ -66,6 +68,7 @@ export function UserView({ name }: { readonly name: string }): JSX.Element {
       command: `millrace users delete ${quoted(name)}`,
       effect: "Its connections are closed. Its ACLs and tokens are deleted.",
       run: async () => {
+        await confirmPassword();
         await admin.users.delete(name);
         go(link(["access"]));
         notify(`${name} is deleted.`);
@@ -125,6 +128,7 @@ function ChangePassword({
 }): JSX.Element {
   const [password, setPassword] = useState("");
   const change = async (): Promise<void> => {
+    await confirmPassword();
     await admin.users.setPassword(name, password);
     onClose();
     notify(`${name} has a new password.`);
@@ -160,6 +164,7 @@ function AskAndAdd({
   const rule = right && { principal: name, effect: choice, ...right };
   const add = async (): Promise<void> => {
     if (rule !== undefined) {
+      await confirmPassword();
       await admin.acls.add([rule]);
       onChange();
     }

@@ -7,6 +7,7 @@ import { admin } from "../data/cluster.js";
 import { plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { go, link, route, setQuery } from "../data/router.js";
+import { confirmPassword } from "../login/password-prompt.js";
 import { Button, Empty, notify, State } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
@@ -103,6 +104,7 @@ function CreateUser({ onClose }: { readonly onClose: () => void }): JSX.Element 
   const [name, setName] = useState("");
   const [password, setPassword] = useState("");
   const create = async (): Promise<void> => {
+    await confirmPassword();
     await admin.users.create(name, password);
     onClose();
     notify(`${name} can log in.`);

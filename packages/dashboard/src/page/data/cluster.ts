@@ -7,6 +7,7 @@ import { type BrowserRuntimeOptions, createBrowserRuntime } from "@millrace/runt
 import { signal } from "@preact/signals";
 import { Admin, isMillraceError } from "millrace";
 import { brokerUrlOf, reachableUrl } from "./addresses.js";
+import { storedSession } from "./session.js";
 
 /** Where the broker is: this page's own address. */
 export const brokerUrl = brokerUrlOf(location);
@@ -28,18 +29,33 @@ const silent = {
   child: () => silent,
 };
 
-type Auth = { readonly username: string; readonly password: string };
+type Auth = { readonly username: string; readonly password: string } | { readonly token: string };
 
 const runtime = createBrowserRuntime({
   logger: silent,
   webSocket: ProxyAwareSocket as NonNullable<BrowserRuntimeOptions["webSocket"]>,
 });
-const connect = (auth?: Auth): ClusterClient =>
+export const connect = (auth?: Auth): ClusterClient =>
   new ClusterClient({ runtime, bootstrap: brokerUrl, clientId: "dashboard", auth });
-const adminOf = (client: ClusterClient): Admin => new Admin({ client, timeoutMs: 10_000 });
+export const adminOf = (client: ClusterClient): Admin => new Admin({ client, timeoutMs: 10_000 });
+
+/** Undefined without a login. */
+export const userName = signal<string | undefined>(undefined);
+
+function resume(): ClusterClient {
+  const session = storedSession();
+  try {
+    const client = connect(session && { token: session.token });
+    userName.value = session?.owner;
+    return client;
+  } catch {
+    // The stored token is malformed.
+    return connect();
+  }
+}
 
 /** Another one after a login. */
-let present = connect();
+let present = resume();
 let presentAdmin = adminOf(present);
 
 /** The figures of a leader that does not respond for this long are left out. */
@@ -58,22 +74,11 @@ export const admin = new Proxy({} as Admin, {
 /** The broker wants to know who is there. */
 export const isLoginNeeded = signal(false);
 
-/**
- * Rejects when the broker does not know the user, or the password is another. Both are forgotten
- * with the page.
- */
-export async function logIn(auth: Auth): Promise<void> {
-  const next = connect(auth);
-  try {
-    await adminOf(next).describeCluster();
-  } catch (error) {
-    await next.close();
-    throw error;
-  }
+/** Replaces the page's client. */
+export async function switchTo(next: ClusterClient): Promise<void> {
   const former = present;
   present = next;
   presentAdmin = adminOf(next);
-  isLoginNeeded.value = false;
   await former.close();
 }
 

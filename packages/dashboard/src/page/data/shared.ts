@@ -12,3 +12,4 @@ export {
   type WorkProblem,
 } from "@millrace/client-admin/internal";
 export { encodeRecordLine, jsonBytes, plainSetting } from "@millrace/client-core/internal";
+export type { ResponseOf } from "@millrace/protocol";

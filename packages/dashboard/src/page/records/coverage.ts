@@ -32,7 +32,7 @@ export function failureTexts(failures: readonly ReadFailure[]): readonly string[
 export const isComplete = ({ corruptRecords, failures, status }: SearchState): boolean =>
   status === "done" && failures.length === 0 && corruptRecords === 0;
 
-/** Returns, for example, "120 of 900 read; partition 0 complete, partitions 1–2 unfinished". */
+/** Returns, for example, "120 of ≤ 900 read; partition 0 complete, partitions 1–2 unfinished". */
 export function coverageOf(search: SearchState): string {
   const { corruptRecords, readRecords, totalRecords } = search;
   const parts = [
@@ -46,5 +46,6 @@ export function coverageOf(search: SearchState): string {
   if (corruptRecords > 0) {
     states.push(`${plural(corruptRecords, "corrupt record")} skipped`);
   }
-  return `${count(readRecords - corruptRecords)} of ${count(totalRecords)} read; ${states.join(", ")}`;
+  const bound = readRecords < totalRecords ? "≤ " : "";
+  return `${count(readRecords - corruptRecords)} of ${bound}${count(totalRecords)} read; ${states.join(", ")}`;
 }

@@ -9,6 +9,7 @@ export interface SearchState {
   /** The matches in time order. */
   readonly found: readonly ConsumerRecord[];
   readonly readRecords: number;
+  /** The records read, and the offsets that are left: an upper bound until all are read. */
   readonly totalRecords: number;
   readonly readBytes: number;
   /** The partitions whose range was read to its end. */
@@ -54,7 +55,6 @@ export class RecordSearch {
   readonly #options: SearchOptions;
   readonly #sign: number;
   readonly #places: readonly Place[];
-  readonly #totalRecords: number;
   readonly #failures: ReadFailure[];
   #found: ConsumerRecord[] = [];
   #stretch: number;
@@ -74,7 +74,6 @@ export class RecordSearch {
       reached: Number.NEGATIVE_INFINITY,
       hasFailed: false,
     }));
-    this.#totalRecords = this.#places.reduce((sum, { from, to }) => sum + to - from, 0);
     const each = Math.ceil(FIRST_ROUND / Math.max(1, this.#places.length));
     this.#stretch = Math.max(5, Math.min(FIRST_STRETCH, each));
   }
@@ -116,7 +115,7 @@ export class RecordSearch {
       status,
       found: showsAll ? this.#found : this.#gapless(),
       readRecords: this.#readRecords,
-      totalRecords: this.#totalRecords,
+      totalRecords: this.#places.reduce((sum, { from, to }) => sum + to - from, this.#readRecords),
       readBytes: this.#readBytes,
       completePartitions: numbers(this.#places.filter(({ from, to }) => from >= to)),
       openPartitions: numbers(this.#open),
@@ -159,10 +158,12 @@ export class RecordSearch {
     const ranges = this.#nextRanges();
     const found: ConsumerRecord[] = [];
     const reached = new Map<number, number>();
+    const counts = new Map<number, number>();
     const onRecord = (record: ConsumerRecord): void => {
       const { key, partition, timestamp, value } = record;
       const time = this.#sign * timestamp;
       this.#readBytes += (value?.length ?? 0) + (key?.length ?? 0);
+      counts.set(partition, (counts.get(partition) ?? 0) + 1);
       reached.set(partition, Math.max(time, reached.get(partition) ?? time));
       if (matches(record)) {
         found.push(record.copy());
@@ -177,13 +178,14 @@ export class RecordSearch {
     );
     this.#failures.push(...reading.failures);
     this.#corruptRecords += reading.corruptRecords;
+    this.#readRecords += reading.corruptRecords;
     const failed = new Set(reading.failures.map(({ partition }) => partition));
     const read = new Map(ranges.map((range) => [range.partition, range]));
     for (const place of this.#places) {
       const range = read.get(place.partition);
       place.hasFailed ||= failed.has(place.partition);
       if (range !== undefined && !place.hasFailed) {
-        this.#readRecords += range.to - range.from;
+        this.#readRecords += counts.get(place.partition) ?? 0;
         place.reached = Math.max(place.reached, reached.get(place.partition) ?? place.reached);
         if (newestFirst) {
           place.to = range.from;

@@ -1,18 +1,44 @@
 // The subjects of the schema registry.
 
 import type { JSX } from "preact";
-import { plural } from "../data/format.js";
+import { reason } from "../data/cluster.js";
+import { count, plural } from "../data/format.js";
 import { usePolling } from "../data/polling.js";
 import { go, link, route, setQuery } from "../data/router.js";
 import { Empty, Problem, Snippet, Waiting } from "../ui/bits.js";
 import { type Column, Table } from "../ui/table.js";
 import { callOptions, registry } from "./registry.js";
 
+/** A cell that loads its own text. The table renders only the rows in sight, which bounds the requests. */
+function Detail({ load }: { readonly load: () => Promise<string> }): JSX.Element {
+  const { data, error } = usePolling(load, 15_000);
+  return error === undefined ? <span>{data}</span> : <em title={reason(error)}>unknown</em>;
+}
+
+async function latestOf(subject: string): Promise<string> {
+  const { schemaType, version } = await registry().get(subject, "latest", callOptions);
+  return `${schemaType}, version ${version}`;
+}
+
+const versionCountOf = async (subject: string): Promise<string> =>
+  count((await registry().versions(subject, callOptions)).length);
+
 const columns: readonly Column<string>[] = [
   {
     title: "Subject",
     class: "name wide",
     cell: (subject) => <a href={link(["schemas", subject])}>{subject}</a>,
+  },
+  { title: "Latest", cell: (subject) => <Detail load={() => latestOf(subject)} /> },
+  {
+    title: "Versions",
+    isNumber: true,
+    class: "minor",
+    cell: (subject) => <Detail load={() => versionCountOf(subject)} />,
+  },
+  {
+    title: "Compatibility",
+    cell: (subject) => <Detail load={() => registry().compatibility(subject, callOptions)} />,
   },
 ];
 

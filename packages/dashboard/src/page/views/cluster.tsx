@@ -139,7 +139,7 @@ function Problems({
   );
 }
 
-export function ClusterView(): JSX.Element {
+export function NodesView(): JSX.Element {
   const { data, error } = usePolling(
     () => clusterWatch.read({ points: 1, include: ["clients"] }),
     2_000,
@@ -150,12 +150,6 @@ export function ClusterView(): JSX.Element {
   const clients = connectedClients(data.nodes);
   return (
     <>
-      <div class="head">
-        <h1>Cluster</h1>
-        <span class="fill facts">
-          <code>{data.cluster.clusterId}</code>
-        </span>
-      </div>
       <Problems problems={data.cluster.problems} />
       <Table
         label="Nodes"
@@ -169,8 +163,9 @@ export function ClusterView(): JSX.Element {
       </div>
       <Table label="Clients" columns={clientColumns} rows={clients} keyOf={({ key }) => key} />
       <p class="quiet">
-        This page talks to {brokerUrl} as the client “dashboard”. Its figures are also at{" "}
-        <a href="./metrics">/metrics</a> for Prometheus.
+        The cluster's id is <code>{data.cluster.clusterId}</code>. This page talks to {brokerUrl} as
+        the client “dashboard”. Its figures are also at <a href="./metrics">/metrics</a> for
+        Prometheus.
       </p>
     </>
   );

@@ -18,8 +18,22 @@ const sources: Readonly<Record<string, string>> = {
   default: "default",
 };
 
+const hasNoEffect = ({ documentation }: ConfigEntry): boolean =>
+  documentation?.startsWith("No effect") === true;
+
+/** Returns the source of a value that is set on the resource itself, and the command that sets one. */
+function scopeOf(resource: ConfigResource): { readonly source: string; readonly command: string } {
+  if (resource === "cluster") {
+    return { source: "cluster", command: "millrace config set" };
+  }
+  return "topic" in resource
+    ? { source: "topic", command: `millrace topics alter ${resource.topic} --set` }
+    : { source: "broker", command: `millrace config set --node ${resource.broker}` };
+}
+
 const ownFirst = (one: ConfigEntry, other: ConfigEntry): number =>
   Number(one.source === "default") - Number(other.source === "default") ||
+  Number(hasNoEffect(one)) - Number(hasNoEffect(other)) ||
   (one.key < other.key ? -1 : 1);
 
 export function ConfigTable({ resource }: { readonly resource: ConfigResource }): JSX.Element {
@@ -105,7 +119,7 @@ function EditSetting({
   readonly onChange: () => void;
 }): JSX.Element {
   const [value, setValue] = useState(entry.value ?? "");
-  const topic = typeof resource === "object" && "topic" in resource ? resource.topic : undefined;
+  const { command, source } = scopeOf(resource);
   const done = (): void => {
     onClose();
     onChange();
@@ -119,7 +133,6 @@ function EditSetting({
     await admin.alterConfig(resource, { delete: [entry.key] });
     done();
   };
-  const command = `millrace topics alter ${topic} --set ${entry.key}=${value}`;
   return (
     <Dialog title={entry.key} onClose={onClose}>
       <Form action="Change" disabled={value === entry.value} onSubmit={save}>
@@ -136,8 +149,8 @@ function EditSetting({
             onInput={(event) => setValue(event.currentTarget.value)}
           />
         </Field>
-        {topic === undefined ? null : <Command text={command} />}
-        {entry.source === "topic" ? (
+        <Command text={`${command} ${entry.key}=${value}`} />
+        {entry.source === source ? (
           <Button
             look="link"
             onClick={() => reset().catch((error: unknown) => notify(String(error)))}

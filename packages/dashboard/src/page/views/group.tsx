@@ -45,7 +45,9 @@ const columns: readonly Column<PartitionLag>[] = [
     title: "End",
     isNumber: true,
     class: "minor",
-    cell: ({ endOffset, isOffline }) => (isOffline ? "offline" : count(endOffset)),
+    // A group may commit past the transaction markers that follow the last record.
+    cell: ({ committedOffset, endOffset, isOffline }) =>
+      isOffline ? "offline" : count(Math.max(endOffset, committedOffset ?? 0)),
   },
   {
     title: "Lag",

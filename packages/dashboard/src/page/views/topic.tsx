@@ -1,6 +1,11 @@
 // One topic: its records first, then what it is made of.
 
-import { type ConsumerRecord, isMillraceError, type TopicDescription } from "millrace";
+import {
+  type ClusterTraffic,
+  type ConsumerRecord,
+  isMillraceError,
+  type TopicDescription,
+} from "millrace";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { admin, LEADER_TIMEOUT_MS } from "../data/cluster.js";
@@ -14,9 +19,11 @@ import { SendDialog } from "../records/send-dialog.js";
 import { Button, Empty, notify, Problem, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { later } from "../ui/later.js";
+import { boundOf, useTopicStats } from "./record-count.js";
 
 const ConfigTable = later(async () => (await import("./config-table.js")).ConfigTable);
 const PartitionsTable = later(async () => (await import("./partitions-table.js")).PartitionsTable);
+const TopicUsers = later(async () => (await import("./topic-users.js")).TopicUsers);
 const TopicGroups = later(async () => (await import("./topic-groups.js")).TopicGroups);
 
 const tabs = [
@@ -39,6 +46,7 @@ export function TopicView({
     5_000,
     topic,
   );
+  const traffic = useTopicStats();
   const [isDeleting, setDeleting] = useState(false);
   if (data === undefined) {
     return error === undefined ? <Waiting /> : <MissingTopic topic={topic} error={error} />;
@@ -50,7 +58,7 @@ export function TopicView({
         <h1>
           <a href={link(["topics"])}>Topics</a> <span>/</span> {topic}
         </h1>
-        <span class="fill facts">{factsOf(data)}</span>
+        <span class="fill facts">{factsOf(data, traffic)}</span>
         {data.isInternal ? null : (
           <Button
             icon="trash"
@@ -121,15 +129,24 @@ function Tab({
   }
 }
 
-function factsOf({ backup, partitions }: TopicDescription): string {
+/** A user who may not read the statistics gets the offsets, which include transaction markers. */
+function factsOf(
+  { backup, partitions, topicId }: TopicDescription,
+  traffic: ClusterTraffic | undefined,
+): string {
   const led = partitions.filter(({ highWatermark }) => highWatermark >= 0);
-  const records = led.reduce((sum, each) => sum + each.highWatermark - each.logStartOffset, 0);
+  const offsets = led.reduce((sum, each) => sum + each.highWatermark - each.logStartOffset, 0);
+  const stats = traffic?.topics.find((each) => each.topicId === topicId);
+  const records =
+    traffic && stats?.ledCount === led.length
+      ? `${boundOf(stats, traffic.nodes)}${plural(stats.records, "record")}`
+      : `${offsets > 0 ? "≤ " : ""}${plural(offsets, "record")}`;
   const size = led.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   const counted = led.length < partitions.length ? `${count(led.length)} of ` : "";
   const remote = backup
     ? ` on disk; ${bytes(backup.sizeBytes)} in object storage, backed up ${ago(backup.timeMs, Date.now())}`
     : "";
-  return `${plural(records, "record")} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
+  return `${records} in ${counted}${plural(partitions.length, "partition")}, ${bytes(size)}${remote}`;
 }
 
 function MissingTopic({
@@ -246,6 +263,7 @@ function DeleteTopic({
             {new Date(backupMs).toLocaleString()}.
           </p>
         )}
+        <TopicUsers topic={topic} />
         <Field label={`Type its name: ${topic}`}>
           <input
             spellcheck={false}

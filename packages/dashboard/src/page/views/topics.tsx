@@ -1,6 +1,6 @@
 // All topics: which are large, busy, or dead.
 
-import type { TopicTraffic } from "millrace";
+import type { ClusterTraffic, TopicTraffic } from "millrace";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { admin } from "../data/cluster.js";
@@ -12,6 +12,7 @@ import { clusterWatch } from "../data/stats.js";
 import { Button, Empty, notify, Problem, State, Waiting } from "../ui/bits.js";
 import { Dialog, Field, Form } from "../ui/dialog.js";
 import { type Column, type Sort, sorted, Table } from "../ui/table.js";
+import { boundOf } from "./record-count.js";
 import { SilentNodes } from "./silent-nodes.js";
 
 const policies: Readonly<Record<string, string>> = {
@@ -20,7 +21,10 @@ const policies: Readonly<Record<string, string>> = {
   "compact,delete": "by key and age",
 };
 
-const columnsAt = (nowMs: number): readonly Column<TopicTraffic>[] => [
+const columnsAt = (
+  nowMs: number,
+  nodes: ClusterTraffic["nodes"],
+): readonly Column<TopicTraffic>[] => [
   {
     title: "Name",
     class: "name wide",
@@ -38,8 +42,7 @@ const columnsAt = (nowMs: number): readonly Column<TopicTraffic>[] => [
     title: "Records",
     isNumber: true,
     sortBy: ({ records }) => records,
-    cell: ({ cleanupPolicy, records }) =>
-      `${cleanupPolicy.includes("compact") && records > 0 ? "≤ " : ""}${count(records)}`,
+    cell: (topic) => `${boundOf(topic, nodes)}${count(topic.records)}`,
   },
   {
     title: "Records/s",
@@ -95,7 +98,8 @@ export function TopicsView(): JSX.Element {
     column: query.get("sort")?.replace(/^-/, "") ?? "Name",
     isDescending: query.get("sort")?.startsWith("-") ?? false,
   };
-  const columns = columnsAt(data?.nodes.find((node) => node !== undefined)?.nowMs ?? Date.now());
+  const nodes = data?.nodes ?? [];
+  const columns = columnsAt(nodes.find((node) => node !== undefined)?.nowMs ?? Date.now(), nodes);
   const topics = data?.topics ?? [];
   const rows = useMemo(() => {
     const text = filter.toLowerCase();

@@ -1,20 +1,22 @@
 // The login form. Asked when the broker serves users alone.
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { logIn } from "../data/cluster.js";
+import { useEffect, useState } from "preact/hooks";
 import { Field, Form } from "../ui/dialog.js";
+import { forgetRefusedSession, logIn, SESSION_HOURS } from "./logins.js";
 
 export function Login(): JSX.Element {
   const [username, setUsername] = useState("");
   const [password, setPassword] = useState("");
+  const [stays, setStays] = useState(true);
+  useEffect(forgetRefusedSession, []);
   return (
     <section class="login">
       <h1>Log in</h1>
       <Form
         action="Log in"
         disabled={username === "" || password === ""}
-        onSubmit={() => logIn({ username, password })}
+        onSubmit={() => logIn(username, password, stays)}
       >
         <Field label="User">
           <input
@@ -33,6 +35,14 @@ export function Login(): JSX.Element {
             onInput={(event) => setPassword(event.currentTarget.value)}
           />
         </Field>
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={stays}
+            onChange={(event) => setStays(event.currentTarget.checked)}
+          />
+          Stay logged in for {SESSION_HOURS} hours
+        </label>
       </Form>
     </section>
   );
