@@ -1,6 +1,6 @@
-// node scripts/setup.mjs && node scripts/dashboard-pictures.mjs
+// node scripts/setup.mjs && node scripts/dashboard-pictures.mjs [--seconds 310] [--all FOLDER]
 //
-// Makes the pictures of docs/dashboard.md: a broker of its own with real data (flights, films, earthquakes of vega-datasets), groups
+// Makes the pictures of docs/dashboard.md: three brokers of its own with real data (flights, films, earthquakes of vega-datasets), groups
 // that are behind, a consumer that fails, and Chromium. The clock of the data is moved to now.
 
 import { randomUUID } from "node:crypto";
@@ -8,16 +8,21 @@ import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
 import { startServer } from "../apps/broker/dist/index.js";
 import { Millrace } from "../apps/sdk/dist/index.js";
+import { Streams, tumbling } from "../packages/streams/dist/index.js";
 import { launchChromium } from "../tests/dist/browser/chromium.js";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const pictures = join(root, "docs", "dashboard");
+const { values: flags } = parseArgs({
+  options: { all: { type: "string" }, seconds: { type: "string", default: "310" } },
+});
+const pictures = flags.all ?? join(root, "docs", "dashboard");
 const datasets = join(root, "node_modules", "vega-datasets", "data");
-/** So long records keep coming before the first picture: the plots need a past. */
-const PAST_MS = Number(process.argv[2] ?? 300) * 1000;
+/** So long records keep coming before the first picture: the plots need a past without the filling. */
+const PAST_MS = Number(flags.seconds) * 1000;
 
 const dataset = async (name) => JSON.parse(await readFile(join(datasets, name), "utf8"));
 const silent = { trace() {}, debug() {}, info() {}, warn() {}, error() {}, fatal() {} };
@@ -101,7 +106,7 @@ async function failSome(client, producer) {
   await consumer.run(
     (record) => {
       const { booking, card } = record.json();
-      seen += 1;
+      seen += Number(booking < 6000);
       if (seen >= bookings.length) {
         setTimeout(() => end.abort(), 500);
       }
@@ -163,16 +168,57 @@ function keepSending(producer, flights) {
   return () => clearInterval(timer);
 }
 
+/** Sums the delays of each airport by the hour. */
+async function punctuality(client) {
+  await client
+    .admin()
+    .createTopic("airports", { partitions: 6, config: { "cleanup.policy": "compact" } });
+  await client.admin().createTopic("hourly-delays");
+  const app = new Streams({ client, name: "punctuality" });
+  app
+    .stream("flights")
+    .keyBy("origin", ({ value }) => value.origin)
+    .join(app.table("airports"), ({ value }, airport) => ({ ...value, airport }))
+    .window(tumbling({ sizeMs: 3_600_000, graceMs: 60_000 }))
+    .aggregate(
+      "delay-per-hour",
+      () => 0,
+      (sum, { value }) => sum + value.delay,
+    )
+    .final()
+    .to("hourly-delays");
+  return app;
+}
+
+/** Adds a schema, and a queue with a delayed job. */
+async function sendTickets(client, producer) {
+  await client.admin().createTopic("tickets");
+  const schema = JSON.stringify({ type: "object", properties: { seat: { type: "string" } } });
+  await client.schemas.register("tickets-value", { schemaType: "JSON", schema });
+  const ticket = { topic: "tickets", key: "customer-7", value: '{"seat":"12A"}' };
+  await producer.send(ticket);
+  await producer.send({ ...ticket, delayMs: 3_600_000 });
+  const end = new AbortController();
+  const queue = client.consumer({ mode: "queue", topics: "tickets", group: "mailers" });
+  await queue.run(() => end.abort(), { signal: end.signal });
+  await queue.close();
+}
+
 const wide = { width: 1280, height: 800 };
+const overview = {
+  name: "overview",
+  hash: "#/",
+  size: { width: 1280, height: 1200 },
+  waitMs: PAST_MS,
+};
 const views = [
-  { name: "overview", hash: "#/", size: { width: 1280, height: 1200 }, waitMs: PAST_MS },
   {
     name: "records",
     hash: "#/topics/flights?q=delay%3E120",
     act: (page) => page.locator("tbody .cell").nth(2).click(),
   },
   { name: "live", hash: "#/topics/flights?from=live", theme: "dark", waitMs: 4_000 },
-  { name: "topics", hash: "#/topics", size: { width: 1280, height: 420 }, waitMs: 4_000 },
+  { name: "topics", hash: "#/topics", size: { width: 1280, height: 540 }, waitMs: 4_000 },
   {
     name: "group",
     hash: "#/groups/delays",
@@ -183,7 +229,19 @@ const views = [
     },
   },
   { name: "dead-letters", hash: "#/dead-letters", size: { width: 1280, height: 560 } },
-  { name: "cluster", hash: "#/cluster", theme: "dark", size: { width: 1280, height: 420 } },
+  { name: "cluster", hash: "#/cluster", theme: "dark", size: { width: 1280, height: 560 } },
+  { name: "streams", hash: "#/streams/punctuality", size: { width: 1280, height: 520 } },
+  { name: "backups", hash: "#/cluster/backups", size: { width: 1280, height: 680 } },
+  {
+    name: "balance",
+    hash: "#/cluster/balance",
+    act: async (page) => {
+      await page.getByRole("button", { name: "Rebalance…" }).click();
+      await page.getByRole("button", { name: "Rebalance", exact: true }).click();
+      await page.getByRole("heading", { name: "Running moves" }).waitFor();
+      await sleep(4_000);
+    },
+  },
   {
     name: "access",
     hash: "#/access/users/billing",
@@ -193,19 +251,33 @@ const views = [
   { name: "narrow", hash: "#/topics/flights", size: { width: 360, height: 740 } },
 ];
 
-async function takePictures(base) {
+const everyPath = `topics topics/flights topics/flights/0/5 topics/flights/partitions topics/flights/groups
+  topics/flights/config groups groups/delays queues queues/mailers queues/mailers?state=delayed queues/mailers/tickets/0/0 dead-letters
+  streams streams/punctuality schemas schemas/tickets-value mirrors cluster cluster/0 cluster/balance
+  cluster/backups cluster/settings access access/users/billing access/tokens access/quotas access/audit`;
+const everyView = ["", ...everyPath.split(/\s+/)].flatMap((path) =>
+  [1360, 390].map((width) => ({
+    name: `${width}-${path.replaceAll(/\W/g, "-")}`,
+    hash: `#/${path}`,
+    size: { width, height: 760 },
+    waitMs: 1_500,
+  })),
+);
+
+async function takePictures(base, list) {
   const browser = await launchChromium();
   try {
-    for (const { act, hash, name, size = wide, theme = "light", waitMs = 2_500 } of views) {
+    for (const { act, hash, name, size = wide, theme = "light", waitMs = 2_500 } of list) {
       const context = await browser.newContext({ viewport: size, colorScheme: theme });
       const page = await context.newPage();
       await page.goto(`${base}/${hash}`);
       await sleep(waitMs);
+      await page.locator(".waiting, .health.pending").first().waitFor({ state: "detached" });
       await act?.(page);
       await sleep(act === undefined ? 0 : 1_200);
       await page.screenshot({ path: join(pictures, `${name}.png`) });
       await context.close();
-      console.log(`docs/dashboard/${name}.png`);
+      console.log(join(pictures, `${name}.png`));
     }
   } finally {
     await browser.close();
@@ -213,32 +285,59 @@ async function takePictures(base) {
 }
 
 const folder = await mkdtemp(join(tmpdir(), "millrace-pictures-"));
-let server = await startServer({ port: 0, dataDirectory: folder, logger });
-const { port, url } = server;
+const clusterSecret = randomUUID();
+const servers = [];
+
+async function addBroker() {
+  const dataDirectory = join(folder, String(servers.length));
+  const config = { "remote.storage.url": pathToFileURL(join(folder, "backups")).href };
+  const others = servers.length === 0 ? {} : { join: [servers[0].url] };
+  servers.push(
+    await startServer({ port: 0, dataDirectory, logger, clusterSecret, config, ...others }),
+  );
+}
+
+while (servers.length < 3) {
+  await addBroker();
+}
+const [{ port, url }] = servers;
+const base = `http://127.0.0.1:${port}`;
 const client = new Millrace({ bootstrap: url, clientId: "airline", logger });
 try {
   await mkdir(pictures, { recursive: true });
   const { flights, producer } = await fill(client);
+  await letIn(client);
+  const end = new AbortController();
+  const follower = client.consumer({ topics: ["flights", "bookings"], group: "departures" });
+  const following = follower.run(() => undefined, { signal: end.signal });
+  const stop = keepSending(producer, flights);
+  // The overview shows the cluster before anything goes wrong.
+  await takePictures(base, flags.all === undefined ? [overview] : []);
+  const streaming = (await punctuality(client)).run({ signal: end.signal });
   await readSome(client, { topics: "flights", group: "delays", count: 12_000 });
   await readSome(client, { topics: "films", group: "search-index", count: 3_000 });
   await failSome(client, producer);
-  await letIn(client);
-  // Another start forgets how busy the filling was.
-  await server.stop();
-  server = await startServer({ port, dataDirectory: folder, logger });
-  const follower = client.consumer({ topics: ["flights", "bookings"], group: "departures" });
-  const following = (async () => {
-    for await (const _ of follower) {
-      // It keeps up.
-    }
-  })();
-  const stop = keepSending(producer, flights);
-  await takePictures(`http://127.0.0.1:${port}`);
+  await sendTickets(client, producer);
+  await client.admin().backups.create();
+  // A new broker gives the balancer a plan.
+  await client
+    .admin()
+    .alterConfig("cluster", {
+      set: {
+        "balancer.enable": "false",
+        "balancer.settle.ms": "1000",
+        "replica.move.bytes.per.second": "65536",
+      },
+    });
+  await addBroker();
+  await takePictures(base, flags.all === undefined ? views : everyView);
   stop();
-  await follower.close();
-  await following;
+  end.abort();
+  await Promise.all([following, streaming]);
 } finally {
   await client.close();
-  await server.stop();
+  for (const server of servers.reverse()) {
+    await server.stop();
+  }
   await rm(folder, { recursive: true, force: true });
 }
