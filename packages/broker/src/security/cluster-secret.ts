@@ -124,7 +124,7 @@ export class ClusterSecret {
 
   /** @internal Returns 32 bytes that all nodes share, and that are no proof of the secret. */
   deriveKey(purpose: string): Uint8Array {
-    return this.#runtime.compute.hmacSha256(this.#key, textBytes(`millrace key ${purpose}`));
+    return this.#runtime.compute.hmacSha256(this.#key, textBytes(`millrace-key ${purpose}`));
   }
 
   #nonce(): Uint8Array {

@@ -84,7 +84,7 @@ function newValue(
   }
   if (type === "broker" && clusterSettingKeys[key].isPerBroker !== true) {
     return invalid(
-      `${key} must be equal on all brokers: set it for the cluster (without --node, or with Kafka's --entity-default)`,
+      `${key} must be equal on all brokers: set it for the cluster (without --node, or as the default entity in Kafka's tools)`,
     );
   }
   if (key === "log.cleanup.policy") {

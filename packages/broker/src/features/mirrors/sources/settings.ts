@@ -68,7 +68,7 @@ export function checkRemote({ address, credentials }: RemoteSettings): void {
 export const missingKey = ({ name }: RemoteSettings): MillraceError =>
   fault(
     "login",
-    `cannot decrypt the mirror's login, because the data directory's file ${KEYRING_FILE} lacks the key; repeat all --remote options: millrace mirrors alter '${name}' --remote-user USER --remote-password-file FILE`,
+    `cannot decrypt the mirror's login, because the data directory's file ${KEYRING_FILE} lacks the key; give the login and any certificates again: millrace mirrors alter '${name}' --remote-user USER --remote-password-file FILE`,
   );
 
 /** Returns a network that dials with the mirror's TLS settings instead of the broker's. */
