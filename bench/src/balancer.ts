@@ -2,6 +2,7 @@
 //
 // Runs the balancer on a model of 30 brokers in three racks with 10,000 partitions. It counts the
 // copies, and times the longest turn of the event loop from the first plan to the last move.
+// Linux only.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
@@ -10,10 +11,15 @@ import {
   leastCopies,
   type ModelCluster,
 } from "@millrace/tests/model-cluster";
+import { threadMicroseconds } from "./process-figures.js";
+
+const loopCpuMs = (): number => threadMicroseconds(process.pid, process.pid) / 1000;
 
 /** Gives each callback a turn of its own, and times it together with the promises that it settles. */
 class Turns {
   longestMs = 0;
+  /** Unlike `longestMs`, it leaves out the time of other processes. */
+  longestCpuMs = 0;
   totalMs = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -27,11 +33,13 @@ class Turns {
 
   async run(work: () => unknown): Promise<void> {
     for (let turn: (() => unknown) | undefined = work; turn; turn = this.#waiting.shift()) {
+      const startCpuMs = loopCpuMs();
       const startMs = performance.now();
       turn();
       await nextTurn();
       const ms = performance.now() - startMs;
       this.longestMs = Math.max(this.longestMs, ms);
+      this.longestCpuMs = Math.max(this.longestCpuMs, loopCpuMs() - startCpuMs);
       this.totalMs += ms;
     }
   }
@@ -63,6 +71,7 @@ async function measure(brokers: number, change: (cluster: ModelCluster) => numbe
     ratio: Number((cluster.copies / least).toFixed(3)),
     "plan ms": Math.round(planMs),
     "longest turn ms": Number(turns.longestMs.toFixed(1)),
+    "in CPU ms": Number(turns.longestCpuMs.toFixed(1)),
   };
 }
 
