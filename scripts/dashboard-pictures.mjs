@@ -320,15 +320,13 @@ try {
   await sendTickets(client, producer);
   await client.admin().backups.create();
   // A new broker gives the balancer a plan.
-  await client
-    .admin()
-    .alterConfig("cluster", {
-      set: {
-        "balancer.enable": "false",
-        "balancer.settle.ms": "1000",
-        "replica.move.bytes.per.second": "65536",
-      },
-    });
+  await client.admin().alterConfig("cluster", {
+    set: {
+      "balancer.enable": "false",
+      "balancer.settle.ms": "1000",
+      "replica.move.bytes.per.second": "65536",
+    },
+  });
   await addBroker();
   await takePictures(base, flags.all === undefined ? views : everyView);
   stop();
