@@ -147,12 +147,18 @@ export async function startServerNode(
       ...node,
       dashboardUrl,
       fingerprint,
-      stop: () => node.stop().finally(stopWatching),
+      stop: () => keepingAlive(node.stop()).finally(stopWatching),
     };
   } catch (error) {
     stopWatching();
     throw error;
   }
+}
+
+/** The runtime's timers hold no process, which would else exit in the middle of a stop. */
+function keepingAlive(work: Promise<void>): Promise<void> {
+  const timer = setInterval(() => undefined, 60_000);
+  return work.finally(() => clearInterval(timer));
 }
 
 /** Plain JavaScript is told, too. */
