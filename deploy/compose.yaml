@@ -1,4 +1,4 @@
-# Three brokers at your desk. Any one of them may die, and clients go on (docs/deployment.md, "Several brokers"). In this folder:
+# Three brokers at your desk. Any one of them may die, and clients go on (docs/operate/deployment.md, "Several brokers"). In this folder:
 #
 #   npm run --prefix .. pack
 #   echo "$(openssl rand -hex 32)" > cluster-secret

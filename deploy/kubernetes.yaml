@@ -1,4 +1,4 @@
-# Three brokers as a stateful set. Any one of them may die, and clients go on (docs/deployment.md, "Several brokers"). First build the
+# Three brokers as a stateful set. Any one of them may die, and clients go on (docs/operate/deployment.md, "Several brokers"). First build the
 # image, push it to your own registry, name it below, and make the secret. In this folder:
 #
 #   npm run --prefix .. pack

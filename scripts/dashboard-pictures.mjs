@@ -1,6 +1,6 @@
 // node scripts/setup.mjs && node scripts/dashboard-pictures.mjs [--seconds 310] [--all FOLDER]
 //
-// Makes the pictures of docs/dashboard.md: three brokers of its own with real data (flights, films, earthquakes of vega-datasets), groups
+// Makes the pictures of docs/operate/dashboard.md: three brokers of its own with real data (flights, films, earthquakes of vega-datasets), groups
 // that are behind, a consumer that fails, and Chromium. The clock of the data is moved to now.
 
 import { randomUUID } from "node:crypto";
@@ -19,7 +19,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const { values: flags } = parseArgs({
   options: { all: { type: "string" }, seconds: { type: "string", default: "310" } },
 });
-const pictures = flags.all ?? join(root, "docs", "dashboard");
+const pictures = flags.all ?? join(root, "docs", "operate", "dashboard");
 const datasets = join(root, "node_modules", "vega-datasets", "data");
 /** So long records keep coming before the first picture: the plots need a past without the filling. */
 const PAST_MS = Number(flags.seconds) * 1000;

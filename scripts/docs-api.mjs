@@ -15,16 +15,16 @@ const output = join(root, "docs", "api");
 
 /** What users install, and what of it they see. */
 const documented = [
-  { name: "millrace", source: "apps/sdk/src/index.ts", page: "docs/sdk.md" },
+  { name: "millrace", source: "apps/sdk/src/index.ts", page: "docs/reference/sdk.md" },
   {
     name: "@millrace/testing",
     source: "packages/testing/src/index.ts",
-    page: "docs/sdk-testing.md",
+    page: "docs/reference/sdk-testing.md",
   },
   {
     name: "@millrace/streams",
     source: "packages/streams/src/index.ts",
-    page: "docs/sdk-streams.md",
+    page: "docs/reference/sdk-streams.md",
   },
 ];
 

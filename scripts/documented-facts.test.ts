@@ -28,14 +28,14 @@ it("the broker's README lists its folders in the order of their imports", () => 
 
 it("the architecture's picture shows the broker's folders in the order of their imports", () => {
   const [, picture = ""] =
-    /^packages\/broker\/src\n(.*?)```/ms.exec(read("docs/architecture.md")) ?? [];
+    /^packages\/broker\/src\n(.*?)```/ms.exec(read("docs/internals/architecture.md")) ?? [];
   const [features, ...others] = layout.order;
   const shown = Array.from(picture.matchAll(/([a-z-]+)\//g), ([, folder]) => folder);
   expect(shown).toEqual([features, ...featureFolders, ...others]);
 });
 
 it("the page on formats has a row for each metadata.version", () => {
-  const [, table = ""] = read("docs/formats.md").split("| `metadata.version` | adds |");
+  const [, table = ""] = read("docs/internals/formats.md").split("| `metadata.version` | adds |");
   const rows = table.slice(0, table.indexOf("\n\n")).matchAll(/^\| (\d+) \|/gm);
   const versions = Array.from({ length: NEWEST_KNOWN }, (_, index) => `${index + 1}`);
   expect(Array.from(rows, ([, version]) => version)).toEqual(versions);

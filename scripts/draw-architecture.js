@@ -1,4 +1,4 @@
-// Draws docs/architecture.svg: the packages by floor, from dependency-rules.json and the packages' own descriptions.
+// Draws docs/internals/architecture.svg: the packages by floor, from dependency-rules.json and the packages' own descriptions.
 // `npm run tidy` says when the picture is out of date.
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-export const picture = join(root, "docs", "architecture.svg");
+export const picture = join(root, "docs", "internals", "architecture.svg");
 
 const floorNames = {
   1: "the seam",
@@ -100,5 +100,5 @@ if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
     readFileSync(join(root, "scripts", "dependency-rules.json"), "utf8"),
   );
   writeFileSync(picture, drawArchitecture(floors));
-  console.log("docs/architecture.svg is drawn");
+  console.log("docs/internals/architecture.svg is drawn");
 }

@@ -1,9 +1,9 @@
-// docs/museum.md says that each failure has a test of its name. The linked files have to hold the names.
+// docs/internals/museum.md says that each failure has a test of its name. The linked files have to hold the names.
 
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 
-const museum = new URL("../docs/museum.md", import.meta.url);
+const museum = new URL("../docs/internals/museum.md", import.meta.url);
 const rows = readFileSync(museum, "utf8")
   .split("\n")
   .filter((line) => line.startsWith("| **"))

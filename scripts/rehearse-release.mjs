@@ -111,7 +111,7 @@ try {
   assert.match(await sdk.run("node hello.mjs"), /0 hello/);
 
   const nest = await install("nest", "millrace @millrace/nestjs @nestjs/common@11 @nestjs/core@11");
-  writeFileSync(join(nest.folder, "main.ts"), firstExample("docs/frameworks.md", port));
+  writeFileSync(join(nest.folder, "main.ts"), firstExample("docs/guides/frameworks.md", port));
   const tsc = `node "${join(root, "node_modules/typescript/bin/tsc")}" --skipLibCheck --target es2022`;
   await nest.run(
     `${tsc} --module nodenext --experimentalDecorators --emitDecoratorMetadata main.ts`,

@@ -26,15 +26,20 @@ import { packInto, root } from "./packing.js";
 
 /** What a reader reads, one page after the other, in the same folder. */
 const readers = [
-  ["README.md", "docs/http.md"],
+  ["README.md", "docs/guides/http.md"],
   [
     "apps/broker/README.md",
     "packages/client-producer/README.md",
     "packages/client-consumer/README.md",
     "packages/client-admin/README.md",
   ],
-  ["packages/cli/README.md", "docs/switch-over.md", "docs/backups.md", "docs/tiered-storage.md"],
-  ["docs/deployment.md"],
+  [
+    "docs/operate/command-line.md",
+    "docs/operate/switch-over.md",
+    "docs/operate/backups.md",
+    "docs/operate/tiered-storage.md",
+  ],
+  ["docs/operate/deployment.md"],
   ["docs/tutorial.md"],
 ];
 

@@ -212,7 +212,9 @@ function main(report) {
   }
   problems.push(...checkEveryFile(), ...checkLinks());
   if (readFileSync(picture, "utf8") !== drawArchitecture(rules.floors)) {
-    problems.push("docs/architecture.svg is out of date: run node scripts/draw-architecture.js");
+    problems.push(
+      "docs/internals/architecture.svg is out of date: run node scripts/draw-architecture.js",
+    );
   }
   printSizes(sizes, report);
   for (const problem of problems) {

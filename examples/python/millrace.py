@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A Millrace client in one file, with nothing but Python's standard library.
 
-Written from docs/protocol.md, in its words. It sends one request at a time; a fast client would not wait.
+Written from docs/internals/protocol.md, in its words. It sends one request at a time; a fast client would not wait.
 
     python3 millrace.py produce ws://127.0.0.1:9092 greetings "hello" "hello again"
     python3 millrace.py consume ws://127.0.0.1:9092 greetings

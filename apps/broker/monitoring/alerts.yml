@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/troubleshooting.md says what to do at each. Scrape Millrace under the job name `millrace`:
+# Alert rules for Prometheus. docs/operate/troubleshooting.md says what to do at each. Scrape Millrace under the job name `millrace`:
 #
 #   scrape_configs:
 #     - job_name: millrace

@@ -13,10 +13,10 @@ test.each([
   ["dockerfile", "deploy/Dockerfile"],
   ["ini", "deploy/millrace.service"],
 ])(
-  "the %s in docs/deployment.md, which the documentation's own test follows, is %s",
+  "the %s in docs/operate/deployment.md, which the documentation's own test follows, is %s",
   (kind, path) => {
     const [, block] =
-      new RegExp(`\`\`\`${kind}\n(.*?)\`\`\``, "s").exec(read("docs/deployment.md")) ?? [];
+      new RegExp(`\`\`\`${kind}\n(.*?)\`\`\``, "s").exec(read("docs/operate/deployment.md")) ?? [];
     expect(read(path)).toBe(block);
   },
 );

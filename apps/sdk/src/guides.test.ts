@@ -51,7 +51,7 @@ const guides = [
   "coming-from-kafkajs",
   "coming-from-bullmq",
 ];
-const pathOf = (guide: string) => `../../../docs/${guide}.md`;
+const pathOf = (guide: string) => `../../../docs/guides/${guide}.md`;
 const pages = ["../README.md", ...guides.map(pathOf)];
 const examples = pages.flatMap(examplesIn);
 

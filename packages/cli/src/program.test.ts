@@ -93,13 +93,19 @@ describe("the command tree", async () => {
     }
   });
 
-  it("has every option that the README names, and every command in the reference", () => {
-    const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
+  it("has every option that the guide names, and every command in the reference", () => {
+    const readme = readFileSync(
+      new URL("../../../docs/operate/command-line.md", import.meta.url),
+      "utf8",
+    );
     const all = new Set(leaves(program).flatMap((command) => [...optionNames(command)]));
     const named = readme.match(/(?<![\w-])--[a-z][a-z-]+/g) ?? [];
     const foreign = new Set(["--global", "--no-json", "--no-install", "--prefix"]);
     expect(named.filter((name) => !(all.has(name) || foreign.has(name)))).toEqual([]);
-    const reference = readFileSync(new URL("../../../docs/cli.md", import.meta.url), "utf8");
+    const reference = readFileSync(
+      new URL("../../../docs/reference/cli.md", import.meta.url),
+      "utf8",
+    );
     for (const [name] of commands.filter(([path]) => path !== "complete")) {
       expect(reference, name).toContain(`## ${name}\n`);
     }

@@ -143,7 +143,7 @@ function withTables(page: string): string {
     .replace(/(<!-- errors -->\n)[\s\S]*?(<!-- end -->)/, `$1\n${errorTable()}\n\n$2`);
 }
 
-const docFile = new URL("../../../docs/protocol.md", import.meta.url);
+const docFile = new URL("../../../docs/internals/protocol.md", import.meta.url);
 if (isRewriting) {
   writeFileSync(docFile, withTables(readFileSync(docFile, "utf8")));
 }
@@ -256,7 +256,7 @@ describe("millrace.cddl", () => {
   });
 });
 
-describe("docs/protocol.md", () => {
+describe("docs/internals/protocol.md", () => {
   const page = readFileSync(docFile, "utf8");
 
   it("has the field tables of every API, as the schemas have them", () => {

@@ -1,4 +1,4 @@
-// Three brokers behind one host name: nginx, configured as docs/deployment.md says, sends each client to the broker that it
+// Three brokers behind one host name: nginx, configured as docs/operate/deployment.md says, sends each client to the broker that it
 // asks for.
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -12,7 +12,7 @@ import { Millrace } from "millrace";
 import { afterEach, describe, expect, it } from "vitest";
 
 const hasNginx = spawnSync("nginx", ["-v"]).status === 0;
-const page = new URL("../../../docs/deployment.md", import.meta.url);
+const page = new URL("../../../docs/operate/deployment.md", import.meta.url);
 const names = ["one", "two", "three"] as const;
 
 function freePort(): Promise<number> {

@@ -105,8 +105,8 @@ for vector in sum(vectors.values(), []):
     expect(await check("messages.json", messages)).toBe("");
   });
 
-  it("hashes keys as docs/protocol.md shows", async () => {
-    const page = readFileSync(new URL("docs/protocol.md", root), "utf8");
+  it("hashes keys as docs/internals/protocol.md shows", async () => {
+    const page = readFileSync(new URL("docs/internals/protocol.md", root), "utf8");
     const shown = /```python\n([\s\S]*?)```/.exec(page)?.[1] ?? "";
     expect(shown).toContain("def murmur2(key):");
     const code = `${shown}

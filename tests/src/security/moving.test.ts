@@ -1,4 +1,4 @@
-// A cluster that everybody may use becomes one for users over TLS, as docs/security.md says it: node by node, while programs send and read.
+// A cluster that everybody may use becomes one for users over TLS, as docs/operate/security.md says it: node by node, while programs send and read.
 
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// Writes docs/benchmarks.md and its plots from a file of results, and prints the targets.
+// Writes docs/reference/benchmarks.md and its plots from a file of results, and prints the targets.
 
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -37,7 +37,7 @@ export async function writeReport(file: string): Promise<void> {
     drawPlots: (from: typeof results) => Promise<DrawnPlot[]>;
   };
   const plots = await drawPlots(results);
-  const docs = join(checkout, "docs");
+  const docs = join(checkout, "docs", "reference");
   rmSync(join(docs, "benchmarks"), { recursive: true, force: true });
   mkdirSync(join(docs, "benchmarks"));
   for (const { name, svg } of plots) {
@@ -50,5 +50,5 @@ export async function writeReport(file: string): Promise<void> {
   if (older !== undefined) {
     process.stdout.write(olderTargetsText(results, older));
   }
-  process.stderr.write(`docs/benchmarks.md and ${plots.length} plots are written\n`);
+  process.stderr.write(`docs/reference/benchmarks.md and ${plots.length} plots are written\n`);
 }

@@ -1,4 +1,4 @@
-// Every metric of `GET /metrics`: what it measures and how Prometheus reads it. docs/monitoring.md,
+// Every metric of `GET /metrics`: what it measures and how Prometheus reads it. docs/operate/monitoring.md,
 // the Grafana dashboard and the alert rules are held against this table by a test.
 
 export interface MetricMeaning {

@@ -184,7 +184,7 @@ test("the names in the Grafana dashboard, the alert rules and the documentation 
   for (const path of [
     "apps/broker/monitoring/grafana-dashboard.json",
     "apps/broker/monitoring/alerts.yml",
-    "docs/monitoring.md",
+    "docs/operate/monitoring.md",
   ]) {
     const text = readFileSync(new URL(path, root), "utf8");
     const names = text.match(/\b(millrace|process|nodejs)_[a-z0-9_]+/g) ?? [];

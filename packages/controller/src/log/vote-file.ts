@@ -1,7 +1,7 @@
 // This node's election state: its newest term, its vote in that term, and whether it may have
 // acknowledged entries that its log has lost. The file has two slots, written in turn: a crash in
 // the middle of a write leaves the other one. It never grows, so that a node whose disk is full can
-// vote all the same. docs/formats.md describes it.
+// vote all the same. docs/internals/formats.md describes it.
 
 import { MillraceError } from "@millrace/protocol";
 import type { TermAndVote } from "@millrace/raft";

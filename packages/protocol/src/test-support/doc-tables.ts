@@ -1,4 +1,4 @@
-// The tables of `docs/protocol.md`: of fields, one row each, nested ones with their path; and of
+// The tables of `docs/internals/protocol.md`: of fields, one row each, nested ones with their path; and of
 // errors, which clients in other languages read as JSON.
 
 import { wireErrors } from "../errors.js";

@@ -32,7 +32,7 @@ import {
 import type { StorageRuntime } from "../storage-config.js";
 import type { DirectoryIdentity, IdentifyDirectory } from "./directory-identity.js";
 
-/** Versions of the layout that docs/formats.md describes; both ends count. */
+/** Versions of the layout that docs/internals/formats.md describes; both ends count. */
 export interface FormatRange {
   readonly oldest: number;
   readonly newest: number;

@@ -203,7 +203,7 @@ export class World {
     }
   }
 
-  /** Follows docs/mirrors.md for the topics that an operator has trimmed, deleted or reset. */
+  /** Follows docs/operate/mirrors.md for the topics that an operator has trimmed, deleted or reset. */
   async #remedy(cause: string, subject: string): Promise<void> {
     const topic = subject.replace(/-\d+$/, "");
     const isReset = topic.startsWith(`${COUNTS}.`) && this.#counts.resetAtMs > 0;

@@ -4,7 +4,7 @@
 import type { Compute, FileSystem } from "@millrace/runtime";
 import { plainFileSystem } from "../seam-wrappers.js";
 
-/** Where `<base>.index-state` keeps what; see docs/formats.md. */
+/** Where `<base>.index-state` keeps what; see docs/internals/formats.md. */
 const STATE = {
   crc: 8,
   content: 12,

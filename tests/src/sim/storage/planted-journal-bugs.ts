@@ -1,6 +1,6 @@
 // Planted bugs of the commit journal: a start does not look into it, a file of it is emptied while the logs in it have not
 // synced their own files, what it was told to forget is replayed, and deferred bytes never reach their file. See
-// docs/formats.md for what is where in its files.
+// docs/internals/formats.md for what is where in its files.
 
 import { FileError, type FileHandle, type FileSystem } from "@millrace/runtime";
 import { plainFileSystem, wrapFiles } from "../seam-wrappers.js";

@@ -1,4 +1,4 @@
-// Holds the tables of docs/configuration.md against the code. `npx vitest run packages/cli/src/commands/config/ -u`
+// Holds the tables of docs/reference/configuration.md against the code. `npx vitest run packages/cli/src/commands/config/ -u`
 // writes them again.
 
 import { readFileSync } from "node:fs";
@@ -9,7 +9,9 @@ import { describe, expect, it } from "vitest";
 import { configText } from "../../terminal/config-text.js";
 import { brokerKeys, type DescribedKey, topicKeys } from "./config-keys.js";
 
-const page = fileURLToPath(new URL("../../../../../docs/configuration.md", import.meta.url));
+const page = fileURLToPath(
+  new URL("../../../../../docs/reference/configuration.md", import.meta.url),
+);
 
 const code = (text: string): string => `\`${text}\``;
 
@@ -55,7 +57,7 @@ const tables: Readonly<Record<string, string>> = {
   ),
 };
 
-describe("docs/configuration.md", () => {
+describe("docs/reference/configuration.md", () => {
   it("has the keys, defaults and meanings of the code", async () => {
     const text = readFileSync(page, "utf8");
     const names = [...text.matchAll(/^<!-- (\w+) -->$(?=[\s\S]*?^<!-- end -->$)/gm)];

@@ -1,5 +1,5 @@
 // The documents of a backup and their bytes: the cluster's marker, manifests and snapshots.
-// docs/formats.md describes them.
+// docs/internals/formats.md describes them.
 
 import { objectRefFields, partitionCopy } from "@millrace/controller/internal";
 import {
