@@ -254,6 +254,18 @@ describe("disks", () => {
     expect([await bytesOf(cluster), cluster.copies]).toEqual([[102, 102], 4]);
   });
 
+  it("that are too full for the balancer are named, and still take a spread topic", async () => {
+    const cluster = brokers(2);
+    createOn(cluster, "large", [[1]]);
+    createOn(cluster, "t", Array(6).fill([0]));
+    cluster.run("unpinPartitions", { topic: "t", partitions: null });
+    cluster.sizes.set("large", 8 * GIB);
+    cluster.capacities.set(1, 10 * GIB);
+    await cluster.rest();
+    expect((await cluster.balancer.describe()).waitReason).toContain("broker 1 is over 75 % full");
+    expect(await cluster.balancer.spread("t")).toHaveLength(3);
+  });
+
   it("shed replicas first when they fill up, and not to a node on the same disk", async () => {
     const cluster = brokers(4, twoPerHost).create("t", 20, 1);
     cluster.sizes.set("t", GIB);

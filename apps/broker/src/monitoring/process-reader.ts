@@ -23,7 +23,7 @@ export class ProcessReader {
   readonly #collections: PerformanceObserver;
   readonly #gc = { count: 0, ms: 0 };
   #utilization = performance.eventLoopUtilization();
-  #disk = { diskFreeBytes: -1, diskCapacityBytes: -1 };
+  #disk = { diskFreeBytes: -1, diskCapacityBytes: -1, diskReservedBytes: 0 };
   #openFiles = -1;
   #diskAskedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -82,8 +82,12 @@ export class ProcessReader {
       () => undefined,
     );
     statfs(this.#dataDirectory).then(
-      ({ bavail, blocks, bsize }) => {
-        this.#disk = { diskFreeBytes: bavail * bsize, diskCapacityBytes: blocks * bsize };
+      ({ bavail, bfree, blocks, bsize }) => {
+        this.#disk = {
+          diskFreeBytes: bavail * bsize,
+          diskCapacityBytes: blocks * bsize,
+          diskReservedBytes: (bfree - bavail) * bsize,
+        };
       },
       () => {
         // The first start makes the directory after the first question.

@@ -28,6 +28,8 @@ export interface ProcessFigures {
   /** The free space of the data disk; -1 while unknown. */
   readonly diskFreeBytes: number;
   readonly diskCapacityBytes: number;
+  /** The part of the capacity that is unused, yet kept from the broker. Default 0. */
+  readonly diskReservedBytes?: number;
 }
 
 /** For platforms that say nothing: the simulation. */

@@ -18,7 +18,7 @@ import { votersReplacing } from "../quorum/voters.js";
 import { type BalanceDescription, balanceFigures } from "./balance-figures.js";
 import { BrokerHistory, type BrokerStates, type Wait } from "./broker-states.js";
 import { type DiskReport, type DiskReports, usedPercent } from "./disk-reports.js";
-import type { Steps } from "./layout.js";
+import { HEADROOM_PERCENT, type Steps } from "./layout.js";
 import { copyingBrokers, nextSteps } from "./pacing.js";
 import { type PlanInput, type PlannedMove, planMoves } from "./planner.js";
 
@@ -101,7 +101,8 @@ export class Balancer {
       const input = this.#input(mode === "off" || isRebalanceRequested(image));
       const figures = await this.#inSlices(balanceFigures(input, moves, isShown));
       const wait = image.brokers.size > 1 ? this.#wait(input.states) : undefined;
-      return { mode, waitReason: wait?.reason ?? this.#lagReason(moves), ...figures };
+      const obstacle = moves.length > 0 ? this.#lagReason(moves) : await this.#roomReason();
+      return { mode, waitReason: wait?.reason ?? obstacle, ...figures };
     });
   }
 
@@ -226,6 +227,19 @@ export class Balancer {
       : wait;
   }
 
+  /** Explains an empty plan, if emptier disks would allow moves. */
+  async #roomReason(): Promise<string | null> {
+    const input = this.#input(true);
+    const max = Number(clusterSetting(input.image, "balancer.disk.max.percent"));
+    const [nodeId] =
+      [...input.reports].find(([, disk]) => usedPercent(disk) > max - HEADROOM_PERCENT) ?? [];
+    const wanted =
+      nodeId === undefined ? [] : await this.#inSlices(planMoves({ ...input, reports: new Map() }));
+    return wanted.length === 0
+      ? null
+      : `the disk of broker ${nodeId} is over ${max - HEADROOM_PERCENT} % full; free space, or raise balancer.disk.max.percent`;
+  }
+
   /** Explains a plan of which nothing can start. */
   #lagReason(moves: readonly PlannedMove[]): string | null {
     const { image } = this.#options.metadata;
@@ -233,9 +247,7 @@ export class Balancer {
       reason !== "repair" &&
       reason !== "full-disk" &&
       (image.topicsById.get(topicId)?.partitions[partition]?.isr.length ?? 0) < from.length;
-    return moves.length > 0 && moves.every(lags)
-      ? "the planned partitions have replicas that are out of sync"
-      : null;
+    return moves.every(lags) ? "the planned partitions have replicas that are out of sync" : null;
   }
 
   #logWait(wait: Wait | undefined): void {

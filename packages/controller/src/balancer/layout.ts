@@ -26,7 +26,7 @@ export const moveReasons = [
 export type MoveReason = (typeof moveReasons)[number];
 
 /** A disk receives replicas only this far below its limit, so that they do not bounce back. */
-const HEADROOM_PERCENT = 10;
+export const HEADROOM_PERCENT = 10;
 /** Nodes that share a disk measure its free space at slightly different times. */
 const SAME_DISK_PERCENT = 1;
 /** Partitions are added in strides, so that any run of a broker's replicas mixes the topics. */
@@ -97,9 +97,11 @@ export class Layout {
   readonly #reports: DiskReports;
   readonly #disks: Disk[] = [];
 
-  private constructor({ image, reports, states }: LayoutInput) {
+  private constructor({ image, reports, states, topicId }: LayoutInput) {
     this.#reports = reports;
-    this.diskMaxPercent = Number(clusterSetting(image, "balancer.disk.max.percent"));
+    // The limit restrains the balancer, and not an operator who spreads a topic.
+    this.diskMaxPercent =
+      topicId !== undefined ? 100 : Number(clusterSetting(image, "balancer.disk.max.percent"));
     this.brokers = [...image.brokers.values()]
       .sort((one, other) => one.nodeId - other.nodeId)
       .map((broker, index) => ({
@@ -226,7 +228,7 @@ export class Layout {
     const shared = this.#disks.find(
       (disk) =>
         disk.machine === machine &&
-        disk.capacityBytes === capacityBytes &&
+        100 * Math.abs(disk.capacityBytes - capacityBytes) <= SAME_DISK_PERCENT * capacityBytes &&
         Math.abs(usedPercent(disk) - usedPercent(report)) <= SAME_DISK_PERCENT,
     );
     if (shared !== undefined) {

@@ -70,8 +70,10 @@ export const describeDisk: NativeOperation<"describeDisk", Services> = {
         logBytes += log.sizeBytes;
       }
     }
-    const { diskCapacityBytes } = figures.platform;
-    const capacityBytes = diskCapacityBytes > 0 ? diskCapacityBytes : logBytes + freeBytes;
+    const { diskCapacityBytes, diskReservedBytes = 0 } = figures.platform;
+    // The used share then equals that of `df`.
+    const capacityBytes =
+      diskCapacityBytes > 0 ? diskCapacityBytes - diskReservedBytes : logBytes + freeBytes;
     // Elastic file systems report exabytes, which exceed the protocol's integers.
     return {
       body: {
