@@ -96,7 +96,7 @@ export const everythingSuite: Suite = {
     "gives-back-used-permits": 25,
     "leaves-no-gap-in-schema-ids": 26,
     "promotes-without-draining": 28,
-    "leaves-transactions-open": 26,
+    "leaves-transactions-open": 30,
     "forgets-the-aborted-transactions": 10,
     "cuts-without-saving": 26,
     "follows-without-cutting": 10,
