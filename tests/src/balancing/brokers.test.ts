@@ -97,3 +97,24 @@ it("a disk that fills up sheds a replica", () =>
     await untilReplicas(site, [0, 2]);
     expect(await site.read("t")).toHaveLength(2);
   }));
+
+it("a dead broker takes settings, and its only replicas can be given up", () =>
+  withSite(3, async (site, simulation) => {
+    const { admin } = site;
+    await admin.createTopic("t", { partitions: 3, replicationFactor: 1 });
+    const { controllerId } = await admin.describeCluster();
+    const host = site.host.hosts.find(({ node }) => node.nodeId !== controllerId);
+    const { nodeId } = host.node;
+    host.crash({}, 600_000);
+    await simulation.sleep(10_000);
+    const debug = { set: { "log.level": "debug" } };
+    await admin.alterConfig({ broker: nodeId }, debug);
+    await expect(admin.alterConfig({ broker: 9 }, debug)).rejects.toThrow('no broker "9"');
+    await admin.drainBroker(nodeId);
+    await simulation.sleep(1_000);
+    expect(JSON.stringify((await admin.describeCluster()).problems)).toContain("may hold them up");
+    await admin.electLeaders("unclean");
+    await simulation.sleep(2_000);
+    const { partitions } = await admin.describeTopic("t");
+    expect(partitions.flatMap(({ replicas }) => replicas)).not.toContain(nodeId);
+  }));

@@ -37,7 +37,7 @@ export async function retireNodes(options: RetireOptions): Promise<void> {
     await until(options, () => cancelRemoval(options, node));
   }
   for (const node of leaving) {
-    runtime.logger.info({ nodeId: node.nodeId }, "--nodes is lower; draining a node");
+    runtime.logger.info({ broker: node.nodeId }, "--nodes is lower; draining a node");
     await until(options, () => drain(options, node));
   }
   for (const node of leaving) {
@@ -50,7 +50,7 @@ export async function retireNodes(options: RetireOptions): Promise<void> {
       }
       return isForgotten;
     });
-    runtime.logger.info({ nodeId: node.nodeId, nodes: node.index }, "a node is removed");
+    runtime.logger.info({ broker: node.nodeId, nodes: node.index }, "a node is removed");
   }
 }
 

@@ -198,7 +198,7 @@ function stallMessage({ groupId, lag, lagMs, missingTopics = [], stall }: GroupH
   }
   const behind = `${counted(lag ?? 0, "record")}${lagMs === null ? "" : ` (${ageText(lagMs)})`}`;
   return stall === "no-members"
-    ? `Group ${groupId} has no members and is ${behind} behind. Start its consumers, or delete the group.`
+    ? `Group ${groupId} has no members and is ${behind} behind. Start its consumers, or delete the group if it is no longer needed.`
     : `Group ${groupId} has stopped committing and is ${behind} behind. Check its consumers.`;
 }
 

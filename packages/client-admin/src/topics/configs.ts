@@ -92,24 +92,23 @@ export async function alterConfigs(
   const operations = new Map(
     changes.map(({ resource, change }) => [resource, operationsOf(change, nameOf(resource))]),
   );
-  const send = (
-    items: readonly ConfigResource[],
+  // The controller also stores a single broker's settings, so that broker may be down.
+  const send = async (
+    resources: readonly ConfigResource[],
     attempt: Attempt,
-  ): Promise<ReadonlyMap<ConfigResource, Outcome<{ readonly name: string }>>> =>
-    byTarget(items, async (target, resources) => {
-      const body = {
-        resources: resources.map((item) => ({
-          ...wireResource(item),
-          operations: operations.get(item) ?? [],
-        })),
-        validateOnly,
-      };
-      const to = target === "any" ? "controller" : target;
-      const answer = await context.client.request(to, "alterConfigs", body, attempt);
-      return matched(resources, answer.body.resources, (answered, name) =>
-        outcomeOf(answered, detailsOf(answered), () => ({ name })),
-      );
-    });
+  ): Promise<ReadonlyMap<ConfigResource, Outcome<{ readonly name: string }>>> => {
+    const body = {
+      resources: resources.map((item) => ({
+        ...wireResource(item),
+        operations: operations.get(item) ?? [],
+      })),
+      validateOnly,
+    };
+    const answer = await context.client.request("controller", "alterConfigs", body, attempt);
+    return matched(resources, answer.body.resources, (answered, name) =>
+      outcomeOf(answered, detailsOf(answered), () => ({ name })),
+    );
+  };
   const outcomes = await callForEach(context, { items: [...operations.keys()], options, send });
   context.client.metadata.invalidate("configurations changed");
   return outcomes;

@@ -257,7 +257,8 @@ function* moving(partitions: readonly Found[], hasStalls: boolean): Iterable<Clu
     ({ partition }) => partition.addingReplicas.length + partition.removingReplicas.length > 0,
   );
   if (found.length > 0) {
-    const advice = hasStalls ? "the failures above may hold them up" : "nothing to do";
+    const isHeldUp = hasStalls || found.some(({ partition }) => partition.leader === -1);
+    const advice = isHeldUp ? "the failures above may hold them up" : "nothing to do";
     const message = `Replicas of ${counted(found.length, "partition")} are moving to other brokers (${examples(found)}): ${advice}.`;
     yield { severity: "notice", message };
   }
@@ -270,7 +271,10 @@ function* single(
   hasBackups: boolean,
 ): Iterable<ClusterProblem> {
   const topics = new Set(
-    partitions.filter(({ partition }) => partition.replicas.length === 1).map(({ topic }) => topic),
+    // More replicas cannot help a partition that has no leader to copy from.
+    partitions
+      .filter(({ partition }) => partition.replicas.length === 1 && partition.leader !== -1)
+      .map(({ topic }) => topic),
   );
   const { brokers } = image;
   if (brokers.size <= 2 || topics.size === 0) {
