@@ -85,7 +85,8 @@ async function createTopic(
   const bytes = Math.max(MAX_MESSAGE_BYTES_DEFAULT, ...limits) + STORY_BYTES;
   const admin = client.admin();
   try {
-    await admin.createTopic(topic, { config: { [LIMIT]: bytes } });
+    // Compaction by a default of the cluster would delete open letters that share a key.
+    await admin.createTopic(topic, { config: { "cleanup.policy": "delete", [LIMIT]: bytes } });
   } catch (error) {
     // An existing topic may have any limit, because `raiseLimit` adjusts it.
     if (hasCode(error, "TOPIC_ALREADY_EXISTS")) {

@@ -15,7 +15,7 @@ import type { ClusterSecret } from "./cluster-secret.js";
 
 export const KEYRING_FILE = "keyring";
 const KEY_BYTES = 32;
-const KEY_LINES = /^[A-Za-z0-9+/]{43}=$/gm;
+const KEYS = /[A-Za-z0-9+/]{43}=/g;
 const NONCE_BYTES = 12;
 
 export interface KeyringOptions {
@@ -47,7 +47,7 @@ export class Keyring {
     const { directory, runtime } = options;
     try {
       const bytes = await runtime.fileSystem.readFile(joinPath(directory, KEYRING_FILE));
-      return new Keyring(options, decoder.decode(bytes).match(KEY_LINES) ?? []);
+      return new Keyring(options, decoder.decode(bytes).match(KEYS) ?? []);
     } catch (error) {
       if (error instanceof FileError && error.code === "NOT_FOUND") {
         return new Keyring(options, []);

@@ -78,7 +78,7 @@ export async function provision(
   if (stored === undefined) {
     const inUse = await createInternalTopics(catalog, internal);
     if (inUse.length === 0) {
-      await catalog.ensure(topologyOf(application), 1, KEEP);
+      await catalog.ensure(topologyOf(application), 1, { ...KEEP, ...SIZES });
       await writeManifest(client, application, current(), signal);
     }
     // When several processes start at the same time, the first manifest wins.
@@ -101,7 +101,7 @@ export async function provision(
 
   if (deadLetter !== undefined) {
     const bytes = Math.max(...catalog.settings(LIMIT).values()) + LETTER_HEADER_BYTES;
-    await catalog.ensure(deadLetter, 1, { [LIMIT]: bytes });
+    await catalog.ensure(deadLetter, 1, { "cleanup.policy": "delete", [LIMIT]: bytes });
   }
   return {
     layout,

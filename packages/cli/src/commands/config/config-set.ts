@@ -11,6 +11,7 @@ import {
   type OutputOptions,
 } from "../../options.js";
 import { parseCount } from "../../parse.js";
+import { confirm } from "../../terminal/confirm.js";
 import { jsonText } from "../../terminal/json.js";
 import { collectSetting } from "../topics/set-option.js";
 import { settingText } from "./config-keys.js";
@@ -18,9 +19,28 @@ import { settingText } from "./config-keys.js";
 interface ChangeOptions extends ClientOptions, OutputOptions {
   readonly node?: number;
   readonly dryRun?: boolean;
+  readonly yes?: boolean;
 }
 
 const MIN_INSYNC_KEY = "min.insync.replicas";
+const DELETING_KEYS = /^log\.(retention\.|cleanup\.policy$)/;
+
+/** Asks before a change that can delete records of every topic. */
+async function isWanted(
+  context: CommandContext,
+  { set = {}, delete: unset = [] }: ConfigChange,
+): Promise<boolean> {
+  const risky = [...Object.keys(set), ...unset]
+    .filter((key) => DELETING_KEYS.test(key))
+    .map((key) => `${key} becomes ${key in set ? settingText(key, String(set[key])) : "unset"}`);
+  if (risky.length === 0) {
+    return true;
+  }
+  context.terminal.note(
+    `${risky.join(", ")}. This can delete records of every topic without its own value.`,
+  );
+  return await confirm(context, "Change it?");
+}
 
 async function changeSettings(
   context: CommandContext,
@@ -29,6 +49,9 @@ async function changeSettings(
 ): Promise<void> {
   const { signal, terminal } = context;
   const { dryRun: validateOnly = false, node } = options;
+  if (!validateOnly && options.yes !== true && !(await isWanted(context, change))) {
+    return;
+  }
   await withClient(context, options, (client) => {
     const resource = node === undefined ? "cluster" : { broker: node };
     return new Admin({ client }).alterConfig(resource, change, { validateOnly, signal });
@@ -59,6 +82,7 @@ async function changeSettings(
 function addChangeOptions(command: Command, context: CommandContext): Command {
   command
     .option("--node <n>", "only for the broker with this node id", parseCount)
+    .option("-y, --yes", "do not ask before a change that can delete records")
     .option("--dry-run", "ask whether the cluster accepts this, and change nothing");
   addClientOptions(command, context);
   return command;
