@@ -134,10 +134,11 @@ describe("nodes that are started by the same command", () => {
       await world.startAll({
         topics: [{ name: "t", partitions: 6, replicationFactor: 3, config: {} }],
       });
-      await world.sleep(10_000);
+      // The balancer evens the leaders out after a minute. Each broker then fetches from both others.
+      await world.sleep(90_000);
       const before = world.simulation.eventCount;
       await world.sleep(60_000);
-      expect(world.simulation.eventCount - before).toBeLessThan(10_000);
+      expect(world.simulation.eventCount - before).toBeLessThan(13_000);
     }));
 
   it("let in the page that each of them serves", () =>
