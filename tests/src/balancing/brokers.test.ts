@@ -118,3 +118,34 @@ it("a dead broker takes settings, and its only replicas can be given up", () =>
     const { partitions } = await admin.describeTopic("t");
     expect(partitions.flatMap(({ replicas }) => replicas)).not.toContain(nodeId);
   }));
+
+it("a leader that has moved away names its successor to the batches in flight", () =>
+  withSite(2, async (site, simulation) => {
+    const { admin, client } = site;
+    await admin.createTopic("t", { partitions: 1, replicationFactor: 1 });
+    const errors = new Set();
+    const request = client.request.bind(client);
+    client.request = async (target, api, ...rest) => {
+      const answer = await request(target, api, ...rest);
+      const [{ currentLeader, errorCode = 0 }] = api === "produce" ? answer.body.partitions : [{}];
+      if (errorCode !== 0) {
+        errors.add(
+          `${errorCode}, ${currentLeader?.leaderId === target.nodeId ? "itself" : "other"}`,
+        );
+      }
+      return answer;
+    };
+    const producer = new Producer({ client, lingerMs: 0 });
+    const sent = [];
+    for (let index = 0; index < 1500; index++) {
+      if (index % 250 === 0) {
+        sent.push(placeOn(site, [(index / 250) % 2]));
+      }
+      sent.push(producer.send({ topic: "t", value: "x" }));
+      await simulation.sleep(0.5);
+    }
+    await Promise.all(sent);
+    expect(errors).toContain("6, other");
+    expect(errors).not.toContain("100, itself");
+    expect(await site.records("t")).toHaveLength(1500);
+  }));

@@ -381,7 +381,7 @@ export class PartitionSet {
     } else if (topic !== undefined) {
       // Others have it now.
       topic.partitions[number] = undefined;
-      hosted.remove();
+      hosted.remove(partition);
       this.#removals.remove(`${topicId}-${number}`, Promise.resolve([hosted.log]));
     }
     return undefined;

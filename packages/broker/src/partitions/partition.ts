@@ -149,6 +149,7 @@ export class Partition {
   readonly #watchers = new Set<() => void>();
   readonly #unsubscribe: () => void;
   #wasRemoved = false;
+  #hasMoved = false;
 
   constructor(
     log: Log,
@@ -333,8 +334,13 @@ export class Partition {
     this.#align();
   }
 
-  /** Wakes all waiters, because the topic was deleted or the replica moves to another node. */
-  remove(): void {
+  /**
+   * Wakes all waiters, because the topic was deleted or the replica moves to another node.
+   * @param moved the partition's state after a move, which names its new leader
+   */
+  remove(moved?: PartitionImage): void {
+    this.#hasMoved = moved !== undefined;
+    this.#image = moved ?? this.#image;
     this.#wasRemoved = true;
     this.#role.end();
     this.recordIds.reset();
@@ -546,6 +552,10 @@ export class Partition {
 
   /** Returns the client's error for a batch that will never be durable because of `error`. */
   durabilityError(error: Error): Error {
+    if (this.#hasMoved) {
+      // Unlike the error of a deleted topic, this one admits that the batch may be stored.
+      return new MillraceError("NOT_LEADER_OR_FOLLOWER", "the partition moved to other brokers");
+    }
     return this.#wasRemoved
       ? new MillraceError("UNKNOWN_TOPIC_ID", "the topic was deleted")
       : error;
