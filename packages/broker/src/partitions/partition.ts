@@ -220,7 +220,7 @@ export class Partition {
 
   /** Whether clients are served here: this node leads, and may. */
   get isLeading(): boolean {
-    return this.#role.isLeading;
+    return this.#role.isLeading && !this.#hasMoved;
   }
 
   /**
