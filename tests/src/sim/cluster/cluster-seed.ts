@@ -72,6 +72,8 @@ class World {
   readonly #minInsyncReplicas: number;
   readonly #simulation: Simulation;
   readonly #plan: Plan;
+  /** The rules name machines, whose numbers differ from the ids of their brokers. */
+  readonly #machines = new Map<number, number>();
   readonly #planted: Planted;
   #phase = "starting";
 
@@ -89,7 +91,8 @@ class World {
       planted: reportingRemovals(this.#planted, (removal) => {
         // The check of the trimmed topic lowers its replication factor.
         if (removal.topic !== "trimmed") {
-          this.rules.removed(removal);
+          const nodeIds = removal.nodeIds.flatMap((id) => this.#machines.get(id) ?? []);
+          this.rules.removed({ ...removal, nodeIds });
         }
       }),
       decorate: (runtime, nodeId) => ({
@@ -216,6 +219,10 @@ class World {
       hasSubscribers: true,
       publish: (message: Readonly<Record<string, unknown>>): void => {
         const state = message as unknown as Omit<ReplicaState, "nodeId">;
+        const brokerId = this.host.hosts[nodeId - 1]?.node?.nodeId;
+        if (brokerId !== undefined) {
+          this.#machines.set(brokerId, nodeId);
+        }
         if (state.topic === topic) {
           this.rules.changed({ ...state, nodeId });
         }
