@@ -15,6 +15,9 @@ export async function httpScenario(options: DashboardOptions): Promise<void> {
   try {
     const page = await context.newPage();
     page.setDefaultTimeout(20_000);
+    const exchanges: string[] = [];
+    page.on("response", (response) => exchanges.push(`${response.status()} ${response.url()}`));
+    page.on("console", (message) => exchanges.push(message.text()));
     // The page has another origin than the API, so that the browser applies CORS.
     const pageUrl = `http://localhost:${server.port}/livez`;
     const script = `
@@ -26,13 +29,15 @@ export async function httpScenario(options: DashboardOptions): Promise<void> {
     await page.getByText("<1>").waitFor();
     await server.stop();
     server = await start(server.port);
-    await fetch(url, { method: "POST", body: '{"n":2}' });
-    await page.getByText("<2>").waitFor();
+    const sent = await fetch(url, { method: "POST", body: '{"n":2}' });
+    report.check("a restarted broker takes a POST", sent.ok, await sent.text());
+    // The check below reports a timeout, with the page's exchanges.
+    await Promise.allSettled([page.getByText("<2>").waitFor()]);
     const shown = await page.locator("body").innerText();
     report.check(
       "an EventSource resumes after a restart, without a repeat",
       shown === "<1><2>",
-      shown,
+      { shown, exchanges },
     );
   } finally {
     await context.close();

@@ -132,6 +132,8 @@ describe("an unknown path or method", () => {
       // An EventSource would give up after 503.
       const headers = { accept: "text/event-stream" };
       expect(await statusOf("GET /v1/x", { headers }, { broker: undefined })).toBe(200);
+      const preflight = { headers: { "access-control-request-method": "GET" } };
+      expect(await statusOf("OPTIONS /v1/x", preflight, { broker: undefined })).toBe(200);
     }));
 });
 

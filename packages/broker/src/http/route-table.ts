@@ -102,11 +102,14 @@ export class RouteTable {
     path: string,
     broker: BrokerServices | undefined,
   ): Promise<HttpResponse> {
+    const isPreflight =
+      http.method === "OPTIONS" && "access-control-request-method" in http.headers;
     if (broker === undefined) {
-      return starting(http);
+      // After a failed preflight, a page could not tell a starting broker from a refusal.
+      return isPreflight ? preflight(http, "GET, HEAD, POST") : starting(http);
     }
     const allow = this.#router.methodsAt(path).join(", ").replace("GET", "GET, HEAD");
-    if (http.method === "OPTIONS" && "access-control-request-method" in http.headers) {
+    if (isPreflight) {
       return preflight(http, allow);
     }
     if (broker.logins.isRequired) {

@@ -163,6 +163,15 @@ export function httpContract(
       expect((await subject.request(url)).status).toBe(503);
     });
 
+    test("ends a stream after its start once the listener stops accepting", async (subject, serve) => {
+      const served: Awaited<ReturnType<Serve>> = await serve(async ({ signal }) => {
+        await served.listener.stopAccepting();
+        return { status: 200, body: "a", stream: idleStream(signal) };
+      });
+      const response = await subject.request(served.url);
+      expect([response.status, await wholeText(response)]).toEqual([200, "a"]);
+    });
+
     test("starts no stream for HEAD", async (subject, serve) => {
       const { url, listener } = await serve(({ signal }) => ({
         status: 200,

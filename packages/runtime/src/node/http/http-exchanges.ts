@@ -21,6 +21,7 @@ import { toHttpRequest } from "./http-answers.js";
 export interface HttpExchangesOptions extends Pick<ListenOptions, "limits" | "onHttpRequest"> {
   /** Returns whether the socket may count as a connection, and reports it otherwise. */
   hasRoom(socket: Socket): boolean;
+  isAccepting(): boolean;
   /** As `PendingHandshakes.suspend`. */
   suspendHandshake(socket: Socket): () => void;
   report(socket: Socket, reason: string): void;
@@ -85,6 +86,9 @@ export class HttpExchanges {
       });
       if (answer.stream === undefined || request.method === "HEAD") {
         writeWhole(response, answer);
+      } else if (!this.#options.isAccepting()) {
+        // An EventSource gives up after 503, and reconnects after a stream that ends at once.
+        writeWhole(response.setHeader("connection", "close"), answer);
       } else if (countAsConnection()) {
         await this.#writeStream(response, answer, abort.signal);
       } else {

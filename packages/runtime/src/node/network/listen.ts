@@ -83,6 +83,7 @@ class NodeListener implements Listener {
       limits: options.limits,
       onHttpRequest: (request) => options.onHttpRequest(request),
       hasRoom: (socket) => this.#hasRoom(socket),
+      isAccepting: () => this.#isAccepting,
       suspendHandshake: (socket) => this.#handshakes.suspend(socket),
       report: (socket, reason) => this.#report(socket, reason),
     });

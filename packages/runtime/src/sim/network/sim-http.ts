@@ -68,7 +68,10 @@ export class SimHttpExchange {
       return { ...whole, stream: this.#pulled(stream[Symbol.asyncIterator]()) };
     }
     this.#abort.abort();
-    return method === "HEAD" ? { ...whole, body: "" } : tooManyStreams;
+    if (method === "HEAD") {
+      return { ...whole, body: "" };
+    }
+    return this.#context.listener.isAccepting ? tooManyStreams : whole;
   }
 
   #pulled(source: AsyncIterator<Chunk>): AsyncIterableIterator<Chunk> {
