@@ -12,10 +12,13 @@ import { apiOf, formatReport } from "./api-report.js";
 import { load, ownRoot, recordsFolder } from "./checkout.js";
 import { runFrozenProgram } from "./frozen-program.js";
 import { loadCode } from "./sample-cluster.js";
-import type { Scope } from "./sample-facts.js";
+import { covers, type Scope } from "./sample-facts.js";
 import { saveSample, writeSample } from "./samples.js";
 
 function scopeOf(): Scope {
+  if ("describeBalance" in code.sdk.Admin.prototype) {
+    return "jobs";
+  }
   if ("describeQueue" in code.sdk.Admin.prototype) {
     return "queues";
   }
@@ -59,7 +62,7 @@ if (values["program-only"] === true) {
 const code = await loadCode(root);
 const hasCluster = code.server.serverOptions.some((option) => option.name === "join");
 const scope = scopeOf();
-if (scope === "queues") {
+if (covers(scope, "queues")) {
   await loadAvro();
 }
 const samples = [];

@@ -4,7 +4,16 @@ import type { ClusterClient } from "@millrace/client-core";
 import type { BuildOptions } from "@millrace/protocol";
 import type { Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
-import { DEAD_LETTERS, hasUsers, loginOf, QUEUE, type Scope } from "./sample-facts.js";
+import {
+  covers,
+  DEAD_LETTERS,
+  hasUsers,
+  loginOf,
+  PAUSED_QUEUE,
+  QUEUE,
+  type Scope,
+  TOPIC_WITH_IDS,
+} from "./sample-facts.js";
 
 const NEW_PRODUCER = {
   transactionalId: null,
@@ -15,6 +24,10 @@ const NEW_PRODUCER = {
 };
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
+
+/** Returns an error whose stack names no path of this machine, because a dead letter stores it. */
+const failure = (message: string): Error =>
+  Object.assign(new Error(message), { stack: `Error: ${message}\n    at handler (sample:1:1)` });
 
 async function writeTopics(cluster: SampleCluster, client: Millrace): Promise<void> {
   const admin = client.admin();
@@ -91,7 +104,7 @@ async function writeGroups(cluster: SampleCluster, client: Millrace): Promise<vo
   const running = client.consumer({ group: "workers", topics: "jobs", from: "earliest" }).run(
     (record) => {
       if (!record.text()?.startsWith("fine")) {
-        throw new Error(record.text() ?? "");
+        throw failure(record.text() ?? "");
       }
     },
     {
@@ -131,6 +144,59 @@ async function writeQueues(cluster: SampleCluster, client: Millrace): Promise<vo
   await cluster.clientRuntime.clock.sleep(15_000);
   stop.abort();
   await running;
+}
+
+async function writeSettings(client: Millrace): Promise<void> {
+  const admin = client.admin();
+  // A running balancer could change the replicas that the facts name.
+  await admin.alterConfig("cluster", {
+    set: { "balancer.enable": "false", "log.retention.ms": "30d" },
+  });
+  await admin.alterConfig({ broker: 0 }, { set: { "replica.move.bytes.per.second": "10000000" } });
+  const { partitions } = await admin.describeTopic("shapes");
+  await admin.alterPartitionReassignments(
+    "shapes",
+    partitions.map(({ partition, replicas }) => ({ partition, replicas })),
+  );
+}
+
+async function writeJobs(cluster: SampleCluster, client: Millrace): Promise<void> {
+  const topic = TOPIC_WITH_IDS;
+  const admin = client.admin();
+  const producer = client.producer();
+  const job = (recordId: string) => ({ topic, recordId, value: recordId });
+  await admin.createTopic(topic);
+  await producer.send(job("accepted"));
+  // The broker stores this batch without its duplicate.
+  await producer.send([job("accepted"), job("rejected")]);
+  await producer.send([
+    { ...job("delivered"), delayMs: 100 },
+    { ...job("moved"), delayMs: "1d" },
+    { ...job("cancelled"), delayMs: "1d" },
+  ]);
+  await admin.scheduled.reschedule({ topic, recordId: "moved" }, { delayMs: "2d" });
+  await client.transaction((tx) => tx.cancel({ topic, recordId: "cancelled" }));
+
+  const worker = client.consumer({ group: PAUSED_QUEUE, topics: topic, mode: "queue" });
+  const running = worker.run((record) =>
+    record.recordId === "rejected" ? record.reject(failure("refused")) : undefined,
+  );
+  await cluster.clientRuntime.clock.sleep(15_000);
+  await worker.close();
+  await running;
+  await admin.queues.setRateLimit(PAUSED_QUEUE, { max: 100, perMs: "1m" });
+  await admin.queues.pause(PAUSED_QUEUE);
+  await producer.send(job("held"));
+}
+
+/** Stores schedules whose first runs lie after the simulated minutes in which a test reads them. */
+async function writeSchedules(client: Millrace): Promise<void> {
+  const { schedules } = client.admin();
+  const run = { topic: TOPIC_WITH_IDS, value: "run" };
+  await schedules.upsert({ ...run, id: "digest", cron: "0 8 * * 1", timeZone: "Europe/Berlin" });
+  await schedules.upsert({ ...run, id: "sweep", everyMs: "1d" });
+  await schedules.upsert({ ...run, id: "deleted", everyMs: "1d" });
+  await schedules.delete("deleted");
 }
 
 /** Sends the first batch of a producer to partition 0, and returns its offset. */
@@ -229,8 +295,13 @@ export async function writeContent(cluster: SampleCluster, scope: Scope): Promis
   if (scope !== "topics") {
     await writeGroups(cluster, client);
   }
-  if (scope === "queues") {
+  if (covers(scope, "queues")) {
     await writeQueues(cluster, client);
+  }
+  if (covers(scope, "jobs")) {
+    await writeSettings(client);
+    await writeJobs(cluster, client);
+    await writeSchedules(client);
   }
   if (hasUsers(scope)) {
     await writeTransactions(cluster, client);

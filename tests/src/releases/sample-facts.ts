@@ -5,19 +5,26 @@ import { createHash } from "node:crypto";
 import type { Admin, Millrace } from "millrace";
 import { ADMIN, type SampleCluster } from "./sample-cluster.js";
 
+const SCOPES = ["topics", "groups", "everything", "queues", "jobs"] as const;
+
 /**
  * Each scope includes the earlier ones. `everything` adds transactions and users, and `queues` adds
- * queues, delayed records and schemas.
+ * queues, delayed records and schemas. `jobs` adds record ids, schedules, the control of queues,
+ * cluster settings and pins.
  */
-export type Scope = "topics" | "groups" | "everything" | "queues";
+export type Scope = (typeof SCOPES)[number];
 
-export const hasUsers = (scope: Scope): boolean => scope === "everything" || scope === "queues";
+export const covers = (scope: Scope, part: Scope): boolean =>
+  SCOPES.indexOf(scope) >= SCOPES.indexOf(part);
+export const hasUsers = (scope: Scope): boolean => covers(scope, "everything");
 export const loginOf = (scope: Scope): typeof ADMIN | undefined =>
   hasUsers(scope) ? ADMIN : undefined;
 
 export const GROUPS = ["billing", "workers"] as const;
 export const QUEUE = "packers";
 export const DEAD_LETTERS = "jobs-dead";
+export const PAUSED_QUEUE = "mailers";
+export const TOPIC_WITH_IDS = "emails";
 
 /** Each sample partition ends with a plain record, so a consumer reaches the end offset. */
 async function partitionFacts(
@@ -72,7 +79,7 @@ async function topicFacts(client: Millrace, admin: Admin, name: string) {
 async function groupFacts(cluster: SampleCluster, admin: Admin, scope: Scope) {
   const core = cluster.protocolClient(loginOf(scope));
   const groups: Record<string, unknown> = {};
-  for (const groupId of scope === "queues" ? [...GROUPS, QUEUE] : GROUPS) {
+  for (const groupId of covers(scope, "queues") ? [...GROUPS, QUEUE] : GROUPS) {
     const offsets = await admin.listGroupOffsets(groupId);
     // The retry state is the `progress` of an offset, which only members ask for.
     const found = await core.request("any", "findCoordinator", { groupIds: [groupId] });
@@ -93,6 +100,42 @@ async function groupFacts(cluster: SampleCluster, admin: Admin, scope: Scope) {
   }
   await core.close();
   return groups;
+}
+
+async function jobFacts(admin: Admin) {
+  const jobs: Record<string, string> = {};
+  for (const recordId of ["accepted", "rejected", "delivered", "held", "moved", "cancelled"]) {
+    const name = { topic: TOPIC_WITH_IDS, recordId };
+    const { state } = await admin.queues.job(PAUSED_QUEUE, name);
+    const offset = (await admin.findRecord(name))?.offset ?? "none";
+    const dueTime = (await admin.scheduled.get(name))?.deliverAt ?? "none";
+    jobs[recordId] = `${state}, offset ${offset}, due time ${dueTime}`;
+  }
+  const { paused, rateLimit } = await admin.queues.settings(PAUSED_QUEUE);
+  const schedules = (await admin.schedules.list()).map(
+    ({ cron, everyMs, id, nextAt, timeZone, topic }) =>
+      `${id} to ${topic}, ${everyMs ?? `${cron} in ${timeZone}`}, next at ${nextAt}`,
+  );
+  return {
+    jobs,
+    queueSettings: { paused, max: rateLimit?.max, perMs: rateLimit?.perMs },
+    schedules: schedules.sort(),
+  };
+}
+
+async function settingFacts(admin: Admin) {
+  const { entries } = await admin.describeConfig({ broker: 0 });
+  const { mode, pinned } = await admin.describeBalance();
+  return {
+    settings: entries
+      .filter(({ source }) => source === "cluster" || source === "node")
+      .map(({ key, source, value }) => `${source} ${key}=${value}`)
+      .sort(),
+    balancer: {
+      mode,
+      pinned: pinned.map(({ partitions, topic }) => `${topic} ${partitions.join()}`),
+    },
+  };
 }
 
 export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<object> {
@@ -131,13 +174,16 @@ export async function readFacts(cluster: SampleCluster, scope: Scope): Promise<o
       expiresAtMs,
     ]);
   }
-  if (scope === "queues") {
+  if (covers(scope, "queues")) {
     const { records } = await admin.scheduled.list();
     facts["delayedRecords"] = records.map(
       ({ deliverAt, topic, value }) => `${topic} at ${deliverAt}: ${Buffer.from(value ?? [])}`,
     );
     const { id, schema, version } = await client.schemas.get("parcels-value");
     facts["schema"] = { id, schema, version };
+  }
+  if (covers(scope, "jobs")) {
+    Object.assign(facts, await jobFacts(admin), await settingFacts(admin));
   }
   await client.close();
   return facts;
