@@ -23,6 +23,7 @@ const introduction = (name) => `# Reference: \`${name}\`
 
 The [SDK](sdk.md), [streams](sdk-streams.md) and the [test broker](sdk-testing.md) each have a page with all their classes, methods, options and functions.
 In a clone, \`npm run docs:api\` adds the types of results, in \`docs/api\`. [Errors](errors.md) lists the error codes.
+Guides describe the entries for [Avro and Protobuf](../guides/schema-registry.md#avro-and-protobuf), [OpenTelemetry](../guides/tracing.md) and [NestJS](../guides/frameworks.md).
 `;
 
 /**
@@ -43,15 +44,23 @@ function summaryOf(comment) {
 }
 
 /**
+ * @param {import("typedoc").ParameterReflection} parameter
+ * @returns {string} its name; a destructured one is named by the last word of its type
+ */
+function parameterText({ defaultValue, flags, name, type }) {
+  const lastWord = type?.name?.match(/[A-Z][a-z]+$/)?.[0].toLowerCase() ?? "options";
+  const text = name === "__namedParameters" ? lastWord : name;
+  return flags.isOptional || defaultValue !== undefined ? `${text}?` : text;
+}
+
+/**
  * @param {Declaration} member
  * @returns {string[]} one table row for a property, or one for each overload of a method
  */
 function rowsOf(member) {
   if (member.signatures !== undefined) {
     return member.signatures.map(({ comment, parameters = [] }) => {
-      const names = parameters.map(({ defaultValue, flags, name }) =>
-        flags.isOptional || defaultValue !== undefined ? `${name}?` : name,
-      );
+      const names = parameters.map(parameterText);
       // An overload without a comment shares that of another.
       const summary = [comment, ...member.signatures.map((each) => each.comment)].map(summaryOf);
       return `| \`${member.name}(${names.join(", ")})\` | ${cell(summary.find(Boolean) ?? "")} |`;
