@@ -1,9 +1,10 @@
 // Incremental fetch sessions (KIP-227): the broker remembers which partitions a reader wants and
-// what it was told last, so that requests and answers carry only what changed. Pure: decides what a
+// what it was told last, so that requests and answers carry only what changed. It decides what a
 // request means for its session; reading and waiting are the fetch handler's.
 
 import type { RequestOf, ResponseOf, WireErrorName } from "@millrace/protocol";
 import { PartitionMap, type PartitionName } from "../util/partition-map.js";
+import { IdlePartitions } from "./idle-partitions.js";
 
 export type FetchRequest = RequestOf<"fetch">;
 export type FetchPartition = FetchRequest["partitions"][number];
@@ -33,6 +34,7 @@ export class FetchSession {
   lastUsedMs: number;
   /** Ends the wait of the fetch that is parked in this session; a newer one supersedes it. */
   supersede: (() => void) | undefined;
+  readonly idle: IdlePartitions = new IdlePartitions(() => this.supersede?.());
   /**
    * The partitions in reading order: one that returned records moves to the end, so that none
    * starves.
@@ -60,6 +62,7 @@ export class FetchSession {
       if (known === undefined) {
         this.#add(entry);
       } else {
+        this.idle.delete(known.request);
         known.request = entry;
       }
     }
@@ -76,12 +79,19 @@ export class FetchSession {
     if (known !== undefined) {
       this.#partitions.delete(known);
       this.#byName.delete(name);
+      this.idle.delete(known.request);
     }
   }
 
   /** All partitions of the session, in reading order. */
   wanted(): FetchPartition[] {
     return [...this.#partitions].map((entry) => entry.request);
+  }
+
+  /** Returns the marks that the reader has, if they say that it has read everything. */
+  marksAtEnd(entry: FetchPartition): Readonly<Omit<SessionPartition, "request">> | undefined {
+    const known = this.#byName.get(entry);
+    return known?.highWatermark === entry.fetchOffset ? known : undefined;
   }
 
   /** The part of a response that is news: records, an error, or moved marks. */
@@ -227,6 +237,7 @@ export class FetchSessions {
   #end(session: FetchSession | undefined): void {
     if (session !== undefined) {
       this.#sessions.delete(session.id);
+      session.idle.clear();
       session.supersede?.();
     }
   }

@@ -19,26 +19,29 @@ export class FetchSession {
   #sessionId = 0;
   /** 0: the next request asks for a new session and names everything. */
   #epoch = 0;
-  #known = new Map<string, FetchPartition>();
+  readonly #known = new Map<string, FetchPartition>();
 
   /** The next request, for exactly the partitions of `wanted` (by their keys). */
   plan(wanted: ReadonlyMap<string, FetchPartition>): SessionRequest {
-    const isFull = this.#epoch === 0;
     const partitions: FetchPartition[] = [];
     const forgotten: ForgottenPartition[] = [];
+    if (this.#epoch === 0) {
+      this.#known.clear();
+    }
     for (const [key, partition] of wanted) {
-      if (isFull || !isSame(this.#known.get(key), partition)) {
+      if (!isSame(this.#known.get(key), partition)) {
         partitions.push(partition);
+        this.#known.set(key, partition);
       }
     }
-    if (!isFull) {
+    if (this.#known.size > wanted.size) {
       for (const [key, { topicId, partition }] of this.#known) {
         if (!wanted.has(key)) {
           forgotten.push({ topicId, partition });
+          this.#known.delete(key);
         }
       }
     }
-    this.#known = new Map(wanted);
     return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, partitions, forgotten };
   }
 

@@ -119,7 +119,9 @@ export function longPoll<Slice extends LogSlice>(
         steps ??= call.caller.steps();
         return steps.next();
       };
-      const { isolation, read, wanted } = poll;
+      const { isolation, read, session } = poll;
+      const nowMs = broker.runtime.clock.monotonicMs();
+      const wanted = session?.idle.skipIn(poll.wanted, nowMs) ?? poll.wanted;
       const { access } = call;
       const { responses } = call.caller;
       const options = { wanted, maxBytes, access, isolation, read, responses };
@@ -148,9 +150,36 @@ interface Wait {
   readonly session: FetchSession | undefined;
 }
 
+/** Notes the session's partitions that have no news for the reader, and returns the others. */
+function withoutIdle(broker: Services, call: Call, wait: Wait): readonly FetchPartition[] {
+  const { isolation, minBytes, session, wanted } = wait;
+  if (session === undefined || minBytes > 1) {
+    // A wait for several bytes counts them in all partitions.
+    session?.idle.clear();
+    return wanted;
+  }
+  session.idle.readWith(isolation);
+  const others: FetchPartition[] = [];
+  for (const entry of session.idle.skipIn(wanted, broker.runtime.clock.monotonicMs())) {
+    const marks = session.marksAtEnd(entry);
+    const target = marks && resolveTarget(broker, entry, call.access);
+    if (
+      target?.ok === true &&
+      target.partition.highWatermark === marks?.highWatermark &&
+      target.partition.logStartOffset === marks.logStartOffset
+    ) {
+      session.idle.add(entry, target.partition);
+    } else {
+      others.push(entry);
+    }
+  }
+  return others;
+}
+
 /** Waits unless there is enough already, or something to say that cannot wait: an error. */
 function waitForData(broker: Services, call: Call, wait: Wait): Promise<void> | undefined {
-  const { isolation, wanted, session } = wait;
+  const { isolation, session } = wait;
+  const wanted = withoutIdle(broker, call, wait);
   const watched: WatchedPartition[] = [];
   let available = 0;
   for (const entry of wanted) {
