@@ -3,6 +3,7 @@
 
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 /** A larger `Content-Length` is not trusted before its bytes have arrived. */
 const PREALLOCATED_BYTES_MAX = 64 * 1024 * 1024;
@@ -60,6 +61,8 @@ async function readBody(response: IncomingMessage): Promise<Uint8Array> {
       bytes = larger;
     }
     length += chunk.copy(bytes, length);
+    // Otherwise each download takes 2 MiB in every turn, and a client's request needs several turns.
+    await nextTurn();
   }
   return new Uint8Array(bytes.buffer, 0, length);
 }
