@@ -50,8 +50,9 @@ export function readStoredBatches(
     const chunks = isWhole ? slice.chunks : withRecords(slice.chunks, dropped);
     if (chunks.length > 0 || slice.sizeBytes === 0) {
       return {
-        ...slice,
         chunks,
+        nextOffset: slice.nextOffset,
+        release: slice.release,
         sizeBytes: isWhole ? slice.sizeBytes : sizeOf(chunks),
         aborted: aborted ? abortedIn(chunks, aborted) : [],
         isEmptyTail: false,

@@ -97,13 +97,13 @@ export class KafkaConnection extends BaseConnection {
     }
     this.outstanding.hold(message.length);
     this.#waiting.push({
-      ...admitted,
       message,
       countedBytes: message.length,
       releaseRequest: undefined,
       atMs,
       answer: undefined,
       release: undefined,
+      ...admitted,
     });
     // This request would wait behind a long poll, so it ends the poll.
     for (const interrupt of [...this.waits]) {

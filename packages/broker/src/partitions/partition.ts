@@ -406,7 +406,7 @@ export class Partition {
     }
     // A producer with acks=0 may disconnect and still have its records written.
     const isUnwanted = (): boolean => sender.isGone && acks !== 0;
-    const limits = { ...this.#limits(request), visit: schemas?.visit };
+    const limits = { visit: schemas?.visit, ...this.#limits(request) };
     const { client } = sender;
     try {
       let header = validateProducedBatch(batch, 0, limits);
@@ -596,7 +596,9 @@ export class Partition {
    */
   read({
     isolation,
-    ...range
+    maxBytes,
+    minOneBatch,
+    offset,
   }: {
     readonly offset: number;
     readonly maxBytes: number;
@@ -605,7 +607,8 @@ export class Partition {
   }): LogSlice | Promise<LogSlice> {
     const view =
       isolation === COMMITTED ? "committed" : isolation === STORED ? "batches" : "records";
-    return this.wholeLog.read({ ...range, view, endOffset: this.readableEnd(isolation) });
+    const endOffset = this.readableEnd(isolation);
+    return this.wholeLog.read({ offset, maxBytes, minOneBatch, view, endOffset });
   }
 
   #publish(changes: DiagnosticsChannel): void {

@@ -76,7 +76,12 @@ function endsInLiterals(bytes: Uint8Array, { from, to }: Block, { maxBlockBytes 
     }
     at += 2;
     let length = token & NIBBLE_MAX;
-    for (let more = length === NIBBLE_MAX ? 255 : 0; more === 255; length += more) {
+    // Long matches are common and irregular, so one further byte of length takes no branch.
+    const lengthBytes = (length + 1) >> 4;
+    const extra = (bytes[at] as number) & -lengthBytes;
+    at += lengthBytes;
+    length += extra;
+    for (let more = extra; more === 255; length += more) {
       more = bytes[at++] as number;
     }
     room -= MATCH_BYTES_MIN + length;

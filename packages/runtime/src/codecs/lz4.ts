@@ -177,8 +177,8 @@ export function* readFrame(bytes: Uint8Array, at: number): Steps<Frame> {
   }
   const end = position + 4;
   return (flags & CONTENT_CHECKSUM) === 0
-    ? { ...header, blocks, contentChecksum: undefined, end }
-    : { ...header, blocks, contentChecksum: readWord(bytes, end), end: end + 4 };
+    ? { blocks, contentChecksum: undefined, end, ...header }
+    : { blocks, contentChecksum: readWord(bytes, end), end: end + 4, ...header };
 }
 
 function findBlock(bytes: Uint8Array, at: number, { flags, maxBlockBytes }: FrameHeader): Block {

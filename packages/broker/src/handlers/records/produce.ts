@@ -93,7 +93,8 @@ class Pending implements FlushWaiter {
   }
 }
 
-export interface ProduceCall extends Call {
+export interface ProduceCall
+  extends Pick<Call, "access" | "caller" | "holdUntil" | "records" | "releaseRecords"> {
   /** Returns a promise when a batch shall wait for its partition's log instead of being refused. */
   readonly logReady?: (target: Target) => Promise<unknown> | undefined;
   /** Default: as the request asks. */
@@ -136,7 +137,7 @@ function areAppended(started: readonly Started[]): started is readonly (Pending 
 function answerFor(
   broker: Services,
   started: readonly (Pending | Produced)[],
-  { request, call }: { readonly request: RequestOf<"produce">; readonly call: Call },
+  { request, call }: { readonly request: RequestOf<"produce">; readonly call: ProduceCall },
 ): MaybeAnswer {
   if (request.acks === 0) {
     call.holdUntil(new Promise<void>((resolve) => whenDecided(started, resolve)));
@@ -329,7 +330,7 @@ function appended(
 function answerWhenDurable(
   broker: Services,
   started: readonly (Pending | Produced)[],
-  { timeoutMs, call }: { readonly timeoutMs: number; readonly call: Call },
+  { timeoutMs, call }: { readonly timeoutMs: number; readonly call: ProduceCall },
 ): Promise<Answer<"produce">> {
   return new Promise((resolve) => {
     let releaseRequest = (): void => {};

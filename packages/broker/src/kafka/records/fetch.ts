@@ -99,7 +99,9 @@ async function read(
   const emptyTails = new Map<string, Sent>();
   for (;;) {
     const poll = {
-      ...bounds,
+      isolation: bounds.isolation,
+      minBytes: bounds.minBytes,
+      maxBytes: bounds.maxBytes,
       maxWaitMs: Math.max(0, Math.min(bounds.maxWaitMs, endMs - clock.monotonicMs())),
       wanted: [...wanted.values()],
       session: undefined,
@@ -189,12 +191,12 @@ export const fetch: KafkaOperation<"fetch", Services> = {
     const answers = await read(broker, { wanted, bounds }, call);
     return {
       responses: topics.map(({ named, topicId, unknownCode, partitions }) => ({
-        ...named,
         partitions: partitions.map(
           (partition) =>
             (topicId && answers.get(keyOf({ topicId, partition }))) ??
             unknown(partition, unknownCode),
         ),
+        ...named,
       })),
     };
   },

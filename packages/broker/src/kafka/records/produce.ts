@@ -122,7 +122,10 @@ function append(
     return produced.errorCode === 0 ? produced : asKafkaRefuses(broker, produced, { target, call });
   };
   const answer = appendBatches(broker, body, {
-    ...call,
+    access: call.access,
+    caller: call.caller,
+    holdUntil: (work) => call.holdUntil(work),
+    releaseRecords: undefined,
     records,
     deduplication: "placed at random",
     logReady: () => logReady(broker, target),
@@ -184,7 +187,7 @@ export const produce: KafkaOperation<"produce", Services> = {
       for (const { index, produced } of partitions) {
         partitionResponses.push({ index, ...answerOf(topic, await produced, leaders) });
       }
-      responses.push({ ...topic, partitionResponses });
+      responses.push({ partitionResponses, ...topic });
     }
     if (request.acks !== 0) {
       const addresses = leaders?.size ? brokerAddresses(broker, call) : undefined;
