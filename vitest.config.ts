@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { globSync } from "tinyglobby";
-import { defineConfig, mergeConfig, type TestUserConfig, type ViteUserConfig } from "vitest/config";
+import { defineConfig, mergeConfig, type ViteUserConfig } from "vitest/config";
 
 const source = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 const packages = [
@@ -64,16 +64,16 @@ const needsOwnProcess = [
 /** These tests break real sockets on purpose, and some depend on the state of the event loop. */
 const platformTests = /^packages\/runtime\/src\/(node|browser)\//;
 
-const quickTests = globSync(allTests, { cwd: source("."), ignore: faultRuns });
-const isolated = quickTests.filter((path) => {
-  const text = readFileSync(source(path), "utf8");
-  return platformTests.test(path) || needsOwnProcess.some((pattern) => pattern.test(text));
-});
+const textOf = (path: string): string => readFileSync(source(path), "utf8");
 
-/**
- * Unit tests run against the sources, so that a package can be tested without building the others.
- * Tests that start processes use the built output; `npm test` builds first.
- */
+const isIsolated = (path: string): boolean =>
+  platformTests.test(path) || needsOwnProcess.some((pattern) => pattern.test(textOf(path)));
+
+/** The tests across packages import the build, unless they name a package's source file. */
+const importsBuild = (path: string): boolean =>
+  path.startsWith("tests/") && !/\.\.\/packages\/[\w-]+\/src\//.test(textOf(path));
+
+/** A package's tests run against the sources, so that it can be tested without a build. */
 export const common = {
   resolve: {
     alias: [
@@ -105,23 +105,45 @@ export const common = {
   },
 } satisfies ViteUserConfig;
 
-const project = (test: TestUserConfig): ViteUserConfig => mergeConfig(common, { test });
+/** Node loads the build itself, which is faster than vitest's modules and is what users get. */
+const built = {
+  test: { server: { deps: { external: [/\/(packages|apps)\/[\w-]+\/dist\//] } }, ...common.test },
+} satisfies ViteUserConfig;
+
+interface Group {
+  readonly name: string;
+  readonly include: string[];
+  readonly exclude?: string[];
+  readonly isolate: boolean;
+}
+
+/** Splits a group of test files into a project on the sources and one on the build. */
+function projects({ name, include, exclude = [], isolate }: Group): ViteUserConfig[] {
+  const onBuild = globSync(include, { cwd: source("."), ignore: exclude }).filter(importsBuild);
+  return [
+    mergeConfig(common, { test: { name, include, exclude: [...exclude, ...onBuild], isolate } }),
+    mergeConfig(built, { test: { name: `${name}-built`, include: onBuild, isolate } }),
+  ];
+}
+
+const isolated = globSync(allTests, { cwd: source("."), ignore: faultRuns }).filter(isIsolated);
 
 export default defineConfig({
   test: {
-    maxWorkers: 2,
+    // Many tests wait for timers, syncs and child processes, so three workers fit two cores.
+    maxWorkers: 3,
     // A green run prints only its totals. `--reporter=default` lists every file.
     reporters: ["minimal"],
     silent: "passed-only",
     projects: [
-      project({
+      ...projects({
         name: "shared",
         include: allTests,
         exclude: [...isolated, ...faultRuns],
         isolate: false,
       }),
-      project({ name: "isolated", include: isolated }),
-      project({ name: "system", include: faultRuns }),
+      ...projects({ name: "isolated", include: isolated, isolate: true }),
+      ...projects({ name: "system", include: faultRuns, isolate: true }),
     ],
   },
 });

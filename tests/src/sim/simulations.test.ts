@@ -23,12 +23,14 @@ const replay = ({ name }: Suite, seed: number): string =>
 
 describe.each([...suites])("the suite $name", (suite) => {
   const { seeds, bug } = shares[suite.name] ?? { seeds: 5 };
+  const results = new Map<number, Awaited<ReturnType<Suite["run"]>>>();
 
   it(`keeps every promise through ${seeds} seeds`, { timeout: 300_000 }, async () => {
     const seen = new Set<string>();
     let counted = 0;
     for (let seed = 1; seed <= seeds; seed++) {
       const result = await suite.run({ seed });
+      results.set(seed, result);
       expect(result.problem, replay(suite, seed)).toBeUndefined();
       counted += result.counts ? 1 : 0;
       for (const kind of result.faults.keys()) {
@@ -45,7 +47,7 @@ describe.each([...suites])("the suite $name", (suite) => {
 
   it("gives the same run, to the event, for the same seed", async () => {
     const seed = Math.min(3, seeds);
-    const first = await suite.run({ seed });
+    const first = results.get(seed) ?? (await suite.run({ seed }));
     const second = await suite.run({ seed });
     expect([second.traceHash, second.eventCount]).toEqual([first.traceHash, first.eventCount]);
   });
