@@ -39,6 +39,8 @@ export class HttpExchanges {
   #connectionCount = 0;
   /** The responses that are due soon, unlike those of streams and long polls. */
   readonly #due = new Set<ServerResponse>();
+  /** The unanswered requests that arrived behind another one on their socket. */
+  readonly #pipelines = new WeakMap<Socket, Set<AbortController>>();
   readonly #securities = new WeakMap<Socket, ConnectionSecurity | undefined>();
 
   constructor(options: HttpExchangesOptions) {
@@ -65,6 +67,7 @@ export class HttpExchanges {
     const { socket } = request;
     const abort = new AbortController();
     response.once("close", () => response.writableFinished || abort.abort());
+    const pipeline = response.socket === null ? this.#pipelineOf(socket).add(abort) : undefined;
     // A client that leaves in the middle of its request needs no response.
     request.on("error", () => {});
     // A socket that is in use is the last to be displaced.
@@ -109,6 +112,7 @@ export class HttpExchanges {
         writeWhole(response, failureResponse(error));
       }
     } finally {
+      pipeline?.delete(abort);
       this.#due.delete(response);
       if (resumeHandshake !== undefined) {
         this.#connectionCount--;
@@ -147,6 +151,22 @@ export class HttpExchanges {
       isHandled = true;
       this.#bodyBytes -= heldBytes;
     }
+  }
+
+  /** Node emits no "close" for a response that waits its turn, so the socket's end aborts it. */
+  #pipelineOf(socket: Socket): Set<AbortController> {
+    const known = this.#pipelines.get(socket);
+    if (known !== undefined) {
+      return known;
+    }
+    const pipeline = new Set<AbortController>();
+    this.#pipelines.set(socket, pipeline);
+    socket.once("close", () => {
+      for (const abort of pipeline) {
+        abort.abort();
+      }
+    });
+    return pipeline;
   }
 
   /** Reading a certificate is too slow to repeat for each request of a connection. */
@@ -191,9 +211,11 @@ export class HttpExchanges {
       const done = (): void => {
         clearTimeout(timer);
         response.off(event, done).off("close", done);
+        signal.removeEventListener("abort", done);
         resolve();
       };
       response.once(event, done).once("close", done);
+      signal.addEventListener("abort", done);
     });
   }
 }

@@ -134,6 +134,30 @@ describe("a listener and a hostile client", () => {
     },
   );
 
+  it("ends the pipelined streams of a client that leaves", async () => {
+    const { listener } = await listen(
+      {},
+      {
+        onHttpRequest: ({ path, signal }) => {
+          const aborted = new Promise<void>((resolve) =>
+            signal?.addEventListener("abort", () => resolve()),
+          );
+          async function* stream(): AsyncGenerator<string> {
+            // A large chunk makes the response wait for the client to read.
+            yield "x".repeat(path === "/large" ? 100_000 : 1);
+            await aborted;
+          }
+          return { status: 200, body: "", stream: stream() };
+        },
+      },
+    );
+    const requests = ["/", "/", "/large"].map((path) => `GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`);
+    const client = rawClient(listener, requests.join(""));
+    await until(nodeClock, () => listener.connectionCount === 3, "the streams");
+    client.socket.destroy();
+    await expect.poll(() => listener.connectionCount, { timeout: 5_000 }).toBe(0);
+  });
+
   it("accepts the sub-protocol among others, and chooses it", async () => {
     const { listener } = await listen();
     const webSocket = new WebSocket(`ws://127.0.0.1:${listener.port}`, ["mqtt", "millrace.v1"]);
