@@ -34,6 +34,10 @@ const values = commandOptions("chaos", about, {
     of: Object.keys(controls),
     help: "breaks a promise on purpose, and fails when nobody notices",
   },
+  "all-features": {
+    kind: "flag",
+    help: "adds transactions, a queue, delays, a schedule, record ids, tiering, backups and moves",
+  },
   keep: { kind: "flag", help: "leaves the data of rounds in which all was well, too" },
 });
 const STORM_MS_MAX = 60_000;
@@ -49,6 +53,7 @@ const brokenRound = (error: unknown): RoundResult => ({
   acknowledged: 0,
   read: 0,
   faults: new Map(),
+  features: new Map(),
   anomalies: [],
   problems: [error instanceof Error ? (error.stack ?? error.message) : String(error)],
 });
@@ -76,6 +81,7 @@ async function main(directory: string): Promise<number> {
     const result = await runRound({
       plan,
       topicSettings: control ?? noControl,
+      hasAllFeatures: values["all-features"],
       network,
       shim,
       directory: folder,

@@ -15,6 +15,7 @@ const rows: Readonly<Record<string, readonly AnomalyKind[]>> = {
 export class Report {
   readonly #startedAtMs = performance.now();
   readonly #faults = new Map<string, number>();
+  readonly #features = new Map<string, number>();
   readonly #anomalies = new Map<string, number>();
   #rounds = 0;
   #acknowledged = 0;
@@ -35,13 +36,23 @@ export class Report {
   }
 
   /** @returns what is wrong with the round, in words */
-  add({ acknowledged, anomalies, faults, problems, read }: RoundResult): readonly string[] {
+  add({
+    acknowledged,
+    anomalies,
+    faults,
+    features,
+    problems,
+    read,
+  }: RoundResult): readonly string[] {
     this.#rounds++;
     this.#acknowledged += acknowledged;
     this.#read += read;
     this.#problems += problems.length;
     for (const [kind, count] of faults) {
       raise(this.#faults, kind, count);
+    }
+    for (const [name, count] of features) {
+      raise(this.#features, name, count);
     }
     for (const { kind } of anomalies) {
       raise(this.#anomalies, kind, 1);
@@ -52,6 +63,7 @@ export class Report {
   text(): string {
     const lines: [string, number][] = [
       ...[...this.#faults].sort(([one], [other]) => one.localeCompare(other)),
+      ...this.#features,
       ["records acknowledged", this.#acknowledged],
       ["records read", this.#read],
       ...Object.entries(rows).map(([name, kinds]): [string, number] => [

@@ -11,6 +11,7 @@ import { Prng } from "@millrace/simulation";
 import { type Anomaly, findAnomalies } from "../cluster/anomalies.js";
 import { History } from "../cluster/history.js";
 import { TrimmedTopic } from "../cluster/trimmed-topic.js";
+import { createStore } from "../feature-load/object-store.js";
 import { ClusterProcesses } from "../process/cluster-processes.js";
 import { describeSchedule, type Fault } from "../sim/cluster/faults.js";
 import { ReaderWitness } from "../sim/cluster/witness.js";
@@ -19,6 +20,7 @@ import { Clients } from "./clients.js";
 import { type Control, noControl } from "./controls.js";
 import { Disk } from "./disk.js";
 import { type ChaosKind, commit, isExclusive } from "./faults.js";
+import { Features } from "./features.js";
 import { Machines } from "./machines.js";
 import type { MachineNetwork } from "./network.js";
 import type { Plan } from "./plan.js";
@@ -29,6 +31,7 @@ import { WallClock } from "./wall-clock.js";
 export interface RoundOptions {
   readonly plan: Plan;
   readonly topicSettings: Omit<Control, "kinds">;
+  readonly hasAllFeatures: boolean;
   /** A folder that it makes. */
   readonly directory: string;
   readonly network: MachineNetwork;
@@ -42,12 +45,15 @@ export interface RoundResult {
   readonly read: number;
   /** How often each kind of fault was done. */
   readonly faults: ReadonlyMap<ChaosKind, number>;
+  /** The figures of `--all-features`. */
+  readonly features: ReadonlyMap<string, number>;
   readonly anomalies: readonly Anomaly[];
   /** What else is wrong, in words. */
   readonly problems: readonly string[];
 }
 
 const groupId = "billing";
+const STORE = "store";
 const MEMBERS = 2;
 const MEMBER_LIVES_MS = 8_000;
 /** To begin, and to heal, a round may take this long: also on a busy machine, and it ends by itself. */
@@ -84,6 +90,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
         ...hardware[index]?.clock.environment(),
       }),
     })),
+    arguments: options.hasAllFeatures ? createStore(join(directory, STORE)) : [],
     logDirectory: directory,
     // While two others are away none can start.
     startTimeoutMs: PATIENCE_MS,
@@ -106,6 +113,7 @@ class Round {
   readonly #machines: Machines;
   readonly #clients: Clients;
   readonly #admin: Admin;
+  readonly #features: Features | undefined;
   readonly #bootstrap: readonly string[];
   readonly #random: Prng;
   readonly #faults = new Map<ChaosKind, number>();
@@ -124,20 +132,26 @@ class Round {
     this.#random = Prng.fromSeed(seed).fork("members");
     this.#clients = new Clients(options.directory, { bootstrap, partitions, seed });
     this.#admin = new Admin({ runtime: quietRuntime(), bootstrap, timeoutMs: PATIENCE_MS });
+    this.#features = options.hasAllFeatures
+      ? new Features(bootstrap, join(options.directory, STORE), this.#admin)
+      : undefined;
   }
 
   async run(): Promise<RoundResult> {
     await this.#begin();
     await this.#storm();
     const history = await this.#calm();
+    await this.#checkFeatures();
     const anomalies = findAnomalies(history.events);
     const { acknowledged, read } = history;
     const problems = [...this.#machines.problems, ...this.#problems];
-    return { acknowledged, read, faults: this.#faults, anomalies, problems };
+    const features = this.#features?.counts ?? new Map<string, number>();
+    return { acknowledged, read, faults: this.#faults, features, anomalies, problems };
   }
 
   async end(): Promise<void> {
     this.#clients.killAll();
+    await this.#features?.close();
     await this.#trimmed?.stop();
     await this.#machines.killAll();
     await this.#admin.close();
@@ -163,6 +177,7 @@ class Round {
         replicationFactor: topicSettings.replicationFactor,
       });
     }
+    await this.#features?.start();
     this.#clients.start("producer", "a");
     this.#clients.start("producer", "b");
     this.#clients.start("follower", "follower");
@@ -237,6 +252,9 @@ class Round {
     await this.#options.network.calm();
     await this.#within("all brokers run", this.#machines.settle());
     await this.#within("every record is answered", this.#finish("producer"));
+    if (this.#features !== undefined) {
+      await this.#within("every feature's request is answered", this.#features.stop());
+    }
     const ends = await this.#ends();
     await this.#within("the follower has everything", this.#finish("follower", ends));
     await this.#within("the group has everything", this.#groupAt(ends));
@@ -258,6 +276,17 @@ class Round {
     complete(clients.names("member"));
     this.#say(`healed after ${((performance.now() - healedAtMs) / 1_000).toFixed(1)} s`);
     return history;
+  }
+
+  async #checkFeatures(): Promise<void> {
+    if (this.#features === undefined) {
+      return;
+    }
+    // A broker whose clock is hours behind rightly holds its delayed records back.
+    for (const node of this.#machines.numbers) {
+      this.#machines.clock(node).correct();
+    }
+    await this.#within("every feature keeps its promise", this.#features.check());
   }
 
   async #checkTrimmed(): Promise<void> {

@@ -19,6 +19,10 @@ export class WallClock {
     return { LD_PRELOAD: this.#library, POWER_CUT_CLOCK: this.#path };
   }
 
+  correct(): void {
+    this.jump(-this.#errorMs);
+  }
+
   /** At once, for all processes. */
   jump(byMs: number): void {
     this.#errorMs += Math.round(byMs);

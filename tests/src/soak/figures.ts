@@ -17,6 +17,7 @@ export const figures = {
   "resident memory (MB)": 32,
   "open files": 10,
   "disk (MB)": 64,
+  "object store (MB)": 64,
   "group lag (records)": 50_000,
   "clients' heap and buffers (MB)": 8,
   "loop delay p99.9 (ms)": undefined,
@@ -33,12 +34,14 @@ const RESOLUTION_MS = 10;
 export class Gauges {
   readonly #broker: BrokerProcess;
   readonly #directory: string;
+  readonly #store: string;
   readonly #inspector: Inspector;
   readonly #self = new Session();
 
-  constructor(broker: BrokerProcess, directory: string) {
+  constructor(broker: BrokerProcess, directory: string, store: string) {
     this.#broker = broker;
     this.#directory = directory;
+    this.#store = store;
     this.#inspector = new Inspector(broker.log);
     this.#self.connect();
   }
@@ -64,6 +67,7 @@ export class Gauges {
       "resident memory (MB)": metric("process_resident_memory_bytes") / MEGABYTE,
       "open files": metric("process_open_fds"),
       "disk (MB)": bytesIn(this.#directory) / MEGABYTE,
+      "object store (MB)": bytesIn(this.#store) / MEGABYTE,
       "group lag (records)": metric(
         `millrace_group_lag_records{group="${groupId}",topic="events"}`,
       ),

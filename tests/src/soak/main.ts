@@ -1,16 +1,18 @@
 // npm run verify -- soak
 //
 // A broker at half of what it can do here, with small topics whose segments are deleted all the time, while clients, topics, transactions
-// and members come and go. Exit code 1 when the broker's memory, its open files or its disk use grow, when the group falls behind, or when a visit
-// fails.
+// and members come and go, and every feature has a light client. Exit code 1 when the broker's memory, its open files, its disk use or its
+// object store grow, when the group falls behind, or when a visit fails.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { Millrace } from "millrace";
 import { commandOptions } from "../command/options.js";
 import { scratchFolder } from "../command/scratch.js";
+import { createStore } from "../feature-load/object-store.js";
 import { BrokerProcess } from "../process/broker-process.js";
 import { withInspector } from "../process/inspector.js";
+import { startFeatures } from "./features.js";
 import { type FigureName, figures, Gauges, type Readings } from "./figures.js";
 import { accounts, events, Load } from "./load.js";
 import { grows, type Point, trendOf } from "./trend.js";
@@ -81,17 +83,30 @@ async function watch(
 }
 
 const directory = scratchFolder("soak");
+const store = scratchFolder("soak-store");
+const setArguments = Object.entries(settings).flatMap(([key, value]) => [
+  "--set",
+  `${key}=${value}`,
+]);
 const broker = await BrokerProcess.start({
   dataDirectory: directory,
-  arguments: Object.entries(settings).flatMap(([key, value]) => ["--set", `${key}=${value}`]),
+  arguments: [...setArguments, ...createStore(store)],
   environment: withInspector,
 });
 const client = new Millrace({ bootstrap: broker.url, logger: silentLogger });
+const sourceBroker = await BrokerProcess.start({
+  dataDirectory: scratchFolder("soak-source"),
+  arguments: setArguments,
+});
+const source = {
+  url: sourceBroker.url,
+  client: new Millrace({ bootstrap: sourceBroker.url, logger: silentLogger }),
+};
 try {
   for (const { name, ...topic } of [events, accounts]) {
     await client.admin().createTopic(name, topic);
   }
-  const gauges = new Gauges(broker, directory);
+  const gauges = new Gauges(broker, directory, store);
   const load = new Load(client);
   load.goOnAt(values.rate);
   // With a given rate, this time only lets the group settle.
@@ -99,7 +114,7 @@ try {
   const rate = values.rate ?? limit / 2;
   load.goOnAt(rate);
   say(`the soak runs at ${Math.round(rate)} records/s`);
-  const visitors = new Visitors(client, broker.url);
+  const visitors = new Visitors(client, broker.url, await startFeatures({ client, store, source }));
   await visitors.start();
   await gauges.start();
   const [before, startedAtMs] = [load.read, performance.now()];
@@ -140,5 +155,6 @@ try {
   process.exitCode = isSound ? 0 : 1;
 } finally {
   await client.close({ timeoutMs: 0 });
-  await broker.kill();
+  await source.client.close({ timeoutMs: 0 });
+  await Promise.all([broker.kill(), sourceBroker.kill()]);
 }

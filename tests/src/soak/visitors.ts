@@ -1,6 +1,6 @@
 // What comes and goes beside the steady load, again and again: each kind of visit takes things of the broker that it has to get back.
 
-import { once } from "node:events";
+import { once, setMaxListeners } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
@@ -17,7 +17,7 @@ interface Visit {
   readonly number: number;
 }
 
-interface Visitor {
+export interface Visitor {
   /** Between two visits. */
   readonly restMs: number;
   visit(visit: Visit): Promise<void>;
@@ -126,40 +126,44 @@ export class Visitors {
   readonly tallies: ReadonlyMap<string, VisitTally>;
   readonly #client: Millrace;
   readonly #url: URL;
-  #isRunning = true;
+  readonly #visitors: Readonly<Record<string, Visitor>>;
+  readonly #stop = new AbortController();
   #work: Promise<unknown> = Promise.resolve();
 
-  constructor(client: Millrace, url: string) {
+  constructor(client: Millrace, url: string, more: Readonly<Record<string, Visitor>>) {
+    this.#visitors = { ...visitors, ...more };
     this.#client = client;
     this.#url = new URL(url);
     this.tallies = new Map(
-      Object.keys(visitors).map((name) => [name, { done: 0, failed: 0, failure: "" }]),
+      Object.keys(this.#visitors).map((name) => [name, { done: 0, failed: 0, failure: "" }]),
     );
   }
 
   async start(): Promise<void> {
     const config = { "segment.bytes": 65_536, "retention.bytes": 65_536 };
     await this.#client.admin().createTopic(orders, { config });
-    this.#work = Promise.all(
-      [...this.tallies].map(([name, tally]) => this.#repeat(visitors[name] as Visitor, tally)),
-    );
+    setMaxListeners(this.tallies.size, this.#stop.signal);
+    this.#work = Promise.all([...this.tallies].map(([name, tally]) => this.#repeat(name, tally)));
   }
 
   async stop(): Promise<void> {
-    this.#isRunning = false;
+    this.#stop.abort();
     await this.#work;
   }
 
-  async #repeat({ restMs, visit }: Visitor, tally: VisitTally): Promise<void> {
-    for (let number = 0; this.#isRunning; number++) {
+  async #repeat(name: string, tally: VisitTally): Promise<void> {
+    const { restMs, visit } = this.#visitors[name] as Visitor;
+    const { signal } = this.#stop;
+    for (let number = 0; !signal.aborted; number++) {
       try {
         await visit({ url: this.#url, client: this.#client, number });
         tally.done++;
       } catch (error) {
         tally.failed++;
         tally.failure = String(error);
+        console.error(`${name}, visit ${number}: ${tally.failure}`);
       }
-      await sleep(restMs);
+      await sleep(restMs, undefined, { signal }).catch(() => {});
     }
   }
 }

@@ -1,0 +1,88 @@
+// What `--all-features` adds to a round: the workloads on tiered topics, backups and a hurried balancer.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { silentLogger } from "@millrace/runtime";
+import { type Admin, Millrace } from "millrace";
+import { tiered, tieredReadBytes, verifyBackup } from "../feature-load/object-store.js";
+import { eventually } from "../feature-load/reading.js";
+import { topics, type Workload, workloads } from "../feature-load/workloads.js";
+import { hurryBalancer, unbalance } from "../sim/cluster/balancing.js";
+
+const STEP_MS = 300;
+
+/** The times exceed all clock jumps of a round together. */
+const config = {
+  ...tiered,
+  "deduplication.window.ms": "7d",
+  "message.timestamp.after.max.ms": "7d",
+};
+
+export class Features {
+  /** The figures for the report, by name. */
+  readonly counts = new Map<string, number>();
+  readonly #bootstrap: readonly string[];
+  readonly #store: string;
+  readonly #admin: Admin;
+  readonly #client: Millrace;
+  readonly #workloads = new Map<string, Workload>();
+  readonly #loops: Promise<void>[] = [];
+  #isRunning = true;
+
+  constructor(bootstrap: readonly string[], store: string, admin: Admin) {
+    this.#bootstrap = bootstrap;
+    this.#store = store;
+    this.#admin = admin;
+    this.#client = new Millrace({ bootstrap, logger: silentLogger });
+  }
+
+  async start(): Promise<void> {
+    const [admin, client] = [this.#admin, this.#client];
+    const options = { partitions: 2, replicationFactor: 3, ifNotExists: true, config };
+    await Promise.all(topics.map((topic) => admin.createTopic(topic, options)));
+    await Promise.all(topics.map((topic) => unbalance(admin, topic)));
+    await hurryBalancer(admin);
+    for (const [name, start] of Object.entries(workloads)) {
+      const workload = start({ client, admin, producer: client.producer() });
+      this.#workloads.set(name, workload);
+      this.#loops.push(this.#repeat(name, workload));
+    }
+  }
+
+  /** Ends the workloads' steps and the balancer, so that the replicas can be compared. */
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    await this.#admin.alterConfig("cluster", { set: { "balancer.enable": false } });
+    await Promise.all(this.#loops);
+  }
+
+  /** Throws if a promise is broken. The brokers' clocks must be right. */
+  async check(): Promise<void> {
+    await Promise.all([...this.#workloads.values()].map((workload) => workload.check()));
+    for (const url of this.#bootstrap) {
+      this.#count("tiered bytes read", await tieredReadBytes(url));
+    }
+    await eventually(() => this.#admin.backups.create());
+    await verifyBackup(this.#store);
+    this.#count("backups verified");
+  }
+
+  async close(): Promise<void> {
+    this.#isRunning = false;
+    await this.#client.close({ timeoutMs: 0 });
+  }
+
+  async #repeat(name: string, workload: Workload): Promise<void> {
+    for (let number = 0; this.#isRunning; number++) {
+      // Faults make steps fail, and the workload notes what that leaves open.
+      await workload.step(number).then(
+        () => this.#count(name),
+        () => this.#count(`${name}, failed`),
+      );
+      await sleep(STEP_MS);
+    }
+  }
+
+  #count(name: string, by = 1): void {
+    this.counts.set(name, (this.counts.get(name) ?? 0) + by);
+  }
+}

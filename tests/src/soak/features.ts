@@ -1,0 +1,195 @@
+// A visitor for each feature. Their clients stay for the whole run, and each visit checks its results.
+
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Streams } from "@millrace/streams";
+import type { Millrace } from "millrace";
+import { avro } from "millrace/avro";
+import { tiered, tieredReadBytes, verifyBackup } from "../feature-load/object-store.js";
+import { eventually, PATIENCE_MS, readCounts } from "../feature-load/reading.js";
+import { type Context, topics, type Workload, workloads } from "../feature-load/workloads.js";
+import type { Visitor } from "./visitors.js";
+
+export interface FeatureOptions {
+  readonly client: Millrace;
+  /** The directory of the object store. */
+  readonly store: string;
+  /** The broker that is mirrored. */
+  readonly source: { readonly url: string; readonly client: Millrace };
+}
+
+const STEPS_PER_VISIT = 50;
+const STEP_MS = 200;
+const KEYS = 20;
+
+/** Records and ids reach their steady amount within the warm-up. */
+const bounded = {
+  "segment.bytes": 16_384,
+  "retention.ms": "2m",
+  "deduplication.window.ms": "1m",
+};
+
+function visitorOf(workload: Workload): Visitor {
+  return {
+    restMs: 0,
+    async visit({ number }) {
+      for (let step = 0; step < STEPS_PER_VISIT; step++) {
+        await workload.step(number * STEPS_PER_VISIT + step);
+        await sleep(STEP_MS);
+      }
+      await workload.check();
+    },
+  };
+}
+
+async function schemas({ admin, client }: Context): Promise<Visitor> {
+  const config = { ...bounded, "confluent.value.schema.validation": true };
+  await admin.createTopic("typed", { config });
+  return {
+    restMs: 3_000,
+    async visit({ number }) {
+      const field = `field${number}`;
+      const fields = [{ name: field, type: "int", default: 0 }];
+      const value = avro<Record<string, number>>({ type: "record", name: "Typed", fields });
+      const topic = client.topic("typed", { value, register: true });
+      const { offset } = await topic.send({ value: { [field]: number } });
+      await using consumer = topic.consumer({ from: { offset } });
+      const read = [];
+      for await (const record of consumer.records({ until: "end" })) {
+        read.push(record.value[field]);
+      }
+      assert.deepEqual(read, [number]);
+      await client.schemas.delete("typed-value");
+      await client.schemas.delete("typed-value", { permanent: true });
+    },
+  };
+}
+
+async function httpApi({ admin }: Context): Promise<Visitor> {
+  await admin.createTopic("hooks", { config: bounded });
+  return {
+    restMs: 500,
+    async visit({ number, url }) {
+      const address = `http://${url.host}/v1/topics/hooks`;
+      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const body = `hook-${number}`;
+      const events = await fetch(`${address}?offset=now&live=sse`, { signal });
+      const headers = { "idempotency-key": body, connection: "close" };
+      const response = await fetch(address, { method: "POST", body, headers, signal });
+      assert.equal(response.status, 200, await response.text());
+      let received = "";
+      for await (const text of events.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+        received += text;
+        if (received.includes(`"${body}"`)) {
+          return;
+        }
+      }
+      assert.fail(`the event stream ended without ${body}: ${received}`);
+    },
+  };
+}
+
+async function streamAndTable({ admin, client, producer }: Context): Promise<Visitor> {
+  await admin.createTopic("clicks", { partitions: 2, config: bounded });
+  await admin.createTopic("totals", {
+    config: { "cleanup.policy": "compact", "segment.bytes": 16_384 },
+  });
+  const app = new Streams({ client, name: "counting" });
+  app
+    .stream("clicks")
+    .keyBy("by-page", ({ value }) => String(value))
+    .count("per-page")
+    .updates()
+    .to("totals");
+  let failure: unknown;
+  app.run().catch((error: unknown) => {
+    failure = error;
+  });
+  const totals = client.table("totals");
+  await totals.ready();
+  const pages = Array.from({ length: KEYS }, (_, page) => String(page));
+  return {
+    restMs: 500,
+    async visit({ number }) {
+      assert.ifError(failure);
+      await producer.send(pages.map((value) => ({ topic: "clicks", key: value, value })));
+      const expected = new Map(pages.map((page) => [page, number + 1]));
+      await eventually(() => assert.deepEqual(new Map(totals), expected));
+    },
+  };
+}
+
+async function mirror(
+  { admin, client }: Context,
+  source: FeatureOptions["source"],
+): Promise<Visitor> {
+  const topic = "mirrored";
+  await source.client.admin().createTopic(topic, { partitions: 2, config: bounded });
+  await admin.mirrors.create(topic, { from: source.url, topics: topic });
+  const producer = source.client.producer();
+  return {
+    restMs: 2_000,
+    async visit({ number }) {
+      const values = Array.from({ length: KEYS }, (_, index) => `${number}.${index}`);
+      await producer.send(values.map((value) => ({ topic, key: value, value })));
+      await eventually(async () => {
+        const counts = await readCounts(client, topic);
+        for (const value of values) {
+          assert.equal(counts.get(value), 1, `the mirror must have ${value} once`);
+        }
+      });
+    },
+  };
+}
+
+function clusterSettings({ admin }: Context): Visitor {
+  return {
+    restMs: 5_000,
+    async visit({ number }) {
+      const partitions = 1 + (number % 3);
+      const set = { "num.partitions": partitions, "log.retention.ms": `${partitions}d` };
+      await admin.alterConfig("cluster", { set });
+      await admin.createTopic("shaped");
+      assert.equal((await admin.describeTopic("shaped")).partitions.length, partitions);
+      await admin.deleteTopic("shaped");
+      await admin.alterConfig("cluster", { delete: Object.keys(set) });
+    },
+  };
+}
+
+function objectStore({ admin }: Context, store: string): Visitor {
+  let readBytes = 0;
+  return {
+    restMs: 60_000,
+    async visit({ number, url }) {
+      await admin.backups.create();
+      await verifyBackup(store);
+      const before = readBytes;
+      readBytes = await tieredReadBytes(url.href);
+      assert(number === 0 || readBytes > before, "no check has read tiered records");
+    },
+  };
+}
+
+/** Creates the features' topics and clients, and returns their visitors. */
+export async function startFeatures(options: FeatureOptions): Promise<Record<string, Visitor>> {
+  const { client, source, store } = options;
+  const context = { client, admin: client.admin(), producer: client.producer() };
+  for (const topic of topics) {
+    await context.admin.createTopic(topic, { partitions: 2, config: { ...bounded, ...tiered } });
+  }
+  return {
+    ...Object.fromEntries(
+      Object.entries(workloads).map(([name, start]) => [
+        `${STEPS_PER_VISIT} ${name}`,
+        visitorOf(start(context)),
+      ]),
+    ),
+    "schemas registered and deleted": await schemas(context),
+    "HTTP posts and event streams": await httpApi(context),
+    "a stream application and a table": await streamAndTable(context),
+    "a mirror": await mirror(context, source),
+    "cluster settings": clusterSettings(context),
+    "backups and tiered reads": objectStore(context, store),
+  };
+}
