@@ -40,6 +40,8 @@ export class Attack {
   readonly tallies: ReadonlyMap<Door, Tally> = new Map(
     doors.map((door) => [door, { frames: 0, worstMs: 0, worst: "" }]),
   );
+  /** The HTTP requests that got the status 500. */
+  readonly serverErrors: string[] = [];
   readonly #broker: BrokerProcess;
   readonly #lanes: readonly Prng[];
   readonly #schedule: number;
@@ -129,7 +131,13 @@ export class Attack {
     }
     const line = lines.get(door) ?? new Line(door, this.#broker.port);
     const before = this.#loopMs();
-    if (await line.send(frame)) {
+    const isUsable = await line.send(frame);
+    if (line.hasServerError) {
+      this.serverErrors.push(
+        `status 500 for ${JSON.stringify(Buffer.from(frame).toString("latin1"))}`,
+      );
+    }
+    if (isUsable && !line.hasServerError) {
       lines.set(door, line);
     } else {
       lines.delete(door);

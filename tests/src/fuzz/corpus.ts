@@ -31,9 +31,11 @@ interface Request {
 
 /** Requests of Millrace's protocol. Topics of the vectors become `topic`, so that requests get as far as its log. */
 export class NativeCorpus {
+  readonly topic: Topic;
   readonly #requests: readonly Request[];
 
   constructor(topic: Topic) {
+    this.topic = topic;
     const vectors = JSON.parse(read("protocol/vectors/messages.json"), (_, value: unknown) => {
       if (typeof value !== "string") {
         return value;

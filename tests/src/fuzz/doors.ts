@@ -6,6 +6,7 @@ import type { Random } from "@millrace/runtime";
 import { upgradeRequest } from "../bad-input/raw-client.js";
 import { webSocketFrame } from "../bad-input/web-socket-frames.js";
 import { kafkaFrame, type NativeCorpus } from "./corpus.js";
+import { httpRequest } from "./http-corpus.js";
 import { changeBytes } from "./mutations.js";
 
 /** On top of what answers usually take. */
@@ -36,6 +37,10 @@ const firstOfLogin = Buffer.concat(
   }),
 );
 const ping = { probe: webSocketFrame("probe", { opcode: 9 }), answer: "\x8a\x05probe" };
+const liveness = {
+  probe: Buffer.from("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n"),
+  answer: "onnection: close",
+};
 const upgrade = (port: number): string => upgradeRequest(port, { subProtocol: "millrace.v1" });
 
 const kafkaMessage = (payload: Uint8Array): Buffer => {
@@ -56,8 +61,18 @@ export const doors: readonly Door[] = [
       const request = `GET ${paths[random.below(paths.length)]} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`;
       return changeBytes(Buffer.from(random.below(3) === 0 ? upgrade(9092) : request), random);
     },
-    probe: Buffer.from("GET /livez HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n"),
-    answer: "onnection: close",
+    ...liveness,
+  },
+  {
+    name: "HTTP routes",
+    greeting: () => [],
+    frame: ({ topic }, random) => {
+      // A second request waits in the pipeline, perhaps behind an event stream.
+      const length = random.below(8) === 0 ? 2 : 1;
+      const request = Buffer.concat(Array.from({ length }, () => httpRequest(topic.name, random)));
+      return random.below(4) === 0 ? changeBytes(request, random) : request;
+    },
+    ...liveness,
   },
   {
     name: "before hello",
@@ -99,6 +114,8 @@ export const doors: readonly Door[] = [
 export class Line {
   /** How long the broker takes to answer these days: the machine may be busy. */
   static #usualMs = 1;
+  /** Whether an HTTP response had the status 500. */
+  hasServerError = false;
   readonly #socket: Socket;
   readonly #door: Door;
   readonly #closed: Promise<void>;
@@ -129,6 +146,7 @@ export class Line {
     this.#socket.on("data", (chunk: Buffer) => {
       // An answer may come in two chunks.
       this.#received = this.#received.slice(-door.answer.length) + chunk.toString("latin1");
+      this.hasServerError ||= this.#received.includes("HTTP/1.1 500 ");
       this.#onChange();
     });
   }

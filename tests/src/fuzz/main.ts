@@ -10,6 +10,7 @@ import { Prng } from "@millrace/simulation";
 import { Millrace } from "millrace";
 import { commandOptions } from "../command/options.js";
 import { scratchFolder } from "../command/scratch.js";
+import { createStore } from "../feature-load/object-store.js";
 import { BrokerProcess } from "../process/broker-process.js";
 import { Inspector, withInspector } from "../process/inspector.js";
 import { Attack, CPU_MS_MAX } from "./attack.js";
@@ -18,6 +19,7 @@ import { NativeCorpus } from "./corpus.js";
 const about = "Sends frames that are nearly right to a broker, while an honest client goes on.";
 const values = commandOptions("fuzz", about, {
   frames: { kind: "count", default: 20_000, help: "how many" },
+  minutes: { kind: "amount", help: "how long it lasts, in place of --frames" },
   seed: { kind: "seed", help: "the same frames again" },
   json: { kind: "flag", help: "prints the result as JSON" },
 });
@@ -32,8 +34,22 @@ const HONEST = "honest";
 const FUZZED = "fuzzed";
 /** Until the topic of the attack is made again. */
 const PART_FRAMES = 1_000;
-/** For each of two brokers. */
-const framesEach = Math.ceil(values.frames / 2);
+const noDialing = new URL("./no-dialing.js", import.meta.url);
+const storeArguments = createStore(scratchFolder("fuzz-store"));
+
+/** Yields the frame counts for a quarter of the run: each of two brokers gets two halves. */
+function* partsOfQuarter(): Generator<number> {
+  if (values.minutes === undefined) {
+    for (let left = Math.ceil(values.frames / 4); left > 0; left -= PART_FRAMES) {
+      yield Math.min(left, PART_FRAMES);
+    }
+    return;
+  }
+  const endMs = performance.now() + (values.minutes * 60_000) / 4;
+  while (performance.now() < endMs) {
+    yield PART_FRAMES;
+  }
+}
 
 /** Sends a record every few milliseconds, and in the end reads back what was acknowledged. */
 class HonestClient {
@@ -92,7 +108,7 @@ interface Outcome {
   /** Heap after a collection, half way and at the end, in bytes: what was still held in the end must not have been held for each frame. */
   readonly heapBytes: readonly [number, number];
   readonly tallies: Attack["tallies"];
-  /** Lines of the broker's log about requests that it had no answer for. */
+  /** Lines of the broker's log about requests that it had no answer for, and HTTP requests that got the status 500. */
   readonly unexpected: readonly string[];
 }
 
@@ -103,9 +119,10 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
     // A valid JoinGroup would hold its lane for the initial rebalance delay.
     arguments: [
       ...["--log-level", "error", "--set", "group.initial.rebalance.delay.ms=0"],
+      ...storeArguments,
       ...(isLocked ? ["--require-login"] : []),
     ],
-    environment: withInspector,
+    environment: { NODE_OPTIONS: `${withInspector.NODE_OPTIONS} --import=${noDialing.href}` },
     startTimeoutMs: START_MS,
   });
   const inspector = new Inspector(broker.log);
@@ -123,19 +140,21 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
     const honest = new HonestClient(client);
     const attackers = new Attack(broker, random);
     const unexpected = new Set<string>();
+    let sent = 0;
     const runHalf = async (): Promise<number> => {
-      for (let left = Math.ceil(framesEach / 2); left > 0; left -= PART_FRAMES) {
+      for (const frames of partsOfQuarter()) {
         // Some of the frames delete it.
         const { topicId } = await admin.createTopic(FUZZED, { ifNotExists: true });
         const corpus = new NativeCorpus({ name: FUZZED, id: topicId });
-        await attackers.run(corpus, Math.min(left, PART_FRAMES));
+        await attackers.run(corpus, frames);
+        sent += frames;
         for (const line of broker.log.split("\n")) {
           if (line.includes("unexpectedly")) {
             unexpected.add(line);
           }
         }
         if (process.stderr.isTTY) {
-          process.stderr.write(`\r${isLocked ? "with" : "without"} logins: ${left} to go   `);
+          process.stderr.write(`\r${isLocked ? "with" : "without"} logins: ${sent} frames   `);
         }
       }
       // The honest client sends by the clock, so its share depends on the machine's speed.
@@ -147,7 +166,7 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
       acknowledged: await honest.verify(),
       heapBytes,
       tallies: attackers.tallies,
-      unexpected: [...unexpected],
+      unexpected: [...unexpected, ...attackers.serverErrors],
     };
   } finally {
     await client.close({ timeoutMs: 0 });

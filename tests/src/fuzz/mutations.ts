@@ -2,7 +2,7 @@
 
 import type { Random } from "@millrace/runtime";
 
-const oneOf = <T>(values: readonly T[], random: Random): T =>
+export const oneOf = <T>(values: readonly T[], random: Random): T =>
   values[random.below(values.length)] as T;
 
 const numbers = [-1, 0, 1, 23, 24, 255, 65_536, 2 ** 31 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER];
