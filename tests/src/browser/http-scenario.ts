@@ -34,11 +34,10 @@ export async function httpScenario(options: DashboardOptions): Promise<void> {
     // The check below reports a timeout, with the page's exchanges.
     await Promise.allSettled([page.getByText("<2>").waitFor()]);
     const shown = await page.locator("body").innerText();
-    report.check(
-      "an EventSource resumes after a restart, without a repeat",
-      shown === "<1><2>",
-      { shown, exchanges },
-    );
+    report.check("an EventSource resumes after a restart, without a repeat", shown === "<1><2>", {
+      shown,
+      exchanges,
+    });
   } finally {
     await context.close();
     await server.stop();
