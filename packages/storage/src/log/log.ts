@@ -366,6 +366,7 @@ export class Log {
         throw new MillraceError("OFFSET_OUT_OF_RANGE", `offset ${offset} is not flushed`);
       }
       if (offset > marks.start || this.#isStartUnstored) {
+        this.#assertOpen();
         await this.#trimmingFront(() => trimFront(this.#parts, Math.max(offset, marks.start)));
         this.#isStartUnstored = false;
         this.#writer.notify();
@@ -378,6 +379,7 @@ export class Log {
     return this.#writer.exclusively(async () => {
       const { segments } = this.#parts;
       if (segments.active.sizeBytes > 0) {
+        this.#assertOpen();
         await this.#writer.orFail(() => roll(this.#parts), { bearsExhaustion: true });
         this.#writer.notify();
       }
@@ -447,7 +449,15 @@ export class Log {
     await this.#parts.truncations.during(() => this.#writer.exclusively(work));
   }
 
+  /** A deleted log's directory is gone, or belongs to a new log of the same name. */
+  #assertOpen(): void {
+    if (this.#parts.isOffline) {
+      throw new MillraceError("KAFKA_STORAGE_ERROR", "the log is closed");
+    }
+  }
+
   async #cut(work: () => Promise<void>): Promise<void> {
+    this.#assertOpen();
     this.#writer.discardPending(
       new MillraceError("NOT_LEADER_OR_FOLLOWER", "the log was truncated"),
     );
