@@ -317,6 +317,16 @@ describe("a topic's restore", () => {
       }
     }));
 
+  it("refuses a time that no date can hold", () =>
+    World.run(async ({ prod }) => {
+      const requestId = "0b1f2c3d-4e5f-4a6b-8c7d-9e0f1a2b3c4d";
+      const request = { requestId, topic: TOPIC, name: TOPIC, atMs: Number.MAX_SAFE_INTEGER };
+      await expect(prod.client.request("any", "restoreTopic", request)).rejects.toMatchObject({
+        code: "INVALID_REQUEST",
+        message: expect.stringContaining("atMs must be a time"),
+      });
+    }));
+
   it("points to the first topic of a name after the second was deleted too", () =>
     World.run(async (world) => {
       const { admin } = world.prod;

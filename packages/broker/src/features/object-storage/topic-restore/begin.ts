@@ -196,6 +196,10 @@ export async function beginRestore(
 ): Promise<Response> {
   const { broker } = context;
   const { controller, freshMetadata, runtime } = broker;
+  if (Number.isNaN(new Date(request.atMs ?? 0).getTime())) {
+    const message = `atMs must be a time in milliseconds since 1970, not ${request.atMs}`;
+    throw new MillraceError("INVALID_REQUEST", message);
+  }
   await freshMetadata.whenCurrent();
   assertUpgraded(broker);
   const repeated = repeatedBy(broker, request);
