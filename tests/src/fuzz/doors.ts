@@ -120,6 +120,7 @@ export class Line {
   readonly #door: Door;
   readonly #closed: Promise<void>;
   #wasOpen = false;
+  #error: Error | undefined;
   #received = "";
   #onChange = (): void => {};
 
@@ -133,7 +134,9 @@ export class Line {
     for (const bytes of door.greeting(port)) {
       this.#socket.write(bytes);
     }
-    this.#socket.on("error", () => {});
+    this.#socket.on("error", (error) => {
+      this.#error = error;
+    });
     this.#socket.on("connect", () => {
       this.#wasOpen = true;
     });
@@ -168,7 +171,7 @@ export class Line {
     }
     Line.#usualMs += (performance.now() - startedAtMs - Line.#usualMs) / 20;
     if (!this.#wasOpen) {
-      throw new Error("the broker takes no connections");
+      throw new Error("the broker takes no connections", { cause: this.#error });
     }
     return this.#socket.writable && !saysGoodbye(this.#received);
   }

@@ -4,6 +4,7 @@
 // goes on. Half of them go to a broker that is open to everybody, half to the same one when it serves only who logs in. Exit code 1
 // when the broker dies, an honest record is lost, one frame takes more than 50 ms of the event loop, or the memory does not come back.
 
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
 import { Prng } from "@millrace/simulation";
@@ -15,6 +16,7 @@ import { BrokerProcess } from "../process/broker-process.js";
 import { Inspector, withInspector } from "../process/inspector.js";
 import { Attack, CPU_MS_MAX } from "./attack.js";
 import { NativeCorpus } from "./corpus.js";
+import { type Heap, measureHeap } from "./heap.js";
 
 const about = "Sends frames that are nearly right to a broker, while an honest client goes on.";
 const values = commandOptions("fuzz", about, {
@@ -26,15 +28,16 @@ const values = commandOptions("fuzz", about, {
 
 /** Long runs are for the hours when the machine has better things to do. */
 const START_MS = 300_000;
-const HEAP_GROWTH_MAX = 1.1;
-/** The heap that the broker's tail cache takes for each of the honest client's batches. */
-const CACHED_BATCH_BYTES = 350;
+/** A dying broker closes its connections before its log is complete. */
+const EXIT_MS = 2_000;
+const HEAP_GROWTH_SHARE_MAX = 0.1;
 const PASSWORD = "correct-horse-battery-staple";
 const HONEST = "honest";
 const FUZZED = "fuzzed";
 /** Until the topic of the attack is made again. */
 const PART_FRAMES = 1_000;
 const noDialing = new URL("./no-dialing.js", import.meta.url);
+const snapshotPath = join(scratchFolder("fuzz-heap"), "broker.heapsnapshot");
 const storeArguments = createStore(scratchFolder("fuzz-store"));
 
 /** Yields the frame counts for a quarter of the run: each of two brokers gets two halves. */
@@ -66,16 +69,12 @@ class HonestClient {
   }
 
   async #send(): Promise<void> {
-    const producer = this.client.producer();
+    await using producer = this.client.producer();
     for (let number = 0; this.#isRunning; number++) {
       const value = `record ${number}`;
       this.#acknowledged.set((await producer.send({ topic: HONEST, value })).offset, value);
       await sleep(5);
     }
-  }
-
-  get acknowledged(): number {
-    return this.#acknowledged.size;
   }
 
   /** How many records were acknowledged. Throws when one is not there. */
@@ -105,8 +104,8 @@ class HonestClient {
 
 interface Outcome {
   readonly acknowledged: number;
-  /** Heap after a collection, half way and at the end, in bytes: what was still held in the end must not have been held for each frame. */
-  readonly heapBytes: readonly [number, number];
+  /** Heap after a collection, half way and at the end: what was still held in the end must not have been held for each frame. */
+  readonly heaps: readonly [Heap, Heap];
   readonly tallies: Attack["tallies"];
   /** Lines of the broker's log about requests that it had no answer for, and HTTP requests that got the status 500. */
   readonly unexpected: readonly string[];
@@ -137,11 +136,12 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
       await admin.users.create(HONEST, PASSWORD);
     }
     await admin.createTopic(HONEST, { ifNotExists: true });
-    const honest = new HonestClient(client);
     const attackers = new Attack(broker, random);
     const unexpected = new Set<string>();
     let sent = 0;
-    const runHalf = async (): Promise<number> => {
+    let acknowledged = 0;
+    const runHalf = async (): Promise<Heap> => {
+      const honest = new HonestClient(client);
       for (const frames of partsOfQuarter()) {
         // Some of the frames delete it.
         const { topicId } = await admin.createTopic(FUZZED, { ifNotExists: true });
@@ -157,17 +157,21 @@ async function attack(isLocked: boolean, directory: string, random: Prng): Promi
           process.stderr.write(`\r${isLocked ? "with" : "without"} logins: ${sent} frames   `);
         }
       }
-      // The honest client sends by the clock, so its share depends on the machine's speed.
-      const { heapUsed } = await inspector.memoryAfterCollection();
-      return heapUsed - honest.acknowledged * CACHED_BATCH_BYTES;
+      acknowledged += await honest.verify();
+      return await measureHeap(inspector, snapshotPath);
     };
-    const heapBytes = [await runHalf(), await runHalf()] as const;
+    const heaps = [await runHalf(), await runHalf()] as const;
     return {
-      acknowledged: await honest.verify(),
-      heapBytes,
+      acknowledged,
+      heaps,
       tallies: attackers.tallies,
       unexpected: [...unexpected, ...attackers.serverErrors],
     };
+  } catch (error) {
+    await Promise.race([broker.exited, sleep(EXIT_MS)]);
+    const state = broker.isRunning ? "runs" : "has ended";
+    console.error(`seed ${values.seed}: the broker ${state}\n${broker.log.slice(-4_000)}`);
+    throw error;
   } finally {
     await client.close({ timeoutMs: 0 });
     await broker.kill();
@@ -180,17 +184,17 @@ const failures: string[] = [];
 const table: Record<string, string | number>[] = [];
 for (const isLocked of [false, true]) {
   const broker = isLocked ? "asks for a login" : "open";
-  const { acknowledged, heapBytes, tallies, unexpected } = await attack(
+  const { acknowledged, heaps, tallies, unexpected } = await attack(
     isLocked,
     directory,
     random.fork(broker),
   );
-  const [half, end] = heapBytes;
-  const mib = heapBytes.map((bytes) => (bytes / 2 ** 20).toFixed(1));
+  const [half, end] = heaps;
+  const mib = heaps.map(({ dataBytes }) => (dataBytes / 2 ** 20).toFixed(1));
   console.error(
-    `${broker}: ${acknowledged} honest records, all there; heap ${mib.join(", then ")} MiB`,
+    `${broker}: ${acknowledged} honest records, all there; data on the heap ${mib.join(", then ")} MiB`,
   );
-  if (end > half * HEAP_GROWTH_MAX) {
+  if (end.dataBytes - half.dataBytes > half.totalBytes * HEAP_GROWTH_SHARE_MAX) {
     failures.push(`the heap of the broker (${broker}) grew from ${mib.join(" to ")} MiB`);
   }
   failures.push(...unexpected);
