@@ -1,4 +1,4 @@
-// What `--all-features` adds to a round: the workloads on tiered topics, backups and a hurried balancer.
+// What `--all-features` adds to a round: the workloads on tiered topics, a mirror, backups and a hurried balancer.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { silentLogger } from "@millrace/runtime";
@@ -7,6 +7,8 @@ import { tiered, tieredReadBytes, verifyBackup } from "../feature-load/object-st
 import { eventually } from "../feature-load/reading.js";
 import { topics, type Workload, workloads } from "../feature-load/workloads.js";
 import { hurryBalancer, unbalance } from "../sim/cluster/balancing.js";
+import { Standby } from "./standby.js";
+import { chaosTopics, chaosWorkloads } from "./workloads.js";
 
 const STEP_MS = 300;
 
@@ -26,6 +28,7 @@ export class Features {
   readonly #client: Millrace;
   readonly #workloads = new Map<string, Workload>();
   readonly #loops: Promise<void>[] = [];
+  #standby: Standby | undefined;
   #isRunning = true;
 
   constructor(bootstrap: readonly string[], store: string, admin: Admin) {
@@ -35,14 +38,18 @@ export class Features {
     this.#client = new Millrace({ bootstrap, logger: silentLogger });
   }
 
-  async start(): Promise<void> {
-    const [admin, client] = [this.#admin, this.#client];
+  async start(standbyDirectory: string): Promise<void> {
+    const [admin, client, bootstrap] = [this.#admin, this.#client, this.#bootstrap];
     const options = { partitions: 2, replicationFactor: 3, ifNotExists: true, config };
-    await Promise.all(topics.map((topic) => admin.createTopic(topic, options)));
+    await Promise.all(
+      [...topics, ...chaosTopics].map((topic) => admin.createTopic(topic, options)),
+    );
     await Promise.all(topics.map((topic) => unbalance(admin, topic)));
+    this.#standby = await Standby.start(standbyDirectory);
+    await this.#standby.mirror(bootstrap);
     await hurryBalancer(admin);
-    for (const [name, start] of Object.entries(workloads)) {
-      const workload = start({ client, admin, producer: client.producer() });
+    for (const [name, start] of Object.entries({ ...workloads, ...chaosWorkloads })) {
+      const workload = start({ client, admin, bootstrap, producer: client.producer() });
       this.#workloads.set(name, workload);
       this.#loops.push(this.#repeat(name, workload));
     }
@@ -58,6 +65,8 @@ export class Features {
   /** Throws if a promise is broken. The brokers' clocks must be right. */
   async check(): Promise<void> {
     await Promise.all([...this.#workloads.values()].map((workload) => workload.check()));
+    await this.#standby?.check(this.#client);
+    this.#count("mirrors compared");
     for (const url of this.#bootstrap) {
       this.#count("tiered bytes read", await tieredReadBytes(url));
     }
@@ -69,6 +78,7 @@ export class Features {
   async close(): Promise<void> {
     this.#isRunning = false;
     await this.#client.close({ timeoutMs: 0 });
+    await this.#standby?.close();
   }
 
   async #repeat(name: string, workload: Workload): Promise<void> {

@@ -36,7 +36,7 @@ const values = commandOptions("chaos", about, {
   },
   "all-features": {
     kind: "flag",
-    help: "adds transactions, a queue, delays, a schedule, record ids, tiering, backups and moves",
+    help: "adds a client of each feature, tiering, backups, a mirror and moves",
   },
   keep: { kind: "flag", help: "leaves the data of rounds in which all was well, too" },
 });

@@ -177,7 +177,7 @@ class Round {
         replicationFactor: topicSettings.replicationFactor,
       });
     }
-    await this.#features?.start();
+    await this.#features?.start(join(this.#options.directory, "standby"));
     this.#clients.start("producer", "a");
     this.#clients.start("producer", "b");
     this.#clients.start("follower", "follower");

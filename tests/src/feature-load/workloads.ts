@@ -20,7 +20,7 @@ export interface Workload {
 export const topics = ["debits", "credits", "receipts", "jobs", "jobs-dead", "reminders", "ticks"];
 
 /** The numbers of copies that a topic may have of each value. */
-class Expectations extends Map<string, readonly number[]> {
+export class Expectations extends Map<string, readonly number[]> {
   /** Notes the outcome of a write, and passes its error on. */
   async track(value: string, write: Promise<unknown>): Promise<void> {
     try {
