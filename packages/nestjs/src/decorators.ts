@@ -40,11 +40,19 @@ const mark =
       descriptor,
     );
 
+/** Without a group, a consumer would lose its position at each start. */
+export function assertGroup(options: { readonly group?: string } | undefined, owner: string): void {
+  if (options?.group === undefined) {
+    throw new TypeError(`${owner} needs a group, such as { group: "billing" }`);
+  }
+}
+
 /** Runs the method as the handler of a consumer group, as `client.consumer(options).run(method, run)` does. */
 export function GroupHandler(
   options: GroupHandlerOptions,
   run?: RunOptions<Duration>,
 ): MethodDecorator {
+  assertGroup(options, "@GroupHandler");
   return mark((client, method) => {
     const consumer = client.consumer(options);
     return { consumer, running: consumer.run(method, run) };

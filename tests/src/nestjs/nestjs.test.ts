@@ -188,6 +188,18 @@ describe("MillraceTransport", () => {
       .toMatchObject([{ attempts: 2, cause: expect.stringContaining("no card") }]);
   });
 
+  it("refuses a wildcard, whose records would find no handler", async () => {
+    await expect(listen(classWith([EventPattern("ord*")]))).rejects.toThrow("@GroupHandler");
+  });
+
+  it("refuses a missing group and a misplaced option", () => {
+    expect(() => GroupHandler({ topics: "orders" })).toThrow("needs a group");
+    expect(() => new MillraceTransport({ consumer: {} })).toThrow("needs a group");
+    expect(() => new MillraceTransport({ consumer: billing, deadLetter: "dead" })).toThrow(
+      "deadLetter: unknown option",
+    );
+  });
+
   it("refuses a handler that replies", async () => {
     await expect(listen(classWith([MessagePattern("orders")]))).rejects.toThrow("@EventPattern");
   });

@@ -2,7 +2,7 @@ import { type CustomTransportStrategy, Server } from "@nestjs/microservices";
 import type { ConsumerRecord, Duration, Millrace, RunOptions } from "millrace";
 import { isObservable, lastValueFrom } from "rxjs";
 import { type ClientOptions, createClient } from "../create-client.js";
-import type { GroupHandlerOptions } from "../decorators.js";
+import { assertGroup, type GroupHandlerOptions } from "../decorators.js";
 import { MillraceHealth } from "../millrace-health.js";
 import { RunningHandler } from "../running-handler.js";
 import { MillraceContext } from "./context.js";
@@ -15,6 +15,8 @@ export interface MillraceTransportOptions {
   readonly run?: RunOptions<Duration>;
 }
 
+const OPTION_NAMES: readonly string[] = ["client", "consumer", "run"];
+
 /** Serves `@EventPattern(topic)` handlers from one consumer group. */
 export class MillraceTransport extends Server implements CustomTransportStrategy {
   /** The health indicator of the transport's client and consumer. */
@@ -25,6 +27,13 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
 
   constructor(options: MillraceTransportOptions) {
     super();
+    assertGroup(options?.consumer, "the transport's consumer");
+    const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
+    if (unknown !== undefined) {
+      throw new TypeError(
+        `${unknown}: unknown option of the transport; there are ${OPTION_NAMES.join(", ")}`,
+      );
+    }
     this.#options = options;
     this.#client = createClient(options.client ?? {});
     this.health = new MillraceHealth(this.#client, this.#running);
@@ -56,6 +65,11 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
           `the Millrace transport carries no replies: handle ${pattern} with @EventPattern`,
         );
       }
+      if (/[*?]/.test(pattern)) {
+        throw new Error(
+          `@EventPattern takes the name of a topic: handle ${pattern} with @GroupHandler`,
+        );
+      }
     }
     const consumer = this.#client.consumer({
       ...this.#options.consumer,
@@ -69,8 +83,11 @@ export class MillraceTransport extends Server implements CustomTransportStrategy
   /** NestJS passes a handler's failure on as an observable, so the record is done only at its end. */
   async #handle(record: ConsumerRecord): Promise<void> {
     const handler = this.getHandlers().get(record.topic);
+    if (handler === undefined) {
+      throw new Error(`no @EventPattern handles topic ${record.topic}`);
+    }
     try {
-      const result = await handler?.(payloadOf(record), new MillraceContext([record]));
+      const result = await handler(payloadOf(record), new MillraceContext([record]));
       if (isObservable(result)) {
         await lastValueFrom(result, { defaultValue: undefined });
       }
