@@ -3,6 +3,7 @@
 import type { MirrorDescription } from "@millrace/client-admin";
 import { isMillraceError } from "@millrace/protocol";
 import { cutLink, type Site } from "../mirrors/site.js";
+import { COUNTS } from "./applications/counts.js";
 import { MIRROR } from "./clusters.js";
 import { demand, demandSoon, difference, type Fork } from "./guarantees.js";
 import { EVENTS, type World } from "./world.js";
@@ -49,7 +50,15 @@ export async function promote(world: World): Promise<void> {
   await world.awaitMirror();
   await world.stop(world.consumers);
   const offsets = await offsetsAt(active);
-  await world.storms.during(() => standby.admin.mirrors.promote(MIRROR, WAIT));
+  const attempt = (): Promise<unknown> => standby.admin.mirrors.promote(MIRROR, WAIT);
+  await world.storms.during(attempt).catch(async (error: unknown) => {
+    // The mirror can notice an application's reset late. An operator copies those topics again.
+    if (!String(error).includes(`re-created topic ${COUNTS}.`)) {
+      throw error;
+    }
+    await world.awaitMirror();
+    await attempt();
+  });
   await world.stop();
   const found = difference(await offsetsAt(standby), offsets);
   demand(guarantee, found === "", found);

@@ -1,5 +1,6 @@
 // An operator's steps on one topic of the active cluster.
 
+import { isMillraceError } from "@millrace/protocol";
 import type { Site } from "../mirrors/site.js";
 import { checkReplicas } from "./cluster-checks.js";
 import { demand, demandSoon } from "./guarantees.js";
@@ -62,7 +63,13 @@ async function replace(world: World, bringBack: () => Promise<unknown>): Promise
 export const recreate = (world: World): Promise<void> =>
   replace(world, async () => {
     const { admin } = world.clusters.active;
-    await admin.createTopic(EVENTS, { partitions: 1 + world.simulation.random.below(2) });
+    const partitions = 1 + world.simulation.random.below(2);
+    await admin.createTopic(EVENTS, { partitions }).catch((error: unknown) => {
+      // The response was lost, and the repeated request found the new topic.
+      if (!isMillraceError(error) || error.details["mayBeOwn"] !== true) {
+        throw error;
+      }
+    });
     world.checker.ledger(EVENTS).clear();
   });
 

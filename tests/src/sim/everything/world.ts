@@ -207,7 +207,9 @@ export class World {
   async #remedy(cause: string, subject: string): Promise<void> {
     const topic = subject.replace(/-\d+$/, "");
     const isReset = topic.startsWith(`${COUNTS}.`) && this.#counts.resetAtMs > 0;
-    if (["trimmed", "deleted", "recreated"].includes(cause) && (topic === EVENTS || isReset)) {
+    // A reset before a reversal leaves the old source with other topics of the same names.
+    const causes = ["trimmed", "deleted", "recreated", ...(isReset ? ["conflict"] : [])];
+    if (causes.includes(cause) && (topic === EVENTS || isReset)) {
       const { admin } = this.clusters.standby;
       // A reset has replaced all topics of the application, and the mirror names them one by one.
       const all = isReset ? (await admin.listTopics()).map(({ name }) => name) : [];
