@@ -54,6 +54,17 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     covers: at(/^apiVersions: ranges: \/(27|3[89]|4[01]|57|64|8\d|9[3-9])$/, onlyKafkaHas),
   },
   {
+    topic: "compression framing",
+    behaviour:
+      "A batch that Kafka's readers cannot unpack, such as one with linked LZ4 blocks or a zstd window above 128 MiB, is recompressed. Kafka refuses it.",
+    reason:
+      "Codecs such as lz4js write these frames, and producers that use them must keep working.",
+    covers: at(
+      /^produce: (lz4 with (linked|a reserved|two frames|an empty (raw|packed)|\w+ last literal)|zstd with a .*window)/,
+      millraceHas("stored"),
+    ),
+  },
+  {
     topic: "`share.version`",
     behaviour:
       "It is 1. A record that a Kafka client releases at the delivery limit is dropped and counted.",

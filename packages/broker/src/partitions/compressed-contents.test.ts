@@ -1,7 +1,15 @@
 import { computeBatchCrc, RecordBatchBuilder } from "@millrace/protocol";
 import type { CompressionCodec, ServerRuntime } from "@millrace/runtime";
 import { describe, expect, it } from "vitest";
-import { BROKER_URL, batchOf, createTopic, produce, World } from "../testing/simulated-broker.js";
+import {
+  BROKER_URL,
+  batchOf,
+  createTopic,
+  fetchRequest,
+  produce,
+  World,
+  wanted,
+} from "../testing/simulated-broker.js";
 import { createUsers, logIn } from "../testing/users.js";
 import { WireClient } from "../testing/wire-client.js";
 
@@ -66,6 +74,43 @@ describe("the contents of compressed batches", () => {
         });
       }),
   );
+
+  it("are recompressed when Kafka's clients could not read their framing", () =>
+    World.run(async ({ world, client }) => {
+      const runtime = world.clientRuntime;
+      const topicId = await createTopic(client, "t");
+      const usual = await compressed(runtime, "lz4", 50);
+      const linked = usual.slice(61);
+      // The frame's flags, block size and header checksum.
+      linked.set([0x40, 0x40, 0xc0], 4);
+      const sent = withPayload(usual, linked, runtime);
+      expect(await produce(client, topicId, sent)).toMatchObject({ errorCode: 0 });
+      const { records } = await client.request("fetch", fetchRequest([wanted(topicId)]));
+      // The broker sets the offset and the epoch, which precede the CRC.
+      expect([...records.subarray(17)]).toEqual([...usual.subarray(17)]);
+    }));
+
+  it("are refused when their recompression exceeds max.message.bytes", () =>
+    World.run(
+      async ({ world, client }) => {
+        const runtime = world.clientRuntime;
+        const topicId = await createTopic(client, "t", { config: { "max.message.bytes": "4096" } });
+        const usual = await compressed(runtime, "lz4");
+        const linked = usual.slice(61);
+        linked.set([0x40, 0x40, 0xc0], 4);
+        expect(await produce(client, topicId, withPayload(usual, linked, runtime))).toMatchObject({
+          errorCode: MESSAGE_TOO_LARGE,
+          errorMessage: expect.stringContaining("linked LZ4 blocks"),
+        });
+      },
+      {},
+      {
+        change: (runtime) => ({
+          ...runtime,
+          compute: { ...slow(runtime).compute, compress: async () => new Uint8Array(5_000) },
+        }),
+      },
+    ));
 
   it("are refused when the records are not what the header says", () =>
     World.run(async ({ world, client }) => {

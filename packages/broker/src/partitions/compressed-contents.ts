@@ -11,7 +11,6 @@ import {
   type RecordLimits,
   type TimestampMs,
 } from "@millrace/protocol";
-import { withPayload } from "@millrace/protocol/internal";
 import { type Clock, type Compute, ComputeError, type PooledBuffer } from "@millrace/runtime";
 import { joinSnappyStreams, kafkaFramingProblem } from "@millrace/runtime/internal";
 
@@ -27,7 +26,7 @@ const EXPENSIVE_MS = 100;
 export interface Look {
   readonly batch: Uint8Array;
   readonly header: BatchHeader;
-  readonly limits: RecordLimits;
+  readonly limits: RecordLimits & { readonly maxMessageBytes: number };
   /** The topic's `max.decompressed.message.bytes`. */
   readonly maxBytes: number | undefined;
   /** The client whose batches are queued together. */
@@ -36,22 +35,15 @@ export interface Look {
   readonly isUnwanted: () => boolean;
 }
 
-const payloadOf = ({ batch, header }: Pick<Look, "batch" | "header">): Uint8Array =>
-  batch.subarray(RECORD_BATCH_HEADER_BYTES, header.sizeBytes);
-
-/** Returns a checked batch in the framing that every client reads; mostly the batch itself. */
-export function inCommonFraming(
-  look: Pick<Look, "batch" | "header">,
-  compute: Pick<Compute, "crc32c">,
-): Uint8Array {
-  const { batch, header } = look;
-  if (header.codec !== "snappy" || header.sizeBytes !== batch.length) {
-    return batch;
-  }
-  const payload = payloadOf(look);
-  const joined = joinSnappyStreams(payload);
-  return joined === payload ? batch : withPayload(batch, joined, compute);
+export interface Checked {
+  /** The largest timestamp of the records. */
+  readonly maxTimestamp: TimestampMs;
+  /** The payload to store instead, if some clients could not read the batch's own. */
+  readonly commonPayload: Uint8Array | undefined;
 }
+
+const payloadOf = ({ batch, header }: Look): Uint8Array =>
+  batch.subarray(RECORD_BATCH_HEADER_BYTES, header.sizeBytes);
 
 export class CompressedContents {
   readonly #compute: Compute;
@@ -68,11 +60,11 @@ export class CompressedContents {
   }
 
   /**
-   * Resolves with the largest timestamp of the records when all of them are valid.
+   * Resolves when all records are valid.
    * @throws ProtocolError `NETWORK_EXCEPTION` (the client is gone), `MESSAGE_TOO_LARGE`,
    *   `INVALID_RECORD`, `INVALID_TIMESTAMP`, `TOPIC_AUTHORIZATION_FAILED`
    */
-  async check(look: Look): Promise<TimestampMs> {
+  async check(look: Look): Promise<Checked> {
     const { client } = look;
     let startedMs = 0;
     const result = (this.#clients.get(client) ?? Promise.resolve()).then(() =>
@@ -95,7 +87,7 @@ export class CompressedContents {
     return result;
   }
 
-  #inTurn(work: () => Promise<TimestampMs>): Promise<TimestampMs> {
+  #inTurn(work: () => Promise<Checked>): Promise<Checked> {
     let startedMs = 0;
     const result = this.#last.then(() => {
       startedMs = this.#clock.monotonicMs();
@@ -109,28 +101,44 @@ export class CompressedContents {
     return result;
   }
 
-  async #look(look: Look): Promise<TimestampMs> {
+  async #look(look: Look): Promise<Checked> {
     const { header, limits, maxBytes = DECOMPRESSED_BYTES_MAX } = look;
     if (look.isUnwanted()) {
       throw new ProtocolError("NETWORK_EXCEPTION", "the client has disconnected");
     }
     const payload = await this.#decompress(look, Math.min(maxBytes, DECOMPRESSED_BYTES_MAX));
     try {
-      const problem = kafkaFramingProblem(header.codec, payloadOf(look));
-      if (problem !== undefined) {
-        throw new ProtocolError(
-          "INVALID_RECORD",
-          `Kafka's clients cannot read ${problem}: change the producer's compression settings, or use another codec`,
-        );
-      }
       const records = new RecordCheck(header, payload.bytes, limits);
       while (!records.advance(RECORDS_PER_TURN)) {
         await this.#turn();
       }
-      return records.maxTimestamp;
+      const commonPayload = await this.#inCommonFraming(look, payload.bytes);
+      return { maxTimestamp: records.maxTimestamp, commonPayload };
     } finally {
       payload.release();
     }
+  }
+
+  async #inCommonFraming(look: Look, plain: Uint8Array): Promise<Uint8Array | undefined> {
+    const { codec } = look.header;
+    const sent = payloadOf(look);
+    if (codec === "snappy") {
+      const joined = joinSnappyStreams(sent);
+      return joined === sent ? undefined : joined;
+    }
+    const problem = kafkaFramingProblem(codec, sent);
+    if (problem === undefined) {
+      return undefined;
+    }
+    const recompressed = await this.#compute.compress(codec, plain);
+    const sizeBytes = RECORD_BATCH_HEADER_BYTES + recompressed.length;
+    if (sizeBytes > look.limits.maxMessageBytes) {
+      throw new ProtocolError(
+        "MESSAGE_TOO_LARGE",
+        `Kafka's clients cannot read ${problem}, and the recompressed batch of ${sizeBytes} bytes exceeds max.message.bytes`,
+      );
+    }
+    return recompressed;
   }
 
   async #decompress(look: Look, maxBytes: number): Promise<PooledBuffer> {

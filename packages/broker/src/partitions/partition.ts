@@ -13,7 +13,7 @@ import {
   validateProducedBatch,
   type WireErrorName,
 } from "@millrace/protocol";
-import { withMaxTimestamp } from "@millrace/protocol/internal";
+import { withMaxTimestamp, withPayload } from "@millrace/protocol/internal";
 import type { Compute, DiagnosticsChannel } from "@millrace/runtime";
 import {
   type AppendOutcome,
@@ -27,7 +27,7 @@ import { LASTING_PRODUCER_EPOCH } from "@millrace/storage/internal";
 import type { ReplicaLeader } from "../replication/replica-leader.js";
 import type { Replication } from "../replication/replication.js";
 import { NODE_PRINCIPAL } from "../security/access.js";
-import { type CompressedContents, inCommonFraming } from "./compressed-contents.js";
+import type { CompressedContents } from "./compressed-contents.js";
 import type { ExpiredBatches } from "./expired-batches.js";
 import { LogHolds } from "./log-holds.js";
 import { PartitionRole } from "./partition-role.js";
@@ -414,10 +414,12 @@ export class Partition {
       if (isCompressed(batch)) {
         const maxBytes = config.maxDecompressedBytes;
         const check = { batch, header, isUnwanted, limits, maxBytes, client };
-        const maxTimestamp = await this.#checks.contents.check(check);
-        const corrected = withMaxTimestamp(batch, { header, maxTimestamp }, limits);
-        stored = inCommonFraming(check, limits.compute);
-        header = stored === batch ? corrected : readBatchHeader(stored, 0);
+        const { commonPayload, maxTimestamp } = await this.#checks.contents.check(check);
+        header = withMaxTimestamp(batch, { header, maxTimestamp }, limits);
+        if (commonPayload !== undefined && header.sizeBytes === batch.length) {
+          stored = withPayload(batch, commonPayload, limits.compute);
+          header = readBatchHeader(stored, 0);
+        }
       }
       if (schemas !== undefined) {
         await schemas.confirm(this.#checks.schemas?.subjects);

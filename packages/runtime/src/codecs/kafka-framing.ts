@@ -1,6 +1,6 @@
-// Kafka's readers take less than the compression formats allow. A broker refuses the rest when it is
-// produced, because such a batch would stop every Java consumer. Millrace's readers take it, since
-// logs and mirrors may hold it already.
+// Kafka's readers take less than the compression formats allow. A broker recompresses the rest when
+// it is produced, because such a batch would stop every Java consumer. Millrace's readers take it,
+// since logs and mirrors may hold it already.
 
 import type { CompressionCodec } from "../compute.js";
 import { type Block, type Frame, INDEPENDENT, readFrame } from "./lz4.js";
