@@ -47,7 +47,7 @@ async function offsetsAt({ admin }: Site): Promise<string[]> {
 export async function promote(world: World): Promise<void> {
   const { active, standby } = world.clusters;
   const guarantee = "A planned promotion loses and repeats nothing";
-  await world.awaitMirror();
+  await world.awaitMirror({ withGroups: true });
   await world.stop(world.consumers);
   const offsets = await offsetsAt(active);
   const attempt = (): Promise<unknown> => standby.admin.mirrors.promote(MIRROR, WAIT);

@@ -138,7 +138,7 @@ export class World {
   }
 
   /** Waits until the standby has every topic and record of the time of the call. */
-  async awaitMirror(): Promise<void> {
+  async awaitMirror({ withGroups = false }: { withGroups?: boolean } = {}): Promise<void> {
     const { active, standby } = this.clusters;
     const ends = new Map<string, number[]>();
     for (const topic of [...Object.keys(topics), "settings"]) {
@@ -150,6 +150,9 @@ export class World {
         await this.#remedy(cause, subject);
         demandSoon("The cluster heals", false, `the mirror is ${cause}: ${message}`);
       }
+      // A killed member stays in its group at the old source until its session ends.
+      const busy = mirror?.notes?.find((note) => note.includes("has members here"));
+      demandSoon("The cluster heals", !withGroups || busy === undefined, `${busy}`);
       const names = (await standby.admin.listTopics()).map(({ name }) => name);
       for (const [topic, wanted] of ends) {
         const found = names.includes(topic) ? await standby.endOffsets(topic) : [];

@@ -1,6 +1,19 @@
+import { MillraceError } from "@millrace/protocol";
 import { expect, it } from "vitest";
 import { causeOf } from "../problems.js";
 import { GroupFollower } from "./follow-groups.js";
+
+const copy = { name: "orders", topicId: "here" };
+const roundWith = (own) => ({
+  broker: { runtime: { clock: { monotonicMs: () => 0 } } },
+  image: { configs: new Map() },
+  mirror: { name: "orders", pattern: "orders" },
+  notes: [],
+  own,
+  topics: () => [{ topic: copy, entry: { divergence: null, sourceTopicId: "there" } }],
+  progressOf: (topicId: string) => (topicId === "here" ? { topicId, endOffset: 5 } : undefined),
+});
+const view = { topics: new Map([["orders", { topicId: "there" }]]) };
 
 it("names a group whose id is too long here, after it has copied the others", async () => {
   const groupOf = (groupId: string, topic = "orders") => ({
@@ -11,20 +24,40 @@ it("names a group whose id is too long here, after it has copied the others", as
   const long = "g".repeat(300);
   const groups = [groupOf("u".repeat(300), "unrelated"), groupOf(long), groupOf("billing")];
   const committed: string[] = [];
-  const topic = { name: "orders", topicId: "here" };
-  const round = {
-    broker: { runtime: { clock: { monotonicMs: () => 0 } } },
-    image: { configs: new Map() },
-    mirror: { name: "orders", pattern: "orders" },
-    notes: [],
-    own: { commit: async (groupId: string) => void committed.push(groupId) },
-    topics: () => [{ topic, entry: { divergence: null, sourceTopicId: "there" } }],
-    progressOf: (topicId: string) => (topicId === "here" ? { topicId, endOffset: 5 } : undefined),
-  };
-  const view = { topics: new Map([["orders", { topicId: "there" }]]) };
+  const round = roundWith({ commit: async (groupId: string) => void committed.push(groupId) });
   const follower = new GroupFollower({ groups: async () => groups });
   const error = await follower.follow(round, view).catch((reason) => reason);
   expect(causeOf(error)).toBe("conflict");
   expect(error.message).toContain(long);
   expect(committed).toEqual(["billing"]);
 });
+
+it.each([
+  { reached: 1, expected: 3, notes: 0 },
+  { reached: 3, expected: 3, notes: 0 },
+  { reached: 4, expected: 4, notes: 1 },
+])(
+  "leaves a group at $expected whose members here left at $reached",
+  async ({ expected, notes, reached }) => {
+    const place = { partition: 0, metadata: null, progress: null };
+    const here = { offset: 1, hasMembers: true };
+    const own = {
+      offsets: async () => [{ ...place, topicId: "here", offset: here.offset }],
+      async commit(_, [{ offset }]) {
+        if (here.hasMembers) {
+          throw new MillraceError("NON_EMPTY_GROUP");
+        }
+        here.offset = offset;
+      },
+    };
+    const offsets = async () => [{ ...place, topic: "orders", offset: 3 }];
+    const follower = new GroupFollower({ groups: async () => [{ groupId: "billing", offsets }] });
+    await follower.follow(roundWith(own), view);
+    await follower.follow(roundWith(own), view);
+
+    Object.assign(here, { offset: reached, hasMembers: false });
+    const last = roundWith(own);
+    await follower.follow(last, view);
+    expect([here.offset, last.notes.length]).toEqual([expected, notes]);
+  },
+);

@@ -20,6 +20,9 @@ type Settings = Readonly<Record<string, string>>;
 const positionOf = ({ metadata, offset, progress }: GroupOffset): string =>
   JSON.stringify([offset, metadata, progress?.join()]);
 
+const keyOf = (groupId: string, { partition, topicId }: GroupOffset): string =>
+  `${topicId} ${partition} ${groupId}`;
+
 export class GroupFollower {
   readonly #source: Source;
   /** The last copied position by group, topic id and partition. */
@@ -28,6 +31,8 @@ export class GroupFollower {
   readonly #settings = new Map<string, Settings>();
   /** The groups whose last copy was refused, because they had members here. */
   readonly #busy = new Set<string>();
+  /** The refused positions that their group has not reached here, by the keys of `#copied`. */
+  readonly #refused = new Set<string>();
   #refreshedMs = Number.NEGATIVE_INFINITY;
 
   constructor(source: Source) {
@@ -41,6 +46,7 @@ export class GroupFollower {
       this.#refreshedMs = nowMs;
       this.#copied.clear();
       this.#busy.clear();
+      this.#refused.clear();
     }
     const topicIds = new Map(
       round
@@ -90,9 +96,12 @@ export class GroupFollower {
       const reason = `a group id has at most ${GROUP_ID_LENGTH_MAX} characters here`;
       throw new MillraceError("INVALID_GROUP_ID", reason);
     }
-    const keyOf = ({ partition, topicId }: GroupOffset): string =>
-      `${topicId} ${partition} ${groupId}`;
-    const changed = offsets.filter((each) => this.#copied.get(keyOf(each)) !== positionOf(each));
+    if (offsets.some((each) => this.#refused.has(keyOf(groupId, each)))) {
+      await this.#reviewRefused(round, groupId, offsets);
+    }
+    const changed = offsets.filter(
+      (each) => this.#copied.get(keyOf(groupId, each)) !== positionOf(each),
+    );
     if (changed.length === 0) {
       return;
     }
@@ -109,7 +118,47 @@ export class GroupFollower {
       this.#busy.add(groupId);
     }
     for (const entry of changed) {
-      this.#copied.set(keyOf(entry), positionOf(entry));
+      this.#copied.set(keyOf(groupId, entry), positionOf(entry));
+      if (this.#busy.has(groupId)) {
+        this.#refused.add(keyOf(groupId, entry));
+      }
+    }
+  }
+
+  /**
+   * Marks each refused position for another copy, unless the group has reached it here. A killed member
+   * stays in its group until its session ends, and the source's position may never change again.
+   */
+  async #reviewRefused(
+    { own }: Round,
+    groupId: string,
+    offsets: readonly GroupOffset[],
+  ): Promise<void> {
+    let positions: readonly GroupOffset[];
+    try {
+      positions = await own.offsets(groupId);
+    } catch (error) {
+      // A member's open transaction hides the positions until a later round.
+      if (isMillraceError(error) && error.code === "UNSTABLE_OFFSET_COMMIT") {
+        return;
+      }
+      throw error;
+    }
+    const reached = new Map(positions.map((here) => [keyOf(groupId, here), here]));
+    for (const there of offsets) {
+      const key = keyOf(groupId, there);
+      const here = reached.get(key);
+      const isReached = here !== undefined && here.offset >= there.offset;
+      if (this.#refused.delete(key) && !isReached) {
+        this.#copied.delete(key);
+      }
+    }
+    const isEqual = (there: GroupOffset): boolean => {
+      const here = reached.get(keyOf(groupId, there));
+      return here !== undefined && positionOf(here) === positionOf(there);
+    };
+    if (offsets.every(isEqual)) {
+      this.#busy.delete(groupId);
     }
   }
 
