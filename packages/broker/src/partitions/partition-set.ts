@@ -8,7 +8,7 @@ import type {
   PartitionImage,
   TopicImage,
 } from "@millrace/controller";
-import { METADATA_TOPIC, topicConfig } from "@millrace/controller";
+import { topicConfig } from "@millrace/controller";
 import {
   clusterTopicDefaults,
   copiedPartition,
@@ -28,7 +28,6 @@ import type { MoveLimits } from "../replication/move-limits.js";
 import type { Replication } from "../replication/replication.js";
 import { CompressedContents } from "./compressed-contents.js";
 import { ConfirmedLogs } from "./confirmed-logs.js";
-import { mayBeOfEarlierLife } from "./earlier-life.js";
 import { ExpiredBatches } from "./expired-batches.js";
 import { inParallel } from "./in-parallel.js";
 import { Leaderships, type LeaderWork } from "./leaderships.js";
@@ -37,6 +36,7 @@ import { type BatchChecks, Partition } from "./partition.js";
 import { ProducerOwners } from "./producer-owners.js";
 import { BrokerIds, type IdsRuntime } from "./record-ids/broker-ids.js";
 import type { SubjectLookup } from "./schema-check.js";
+import { hasStrayLogs, removeStrayLogs } from "./stray-logs.js";
 import { Traffic } from "./traffic.js";
 import type { Tiering } from "./whole-log.js";
 
@@ -134,8 +134,11 @@ export class PartitionSet {
 
   /** Gives every partition of the image its log, and sets aside logs the metadata does not know. */
   static async open(options: PartitionSetOptions): Promise<PartitionSet> {
+    // The metadata can change during a pass. The set follows it only when no stray is left.
+    while (hasStrayLogs(options)) {
+      await removeStrayLogs(options);
+    }
     const set = new PartitionSet(options);
-    await set.#putStraysAway();
     for (const topicId of options.controller.image.topicsById.keys()) {
       set.#ensure(topicId);
     }
@@ -502,38 +505,5 @@ export class PartitionSet {
       topic.partitions.flatMap((partition) => (partition === undefined ? [] : [partition.log])),
     );
     this.#removals.remove(topicId, logs);
-  }
-
-  /**
-   * Logs found on disk that are none of this node's: those of topics that were deleted, and of
-   * replicas that went elsewhere, are deleted. Others are set aside, never deleted.
-   */
-  async #putStraysAway(): Promise<void> {
-    const { logs, controller } = this.#options;
-    for (const log of [...logs.logs()]) {
-      const { topicsById, topicsByName } = controller.image;
-      // A log that lost its id is known by its name: to set it aside would hide acknowledged
-      // records.
-      const topic = log.isTopicIdLost ? topicsByName.get(log.topic) : topicsById.get(log.topicId);
-      const partition = topic?.name === log.topic ? topic.partitions[log.partition] : undefined;
-      const isReplica = partition?.replicas.includes(controller.nodeId) === true;
-      if (isReplica && log.logEndOffset > 0 && mayBeOfEarlierLife(controller, partition)) {
-        await logs.setAside(log, "it may belong to a deleted topic with the same id");
-        continue;
-      }
-      if (log.topic === METADATA_TOPIC || isReplica) {
-        continue;
-      }
-      const hasLeft = partition !== undefined && !log.isTopicIdLost;
-      if (hasLeft || controller.replayedRemovals.has(log.topicId)) {
-        await logs.deleteLog(log);
-      } else {
-        this.#logger.warn(
-          { topic: log.topic, topicId: log.topicId, partition: log.partition },
-          "the metadata does not know this log; it is set aside",
-        );
-        await logs.setAside(log, "unknown to the metadata");
-      }
-    }
   }
 }
