@@ -62,3 +62,12 @@ it("says that a single copy lacks the source's waiting delayed records", () =>
     await us.admin.mirrors.create("orders", { from: eu.address, once: true, onWarning });
     expect(warnings).toEqual([expect.stringMatching(/orders lacks the delayed records .*\(1\)/)]);
   }));
+
+it("omits the trimmed records of the first batch", () =>
+  withSites(async ({ eu, us }) => {
+    const producer = new Producer({ client: eu.client });
+    await producer.send(numbered(5).map((value) => ({ topic: "orders", value })));
+    await eu.admin.deleteRecords("orders", [{ partition: 0, beforeOffset: 3 }]);
+    await us.admin.mirrors.create("orders", { from: eu.address, once: true });
+    expect(await us.read("orders")).toEqual(await eu.read("orders"));
+  }));

@@ -172,7 +172,7 @@ export async function finishPromotion(round: Round): Promise<void> {
     return;
   }
   const trim = (own: OwnTopic): Promise<void> => trimToStarts(round, own);
-  if (round.mirror.isOnce || (await round.forEachTopic("writable", trim))) {
+  if (await round.forEachTopic("writable", trim)) {
     await forgetCut(round);
     await (round.mirror.state === "deleting"
       ? removeMirror(round, round.mirror)
