@@ -92,7 +92,8 @@ async function httpApi({ admin }: Context): Promise<Visitor> {
 async function streamAndTable({ admin, client, producer }: Context): Promise<Visitor> {
   await admin.createTopic("clicks", { partitions: 2, config: bounded });
   await admin.createTopic("totals", {
-    config: { "cleanup.policy": "compact", "segment.bytes": 16_384 },
+    // By default, compaction keeps each transaction's marker for a day.
+    config: { "cleanup.policy": "compact", "segment.bytes": 16_384, "delete.retention.ms": "30s" },
   });
   const app = new Streams({ client, name: "counting" });
   app
