@@ -149,3 +149,26 @@ it("a leader that has moved away names its successor to the batches in flight", 
     expect(errors).not.toContain("100, itself");
     expect(await site.records("t")).toHaveLength(1500);
   }));
+
+it.each([3, 4])("draining a voter while another is down keeps the quorum of %i brokers", (count) =>
+  withSite(count, async (site, simulation) => {
+    const { admin } = site;
+    const voterIds = async () => (await admin.quorum.describe()).voters.map(({ nodeId }) => nodeId);
+    await site.until(async () => (await voterIds()).length === 3);
+    const { controllerId } = await admin.describeCluster();
+    const [drained, down] = (await voterIds()).filter((nodeId) => nodeId !== controllerId);
+    site.host.hosts.find(({ node }) => node.nodeId === down).crash({}, 60_000);
+    await simulation.sleep(3_000);
+
+    await expect(admin.quorum.alterVoters([down], { timeoutMs: 2_000 })).rejects.toThrow(
+      `broker ${down} does not respond`,
+    );
+    await admin.drainBroker(drained);
+    await simulation.sleep(5_000);
+
+    await admin.createTopic("t", { replicationFactor: 1, timeoutMs: 5_000 });
+    expect((await voterIds()).includes(drained)).toBe(count === 3);
+    await simulation.sleep(60_000);
+    expect(await voterIds()).not.toContain(drained);
+  }),
+);

@@ -9,6 +9,8 @@ import type { Quorum } from "./quorum.js";
 import { nextVoters, stepTowards } from "./voters.js";
 
 const RETRY_MS = 1_000;
+/** A voter that has been silent for this long is not counted on. */
+const SILENCE_MS = 1_000;
 const CHANGING = { operation: "changing the voters" };
 
 export interface VoterKeeperOptions {
@@ -96,7 +98,8 @@ export class VoterKeeper {
         if (step === undefined) {
           return null;
         }
-        const problem = quorum.whyNotVoters(step);
+        const problem =
+          quorum.whyNotVoters(step) ?? this.#whyNoMajority(step) ?? this.#whyNoMajority(voters);
         if (problem !== undefined) {
           throw refused(problem);
         }
@@ -107,6 +110,22 @@ export class VoterKeeper {
     } finally {
       this.#isChanging = false;
     }
+  }
+
+  /** New voters count at once. Without a majority of them, nothing could undo the change. */
+  #whyNoMajority(voters: AlterVotersRequest["voters"]): string | undefined {
+    const { nodeId: ownId, quorum, runtime, store } = this.#options;
+    const sinceMs = runtime.clock.monotonicMs() - SILENCE_MS;
+    const isSilent = (nodeId: NodeId): boolean => {
+      const progress = quorum.progress.find((follower) => follower.nodeId === nodeId);
+      return progress === undefined
+        ? store.view.image.brokers.get(nodeId)?.isFenced === true
+        : progress.matchedOffset === 0 || progress.lastHeardMs < sinceMs;
+    };
+    const silent = voters.filter(({ nodeId }) => nodeId !== ownId && isSilent(nodeId));
+    return silent.length * 2 < voters.length
+      ? undefined
+      : `broker ${silent[0]?.nodeId} does not respond, so the new voters would have no majority`;
   }
 }
 

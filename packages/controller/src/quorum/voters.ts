@@ -35,6 +35,13 @@ export function nextVoters(
   if (gone !== undefined) {
     return voters.filter((voter) => voter !== gone);
   }
+  const draining = voters.find(({ nodeId }) => image.brokers.get(nodeId)?.isDraining);
+  if (draining !== undefined) {
+    // A draining broker still votes, so its successor comes first: another voter may fail meanwhile.
+    return candidate !== undefined && voters.length % 2 === 1
+      ? [...voters, candidate]
+      : voters.filter((voter) => voter !== draining);
+  }
   if (voters.length % 2 === 1) {
     // The step after this one adds the candidate. Meanwhile the quorum bears one failure less.
     const followers = voters.filter(({ nodeId }) => nodeId !== controllerId);
@@ -92,10 +99,10 @@ export function votersReplacing(
 const includes = (voters: readonly Voter[], { nodeId, directoryId }: Voter): boolean =>
   voters.some((voter) => voter.nodeId === nodeId && voter.directoryId === directoryId);
 
-/** It will not come back: it was removed, or is about to be, or has another disk now. */
+/** It will not come back: it was removed, or has another disk now. */
 function isGone({ brokers }: MetadataImage, { nodeId, directoryId }: Voter): boolean {
   const broker = brokers.get(nodeId);
-  return broker === undefined || broker.directoryId !== directoryId || broker.isDraining;
+  return broker === undefined || broker.directoryId !== directoryId;
 }
 
 /** Returns the number of voters on a node's host, including the node if it votes. */
