@@ -296,6 +296,15 @@ describe("the commit journal", () => {
     expect(await isCaught()).toBe(true);
   });
 
+  it("must not pad over its last frame (negative control)", async () => {
+    const { value: write } = Object.getOwnPropertyDescriptor(SmallIo.prototype, "write");
+    vi.spyOn(SmallIo.prototype, "write").mockImplementation(function (file, chunks, at) {
+      const isPadded = chunks.at(-1).every((byte) => byte === 0);
+      return write.call(this, file, isPadded ? chunks.slice(-1) : chunks, at);
+    });
+    expect(await isCaught()).toBe(true);
+  });
+
   it("must not be emptied before the logs are synced (negative control)", async () => {
     vi.spyOn(LogWriter.prototype, "land").mockResolvedValue();
     expect(await isCaught()).toBe(true);
@@ -396,6 +405,7 @@ describe("a journal that cannot be written", () => {
 async function withJournal(
   change: (file: FileHandle) => Partial<FileHandle>,
   work: (journal: CommitJournal, read: () => Promise<Uint8Array>) => Promise<void>,
+  config = {},
 ): Promise<void> {
   const simulation = new Simulation({ seed: 3 });
   const runtime = simulation.node("broker").runtime();
@@ -404,7 +414,7 @@ async function withJournal(
     await fileSystem.createDirectory("/data");
     const journal = new CommitJournal({
       runtime: { ...runtime, fileSystem },
-      storage: { ...storageConfigDefaults, journalBytes: 100_000 },
+      storage: { ...storageConfigDefaults, journalBytes: 100_000, ...config },
       io: new SmallIo(runtime.clock, storageConfigDefaults.synchronousBytesMax),
       path: "/data",
       hasFailed: () => false,
@@ -468,6 +478,44 @@ describe("a frame that is not there as a whole", () => {
       expect(await journal.append(extentOf(800), landed)).toBe(true);
     });
   });
+});
+
+it.each([
+  { logs: 1, expectedBytes: 10_000 },
+  { logs: 10, expectedBytes: 40_000 },
+  { logs: 100, expectedBytes: 160_000 },
+])("syncs $logs logs once it holds $expectedBytes bytes", async ({ expectedBytes, logs }) => {
+  const log = { ...landed, land: vi.fn(() => Promise.resolve()) };
+  await withJournal(
+    () => ({}),
+    async (journal, read) => {
+      for (let index = 0; log.land.mock.calls.length === 0; index++) {
+        await journal.append({ ...extentOf(900), name: `events-${index % logs}` }, log);
+      }
+      const { length } = await read();
+      expect(length).toBeGreaterThan(expectedBytes - 1_000);
+      expect(length).toBeLessThanOrEqual(expectedBytes);
+    },
+    { journalBytes: 320_000, journalRoundBytesMax: 1_000 },
+  );
+});
+
+it("overwrites stale frames up to the end of a page, and never pads a growing file", async () => {
+  const ends: number[] = [];
+  const watched = (file: FileHandle): Partial<FileHandle> => ({
+    writeSync: (chunks, position) => {
+      if (file.path.endsWith(JOURNAL_FILES[0])) {
+        ends.push(position + Buffer.concat(chunks).length);
+      }
+      return file.writeSync(chunks, position);
+    },
+  });
+  await withJournal(watched, async (journal) => {
+    while (ends.length < 6) {
+      await journal.append(extentOf(15_000), landed);
+    }
+  });
+  expect(ends).toEqual([16_068, 31_112, 46_156, 4 * 4_096, 8 * 4_096, 46_156]);
 });
 
 it("is emptied as many logs at a time as may sync at once, when the other file fills up", async () => {

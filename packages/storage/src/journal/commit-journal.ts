@@ -27,6 +27,11 @@ import { WaitingFrame } from "./waiting-frame.js";
 
 /** Beyond its half, for what is not records: it cannot wait. */
 const NOTES_BYTES_MAX = 4 * JOURNAL_BODY_BYTES_MAX;
+/** The files turn early once the average log has this many of the largest rounds in the journal. */
+const TURN_ROUNDS_PER_LOG = 4;
+/** The used share of a file below which it never turns early. */
+const TURN_SHARE_MIN = 1 / 16;
+const ZERO_PAGE = new Uint8Array(4096);
 
 /** A log whose bytes are in the journal. */
 export interface JournaledLog {
@@ -60,6 +65,8 @@ interface Generation {
   salt: number;
   /** Where the next frame goes. */
   position: number;
+  /** The end of the frames of this and all earlier turns. */
+  fileBytes: number;
   /** Those that a replay would touch. */
   readonly logs: Map<string, JournaledLog>;
 }
@@ -200,8 +207,11 @@ export class CommitJournal {
     } catch (error) {
       const isExhausted =
         isFileError(error, "STORAGE_FULL") || isFileError(error, "TOO_MANY_OPEN_FILES");
-      // A part of it may be there, with whole copies of what is not to be forgotten after all.
-      await generation?.file.truncate(generation.position);
+      if (generation !== undefined) {
+        // A part of it may be there, with whole copies of what is not to be forgotten after all.
+        await generation.file.truncate(generation.position);
+        generation.fileBytes = generation.position;
+      }
       if (isExhausted && kind !== "forget") {
         return false;
       }
@@ -212,15 +222,24 @@ export class CommitJournal {
   }
 
   async #write(generation: Generation, frames: readonly Uint8Array[]): Promise<void> {
-    await this.#options.io.write(generation.file, frames, generation.position);
-    generation.position += frames.reduce((sum, frame) => sum + frame.length, 0);
+    const { file, fileBytes, position } = generation;
+    const end = frames.reduce((sum, frame) => sum + frame.length, position);
+    // A write into part of an evicted page reads the page first, and blocks the event loop
+    // meanwhile. So zeros replace the stale frames in the rest of the page.
+    const pageEnd = Math.ceil(end / ZERO_PAGE.length) * ZERO_PAGE.length;
+    const staleBytes = Math.min(pageEnd, fileBytes) - end;
+    const chunks = staleBytes > 0 ? [...frames, ZERO_PAGE.subarray(0, staleBytes)] : frames;
+    await this.#options.io.write(file, chunks, position);
+    generation.position = end;
+    generation.fileBytes = Math.max(fileBytes, end);
   }
 
   /** Returns the generation with space for `sizeBytes`; undefined when neither has it. */
   async #roomFor(sizeBytes: number, mustFit: boolean): Promise<Generation | undefined> {
     const halfBytes = Math.floor(this.#options.storage.journalBytes / 2);
     let generation = await this.#generation(this.#current);
-    if (generation.position + sizeBytes > halfBytes && this.#recycling === undefined) {
+    const turnBytes = mustFit ? halfBytes : Math.min(halfBytes, this.#earlyTurnBytes(generation));
+    if (generation.position + sizeBytes > turnBytes && this.#recycling === undefined) {
       generation = await this.#turn(generation);
     }
     const endMax = mustFit ? halfBytes + NOTES_BYTES_MAX : halfBytes;
@@ -229,6 +248,18 @@ export class CommitJournal {
     }
     this.#isFull = this.#recycling !== undefined;
     return undefined;
+  }
+
+  /**
+   * Returns the size from which the logs are worth a sync each. Their unsynced bytes add up to that
+   * size, and the journal's syncs wait behind all of them whenever the kernel writes them back.
+   */
+  #earlyTurnBytes({ logs }: Generation): number {
+    const { journalBytes, journalRoundBytesMax } = this.#options.storage;
+    return Math.max(
+      (journalBytes / 2) * TURN_SHARE_MIN,
+      logs.size * TURN_ROUNDS_PER_LOG * journalRoundBytesMax,
+    );
   }
 
   async #generation(index: 0 | 1): Promise<Generation> {
@@ -263,7 +294,7 @@ export class CommitJournal {
     await removeIfPresent(fileSystem, name);
     const file = await fileSystem.open(name, "createNew");
     try {
-      const generation = { file, salt: 0, position: 0, logs: new Map<string, JournaledLog>() };
+      const generation: Generation = { file, salt: 0, position: 0, fileBytes: 0, logs: new Map() };
       await this.#begin(generation);
       await fileSystem.syncDirectory(path);
       return generation;
